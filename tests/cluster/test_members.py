@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 
 from host_tools.cli import main
 from host_tools.client import Client
-from host_tools.cluster import Cluster, Dead, load
+from host_tools.cluster import Cluster, Dead, load, on_free_ports
 from host_tools.cluster_edits import add_node
 from host_tools.desk import CPYTHON
 from host_tools.membership import Membership
@@ -80,10 +80,12 @@ def running(file: Path, nodes: int, interpreter: str = CPYTHON, **facts: Any) ->
         assert not [line for _, line in lines if " alarm " in line or " crash " in line]
 
 
-def free_ports(tmp_path: Path, nodes: int) -> list[tuple[str, ...]]:
-    """Options that tell `raftctl add` where a node may be."""
-    members = free_cluster(tmp_path / "free.toml", nodes).nodes.values()
-    return [("--port", str(m.port), "--client-port", str(m.client_port)) for m in members]
+def free_ports(cluster: Cluster) -> tuple[str, ...]:
+    """Options that tell `raftctl add` where a node may be: not where one is that is down."""
+    taken = {port for m in cluster.nodes.values() for port in (m.port, m.client_port)}
+    members = on_free_ports(cluster.path, len(taken) + 1).nodes.values()
+    free = next(m for m in members if not taken & {m.port, m.client_port})
+    return "--port", str(free.port), "--client-port", str(free.client_port)
 
 
 def roles(told: Membership) -> dict[int, str]:
@@ -93,7 +95,7 @@ def roles(told: Membership) -> dict[int, str]:
 def test_a_node_is_added_the_leader_removed_and_leadership_moved(tmp_path: Path) -> None:
     with running(tmp_path / "cluster.toml", 3) as desk:
         desk.client.put("lamp", b"on")
-        (ports,) = free_ports(tmp_path, 1)
+        ports = free_ports(load(desk.file))
 
         desk.done("add", "4", *ports)
         desk.processes.start(4)
@@ -143,7 +145,7 @@ def test_a_dead_node_is_replaced(tmp_path: Path) -> None:
         leader = desk.until(bool).leader
         dead = next(node for node in (1, 2, 3) if node != leader)
         desk.processes.kill(dead)
-        (ports,) = free_ports(tmp_path, 1)
+        ports = free_ports(load(desk.file))
         desk.done("add", "4", *ports)
         desk.processes.start(4)
 
