@@ -86,9 +86,11 @@ def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: 
     del files[MAIN]  # it finds the version that runs, and stays
     try:
         with Updater(reached.described) as asks:
-            sent = _bring(asks, node, files, mark, report)
+            transfer = Transfer(asks, node, files)
+            sent = _bring(transfer, node, files, report)
+            switched = transfer.switch(mark)
         report("trying the new version", None)
-        await_trial(reached.places, node, mark)
+        await_trial(reached.places, node, mark, switched)
     except GoneBack as e:
         why, known = str(e), deploying.built(config).symbols
         told = known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
@@ -100,10 +102,9 @@ def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: 
 
 
 def _bring(
-    asks: Updater, node: int, files: Mapping[str, bytes], mark: str, report: Report
+    transfer: Transfer, node: int, files: Mapping[str, bytes], report: Report
 ) -> tuple[str, ...]:
-    """Give the node these files, and let it start with them; the paths of those that travelled."""
-    transfer = Transfer(asks, node, files)
+    """Give the node these files; the paths of those that travelled."""
     report("making room", None)
     transfer.facts()
     transfer.clear()
@@ -124,5 +125,4 @@ def _bring(
         report("sending files", done / total)
         transfer.bring(path)
         done += len(data)
-    transfer.switch(mark)
     return tuple(transfer.sent)

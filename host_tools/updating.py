@@ -6,7 +6,7 @@ import hashlib
 import json
 import struct
 from collections.abc import Iterable, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -18,7 +18,7 @@ from host_tools.questions import Each, Question, Steps, text
 
 # Orders, as the board has them
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY = range(9)
-DONE = b"+"
+DONE, OUT_OF_TURN = b"+", b"-out of turn"
 
 DATA_BYTES = 512  # in a datagram: a board's heap has pieces of that size when it is nearly full
 BLOCK_BYTES = 4096  # of a board's file system, of which files have some less
@@ -26,11 +26,16 @@ ANSWER_S = 10.0  # for a board that erases flash, on a bad network
 BEGIN_S = 60.0  # for one that has to make room first, and starts anew for that
 LOOK_S = 3.0  # for its status
 PAUSE_S = 0.5  # between two looks
+SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/trial.py)
 
 
 class UpdateError(Exception):
     """A board can't be updated over the network; one line that says what to do."""
+
+
+class BrokenOff(UpdateError):
+    """A board is silent, or has started anew: it may have carried out the last order, or not."""
 
 
 class GoneBack(Exception):
@@ -61,13 +66,18 @@ class Updater(Asking):
         deadline = self.now() + BEGIN_S if what == BEGIN else 0.0
         reply = self._run(_ask(node, order, deadline))
         if reply is None:
-            raise UpdateError(
+            raise BrokenOff(
                 f"node {node} doesn't answer any more, and goes on with what it has: deploy again "
                 "when it does"
             )
         status, answer = reply
         if status == messages.OK and answer[:1] == DONE:
             return bytes(answer[1:])
+        if answer == OUT_OF_TURN:
+            raise BrokenOff(
+                f"node {node} has restarted meanwhile, or somebody else deploys to it; it goes on "
+                "with what it has: deploy again"
+            )
         why = text(answer[1:] if status == messages.OK else answer) or "its firmware is too old"
         raise UpdateError(
             f"node {node} can't be updated over the network: {why}; it goes on with what it has"
@@ -127,9 +137,12 @@ class Transfer:
                 "it goes on with what it has"
             )
 
-    def switch(self, mark: str) -> None:
-        """Let it start anew, with the new version."""
-        self._order(SWITCH, mark.encode())
+    def switch(self, mark: str) -> float:
+        """Let it start anew, with the new version; when it was told to (s). See `await_trial`."""
+        told_at = self._asks.now()
+        with suppress(BrokenOff):  # it doesn't wait until its answer has arrived
+            self._order(SWITCH, mark.encode())
+        return told_at
 
     def _order(self, what: int, data: bytes = b"") -> bytes:
         return self._asks.order(self._node, what, data)
@@ -142,23 +155,28 @@ def room_for(files: Mapping[str, bytes]) -> int:
     return (blocks + 2 * len(folders) + 2) * BLOCK_BYTES
 
 
-def await_trial(places: Iterable[Cluster], node: int, mark: str) -> None:
+def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float) -> None:
     """Wait until the node has found the version of that mark good.
 
-    places: where it may be. Raises GoneBack, UpdateError.
+    places: where it may be. switched: when it was told to start that one (s).
+    Raises GoneBack, UpdateError.
     """
     with ExitStack() as stack:
         asking = [stack.enter_context(Updater(place, LOOK_S)) for place in places]
-        switched = asking[0].now()
         while (passed := asking[0].now() - switched) < BACK_S:
             for asks in asking:
                 status = asks.statuses([node]).get(node)
-                if status is None or status["uptime_ms"] > 1000 * passed:
+                if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
                     continue  # it has yet to start anew
                 if status.get("deployed") == mark and "trial" not in status:
                     return
                 if status.get("gone_back") == mark:
                     raise GoneBack(_why(asks, node))
+                if status.get("deployed") != mark:
+                    raise UpdateError(
+                        f"node {node} has not started the new version, and goes on with what it "
+                        "has: deploy again"
+                    )
             asking[0].pause(PAUSE_S)
     raise UpdateError(
         f"node {node} has the new version, and isn't heard since: see what it says on its serial "

@@ -14,6 +14,7 @@ from raft.interpreter import free_heap, print_exception, sleep_ms, ticks_diff, t
 
 HELD_MS = 500  # the button
 LONG_MS = 3600 * 1000
+OUT_OF_TURN = b"-out of turn"
 UPDATE_BYTES = 15000  # of heap: what an update takes while it is loaded, and the node meanwhile
 
 
@@ -33,6 +34,9 @@ def update(parts, order):
     program first, and who has given the order gives it again.
     """
     if "board.update" not in sys.modules:
+        # Not for a copy of the order that has ended the life before: this one is on trial.
+        if order[5:6] != b"\0":  # BEGIN
+            return OUT_OF_TURN
         gc.collect()
         if free_heap() < UPDATE_BYTES:
             end_well(UPDATING)

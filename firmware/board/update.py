@@ -26,7 +26,7 @@ import sys
 from hashlib import sha256
 
 from board import versions
-from board.halt import end_well
+from board.halt import OUT_OF_TURN, end_well
 from raft.interpreter import NAME, unload
 
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY = range(9)
@@ -90,7 +90,7 @@ class Update:
         if behind == 0:
             return self._answer
         if behind != -1 and (what != BEGIN or 0 < behind < MANY):
-            return FAILED + b"out of turn"
+            return OUT_OF_TURN
         self._idle = 0
         self._number = number
         try:

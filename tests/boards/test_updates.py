@@ -14,8 +14,8 @@ from host_tools.building import compiled
 from host_tools.cluster import CLIENT_PORT, PORT
 from host_tools.firmware import FIRMWARE
 from host_tools.secret import Secrets, Wifi
-from host_tools.updating import BEGIN, UpdateError, Updater
-from tests.boards import deployed
+from host_tools.updating import BEGIN, Transfer, UpdateError, Updater
+from tests.boards import callers, deployed
 from tests.boards.deployed import KIND, SECRETS
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import START_MS, Greenhouse
@@ -174,6 +174,52 @@ def test_through_a_bad_network_and_a_power_cut(built: Built) -> None:
     assert house.versions()[0] == before[0]
     assert [job.problem for job in house.deploy()] == [""] * 3, house.said()
     assert not set(before) & set(house.versions())
+
+
+@pytest.mark.parametrize("deaf_ms", [1500, 15_000])
+def test_a_board_that_starts_anew_before_its_last_answer_is_heard(
+    built: Built, monkeypatch: pytest.MonkeyPatch, deaf_ms: int
+) -> None:
+    house = built(1)
+    before = house.versions()
+    house.change(session_s=1800)
+    lose_at_the_switch(house, monkeypatch, house.boards[0].host, deaf_ms)
+
+    assert [job.problem for job in house.deploy()] == [""], house.said()
+    assert house.versions() != before
+
+
+def test_a_board_that_never_hears_the_last_order_keeps_its_version(
+    built: Built, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    house = built(1)
+    before = house.versions()
+    house.change(session_s=1800)
+    lose_at_the_switch(house, monkeypatch, callers.HOST, 15_000)
+
+    (job,) = house.deploy()
+
+    assert "has not started the new version" in job.problem, house.said()
+    assert house.versions() == before
+
+
+def lose_at_the_switch(
+    house: Greenhouse, monkeypatch: pytest.MonkeyPatch, host: str, ms: int
+) -> None:
+    """From the order to switch on, all that this host sends is lost for so long."""
+    world, send, switch = house.world, house.world.send, Transfer.switch
+
+    def switch_unheard(transfer: Transfer, mark: str) -> float:
+        end = world.timeline.now + ms
+
+        def send_some(data: bytes, sender: Any, to: Any) -> None:
+            if sender[0] != host or world.timeline.now > end:
+                send(data, sender, to)
+
+        monkeypatch.setattr(world, "send", send_some)
+        return switch(transfer, mark)
+
+    monkeypatch.setattr(Transfer, "switch", switch_unheard)
 
 
 def test_only_the_owner_may_bring_one(built: Built) -> None:
