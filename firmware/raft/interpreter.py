@@ -70,15 +70,12 @@ if sys.implementation.name == "micropython":
         """Whether somebody has cancelled the task; nobody counts here."""
         return False
 
-    def _readable(sock):
+    def serve(endpoint, handle):
+        """Await it: calls `handle()` whenever `endpoint.socket` has something to read; for ever."""
         # MicroPython's asyncio has streams and no datagrams; its queue takes any socket
         # (extmod/asyncio/stream.py waits the same way).
-        yield _core._io_queue.queue_read(sock)
-
-    async def serve(endpoint, handle):
-        """Call `handle()` whenever `endpoint.socket` has something to read; for ever."""
         while True:
-            await _readable(endpoint.socket)
+            yield _core._io_queue.queue_read(endpoint.socket)
             handle()
 
     def read_into(sock, buf):

@@ -5,7 +5,7 @@ import asyncio
 from raft import interpreter, messages, udp
 from raft.access import Gate
 from raft.compaction import Compaction, sectors_needed
-from raft.core import ELECTION_MS, HEARTBEAT_MS, Core, Refused
+from raft.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready, Refused
 from raft.events import Events
 from raft.hello import Greeter
 from raft.interpreter import (
@@ -21,6 +21,7 @@ from raft.log import Log
 from raft.machines import Machines
 from raft.messages import APPEND, EMPTY_BYTES, Codec, Message
 from raft.seal import Key, Seal
+from raft.sector import Reader
 from raft.sending import OTHERS_PACE_MS
 from raft.service import Service
 from raft.sessions import SESSION_S, Sessions
@@ -101,22 +102,14 @@ class Node:
         `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
         isn't recognised. Raises ConfigError, StoreError, OSError.
         """
-        from raft.recovery import identify, tell  # here: a board unloads it
+        from raft.recovery import check_room, identify, tell  # here: a board unloads it
 
         config, keys, peers = self._given
         self._given = None  # type: ignore[assignment] # some heap
         dead = config.get("dead", {})
         self.draw = interpreter.draw
         self.store = Store(partition, self.id)
-        needed = sectors_needed(self.sessions.max_bytes)
-        if self.store.sectors < needed:
-            from raft.config import ConfigError
-
-            raise ConfigError(
-                "a state machine of %d bytes (state_kb in config.json) needs a raft partition of "
-                "%d KB, this one has %d KB"
-                % (self.sessions.max_bytes, needed * 4, self.store.sectors * 4)
-            )
+        check_room(self.store, self.sessions.max_bytes, sectors_needed(self.sessions.max_bytes))
         stranger = identify(self.store, memory, self.draw) if memory else None
         self.seal = Seal(self.id, keys, self.draw, self.is_secret)
         self.codec = Codec(self.id, self.seal.sessions)
@@ -488,7 +481,7 @@ def forget_start():  # noqa: F811
     global forget_start
     for made in (
         Node, Store, Seal, Key, Codec, Gate, Core, Log, Compaction, Greeter, Service, Sessions,
-        Machines, KeyValue, Teller,
+        Machines, KeyValue, Teller, Ready, Reader,
     ):  # fmt: skip
         made.__init__ = None  # type: ignore[assignment, method-assign]
     Node.open = None  # type: ignore[assignment, method-assign]

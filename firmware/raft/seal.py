@@ -44,8 +44,7 @@ REQUEST = b"\3"
 REPLY = b"\4"
 
 _BLOCK = 64  # bytes, of SHA-256
-_INNER = int.from_bytes(b"\x36" * _BLOCK, "big")
-_OUTER = int.from_bytes(b"\x5c" * _BLOCK, "big")
+_INNER, _OUTER = 0x36, 0x5C  # each byte of the two pads
 _TAG = "%ds" % TAG_BYTES  # of a digest: its first bytes, without another object
 _BUT_OLDEST = (1 << WINDOW - 1) - 1  # what stays in a window of which another number is the last
 
@@ -55,8 +54,9 @@ class Mac:
 
     def __init__(self, key):
         block = int.from_bytes(key, "big") << 8 * (_BLOCK - KEY_BYTES)
-        self.inner = (block ^ _INNER).to_bytes(_BLOCK, "big")
-        self.outer = (block ^ _OUTER).to_bytes(_BLOCK, "big")
+        ones = int.from_bytes(b"\1" * _BLOCK, "big")
+        self.inner = (block ^ ones * _INNER).to_bytes(_BLOCK, "big")
+        self.outer = (block ^ ones * _OUTER).to_bytes(_BLOCK, "big")
 
     def digest(self, before, view):
         """The 32 bytes for what `before` and `view` are together."""
@@ -68,7 +68,7 @@ class Mac:
 
     def is_sealed(self, before, frame, n):
         """Whether the tag at the end of `frame` (n bytes) is the one that belongs there."""
-        return Way(self, before).is_sealed(memoryview(frame), n - TAG_BYTES)
+        return _is_sealed(self, before, memoryview(frame), n - TAG_BYTES)
 
 
 # What follows up to `open` is on the path of every heartbeat. A call of a function that needs more
@@ -84,6 +84,12 @@ def _hmac(mac, before, view):
     made = sha256(mac.outer)
     made.update(digest)
     return made.digest()
+
+
+def _is_sealed(mac, before, frame, tag):
+    """Whether the tag from `tag` on in `frame` (memoryview) belongs to what is before it."""
+    digest = _hmac(mac, before, frame[:tag])
+    return is_same(digest, frame, tag)
 
 
 def _is_same(digest, frame, tag):
@@ -114,19 +120,7 @@ def _machine_code():
 
 
 is_same, number = _machine_code() or (_is_same, _number)
-
-
-class Way:
-    """What comes from a peer under one key. before: what is sealed in front of each frame."""
-
-    def __init__(self, mac, before):
-        self._mac = mac
-        self.before = before
-
-    def is_sealed(self, frame, tag):
-        """Whether the tag from `tag` on in `frame` (memoryview) belongs to what is before it."""
-        digest = _hmac(self._mac, self.before, frame[:tag])
-        return is_same(digest, frame, tag)
+_machine_code = _is_same = _number = None  # type: ignore[assignment] # some heap
 
 
 class Window:
@@ -167,10 +161,9 @@ class Session(Window):
         self.key_number = key.number
         self.sent = 0
         out = bytes((node, peer)) + own + incarnation
-        back = bytes((peer, node)) + incarnation + own
         self._mac = key.nodes
         self._before = _PEER + out
-        self._ways = {k.number: Way(k.nodes, _PEER + back) for k in keys}
+        self._back = _PEER + bytes((peer, node)) + incarnation + own  # before what comes
         self.hides = _cipher(key.secrecy().derive(out)) if is_secret else None
         self._keys = keys
 
@@ -185,16 +178,18 @@ class Session(Window):
 
     def open(self, frame, n):
         """Whether `frame` (memoryview, n bytes) is from the peer, as it is now, and is new."""
-        way = self._ways.get(frame[4] | frame[5] << 8)
-        if way is None:
-            return False
+        mac = self._mac
+        if frame[4] | frame[5] << 8 != self.key_number:  # while keys are changed
+            key = _key(self._keys, frame[4] | frame[5] << 8)
+            if key is None:
+                return False
+            mac = key.nodes
         count = number(frame, n - SEAL_BYTES)
-        age = self._last - count
-        if age >= 0 and not self.is_new(count):
+        if count <= self._last and not self.is_new(count):
             return False
-        if not way.is_sealed(frame, n - TAG_BYTES):
+        if not _is_sealed(mac, self._back, frame, n - TAG_BYTES):
             return False
-        if age == -1:  # as most do, the next one
+        if count == self._last + 1:  # as most do, the next one
             self._last = count
             self._seen = (self._seen & _BUT_OLDEST) << 1 | 1  # never more than a small integer
         else:
@@ -209,9 +204,8 @@ class Session(Window):
         """As Cipher.reveal. A peer may hide what it sends although this node doesn't."""
         number = frame[4] | frame[5] << 8
         if number != self._revealed:
-            key = next(key for key in self._keys if key.number == number)
-            back = self._ways[number].before[len(_PEER) :]
-            self._reveals = _cipher(key.secrecy().derive(back))
+            secrecy = _key(self._keys, number).secrecy()
+            self._reveals = _cipher(secrecy.derive(self._back[len(_PEER) :]))
             self._revealed = number
         return self._reveals.reveal(frame, start, end)
 
@@ -280,10 +274,7 @@ class Seal:
 
     def key(self, number):
         """The key of that number, or None."""
-        for key in self.keys:
-            if key.number == number:
-                return key
-        return None
+        return _key(self.keys, number)
 
     def knows(self, peer, incarnation):
         """Whether that is the incarnation of the peer that there is a session with."""
@@ -301,6 +292,13 @@ class Seal:
 def keys_of(secrets, cluster):
     """The keys (list of Key) that `config.json` has as hexadecimal digits."""
     return [Key(unhexlify(secret), cluster) for secret in secrets]
+
+
+def _key(keys, number):
+    for key in keys:
+        if key.number == number:
+            return key
+    return None
 
 
 def _cipher(key):
