@@ -27,8 +27,8 @@ BROADCAST = "255.255.255.255"
 
 # As in micropython/in_world.py
 BEGIN, BIND, CLOSE, SEND, SLEEP, WAIT, READ, JOIN, LOOK_UP = range(9)
-REQUEST = struct.Struct("<BBH4sI")
-REPLY = struct.Struct("<I4sHH")
+REQUEST = struct.Struct("<BBHI16s")
+REPLY = struct.Struct("<I4sII")
 LONGEST = 4096
 NOTHING = bytes(4)
 
@@ -204,9 +204,9 @@ class Board:
             request = self._link.recv(LONGEST)
             if not request:
                 return self._died()
-            what, number, port, host, most = REQUEST.unpack_from(request)
+            what, number, port, most, host = REQUEST.unpack_from(request)
             if what == SEND:
-                self._send(number, request[REQUEST.size :], socket.inet_ntoa(host[::-1]), port)
+                self._send(number, request[REQUEST.size :], host.rstrip(b"\0").decode(), port)
             elif what in (READ, JOIN):
                 box = self._box(number)
                 if box.letters:
@@ -218,7 +218,7 @@ class Board:
                 self._later(most - self.world.timeline.now)
                 return
             elif what == WAIT:
-                self._wanted = int.from_bytes(host, "little")
+                self._wanted = port
                 if most > self.world.timeline.now:
                     self._turn += 1
                     self._wake_at(most)

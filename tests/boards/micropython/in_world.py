@@ -5,6 +5,9 @@
 NUMBER: of an inherited socket, by which the world is asked for all that takes time: none passes
 while this computes. The rest is power_on.py's. WORLD_CHANCE in the environment is what this life's
 chance begins with.
+
+What a board does in C leaves no garbage, and so what is often called here doesn't either: it would
+bring collections about that a board hasn't. Hence small functions (see firmware/raft/seal.py).
 """
 
 import errno
@@ -12,6 +15,7 @@ import os
 import struct
 import sys
 import time
+from array import array
 from hashlib import sha256
 
 PROJECT = __file__[: __file__.rindex("/tests/")]
@@ -24,10 +28,9 @@ from tests.cluster import virtual_time  # noqa: E402
 
 # As in tests/boards/world.py
 BEGIN, BIND, CLOSE, SEND, SLEEP, WAIT, READ, JOIN = range(8)
-REQUEST = "<BBHII"  # what, socket, port, host, number; and the datagram to be sent
-REQUEST_BYTES = 12
-REPLY = "<IIHH"  # now, host, port, bytes of the datagram that follows
-REPLY_BYTES = 12
+REQUEST_BYTES = 24  # u8 what, u8 socket, u16 port, u32 number, host as text; and the datagram
+NOW, HOST, PORT, SIZE = range(4)  # a reply's numbers; a datagram of that size follows
+REPLY_BYTES = 16
 MOST_BYTES = 2048
 FOR_EVER = (1 << 30) - 1  # ms; the greatest number that takes no heap
 
@@ -50,24 +53,30 @@ class World:
         self.queue = None
         self._number = number
         self._request = bytearray(REQUEST_BYTES + MOST_BYTES)
-        self._reply = bytearray(REPLY_BYTES)
+        self._reply = array("I", bytes(REPLY_BYTES))
         self._looked = -1  # when it was asked last which sockets can be read
         self._turns = 0  # of the event loop, since time has passed
         self._bites = FOR_EVER  # when the watchdog does
 
-    def tell(self, what, socket=0, port=0, host=0, number=0, data=b""):
-        end = REQUEST_BYTES + len(data)
-        struct.pack_into(REQUEST, self._request, 0, what, socket, port, host, number)
-        self._request[REQUEST_BYTES:end] = data
-        write(self._number, self._request, end)
+    def tell(self, what, socket=0, data=b""):
+        self._request[0] = what
+        self._request[1] = socket
+        if data:
+            self._request[REQUEST_BYTES : REQUEST_BYTES + len(data)] = data
+        write(self._number, self._request, REQUEST_BYTES + len(data))
 
-    def ask(self, what, socket=0, host=0, number=0):
-        """(host, port, bytes that `take` gives)"""
-        self.tell(what, socket, 0, host, number)
+    def name(self, host, port):
+        """The address in what is told next. Of a WAIT the port has a bit for each socket."""
+        struct.pack_into("<HI16s", self._request, 2, port, 0, host)
+
+    def ask(self, what, socket=0, number=0):
+        """The reply, valid until the next one."""
+        struct.pack_into("<I", self._request, 4, number)
+        self.tell(what, socket)
         if read(self._number, self._reply, REPLY_BYTES) != REPLY_BYTES:
             die_of(SIGKILL)  # the world is over
-        self.now, host, port, size = struct.unpack(REPLY, self._reply)
-        return host, port, size
+        self.now = self._reply[NOW]
+        return self._reply
 
     def take(self, buf, size):
         """The datagram behind a reply; gives its bytes."""
@@ -75,12 +84,11 @@ class World:
 
     def sleep(self, ms):
         """Stand still."""
-        self._pass(SLEEP, 0, self.now + int(ms))
+        self._pass(SLEEP, self.now + int(ms))
 
     def run_until(self, time):
         """Wait until then (None: for ever), or until a socket can be read that a task waits for."""
-        # Apart from the rest, which takes a piece of heap for its variables: a node that stays
-        # awake comes here again and again. Its turns take time, or it would for ever.
+        # The turns of a node that stays awake take time, or it would for ever.
         self._turns += 1
         if time is None or time > self.now or self.now != self._looked:
             self._turns = 0
@@ -90,18 +98,24 @@ class World:
             self._wait_until(self.now + TURNS_MS)
 
     def _wait_until(self, time):
+        self.name("", self._awaited())
+        readable = self._pass(WAIT, FOR_EVER if time is None else time)
+        self._looked = self.now
+        number = 0
+        while readable >> number:
+            if readable >> number & 1:
+                self.queue.wake(number)
+            number += 1
+
+    def _awaited(self):
         sockets = 0
         for number in self.queue.waiting:
             sockets |= 1 << number
-        readable = self._pass(WAIT, sockets, FOR_EVER if time is None else time)
-        self._looked = self.now
-        for number in range(MAX_SOCKETS):
-            if readable >> number & 1:
-                self.queue.wake(number)
+        return sockets
 
-    def _pass(self, what, sockets, until):
+    def _pass(self, what, until):
         """The sockets that can be read then."""
-        readable = self.ask(what, 0, sockets, min(until, self._bites))[0]
+        readable = self.ask(what, 0, min(until, self._bites))[HOST]
         if self.now >= self._bites:
             die_of(SIGALRM)
         return readable
@@ -132,31 +146,28 @@ class Socket:
         pass
 
     def bind(self, to):
-        world.tell(BIND, self._number, to[1])
+        world.name("", to[1])
+        world.tell(BIND, self._number)
 
     def sendto(self, data, to):
-        world.tell(SEND, self._number, to[1], packed(to[0]), 0, data)
+        world.name(to[0], to[1])
+        world.tell(SEND, self._number, data)
 
     def recvfrom(self, most):
         bytearray(most)  # which a board wants first, and then cuts off what is too much
-        host, port, size = world.ask(READ, self._number, 0, most)
+        _, host, port, size = world.ask(READ, self._number, most)
         if not port:
             raise OSError(errno.EAGAIN)
         world.take(self.datagram, size)
         return bytes(self.view[:size]), (unpacked(host), port)
 
     def readinto(self, buf):
-        _, port, size = world.ask(JOIN, self._number, 0, len(buf))
-        return world.take(buf, size) if port else None
+        reply = world.ask(JOIN, self._number, len(buf))
+        return world.take(buf, reply[SIZE]) if reply[PORT] else None
 
     def close(self):
         world.tell(CLOSE, self._number)
         self.taken[self._number] = False
-
-
-def packed(host):
-    a, b, c, d = host.split(".")
-    return int(a) << 24 | int(b) << 16 | int(c) << 8 | int(d)
 
 
 def unpacked(host):
@@ -189,6 +200,7 @@ sys.modules["time"] = Module(  # type: ignore[assignment]
     time,
     time=lambda: world.now / 1000,
     ticks_ms=lambda: world.now,
+    ticks_diff=time.ticks_diff,
     sleep=lambda s: world.sleep(s * 1000),
     sleep_ms=world.sleep,
 )
@@ -207,10 +219,23 @@ from tests.boards.micropython import sockets  # noqa: E402
 
 address = os.getenv("RAFT_DESK_ADDRESS")
 network._given_address = lambda: address  # nobody has put another one into the board's files
+read_told = network._told
+told = {network.OFF_FILE: False, network.PASSWORD_FILE: False}  # not read yet
+
+
+def told_once(path):
+    """In place of `network._told`: nobody changes these files while this board runs."""
+    if told[path] is False:
+        told[path] = read_told(path)
+    return told[path]
+
+
+network._told = told_once
 
 sockets.RealSocket = Socket
 sockets.real_getaddrinfo = lambda host, port: [((host, port),)]
 sockets._told = lambda address: address
+sockets._raw = lambda to: to
 sockets.ADDRESSES = (BROADCAST,)  # type: ignore[assignment]
 
 world.ask(BEGIN)

@@ -37,12 +37,13 @@ class Memory:
 
     def look(self):
         """Let the heap grow if what lives has outgrown it."""
-        now = time.ticks_ms()
-        is_full = self.used() + ROOM > self.heap
-        if not is_full and time.ticks_diff(now, self._looked) < LOOK_MS:
-            return
+        is_due = time.ticks_diff(time.ticks_ms(), self._looked) >= LOOK_MS
+        if is_due or self.used() + ROOM > self.heap:
+            self._measure()
+
+    def _measure(self):
         gc.collect()
-        self._looked = now
+        self._looked = time.ticks_ms()
         self.lives = self.used()
         self.most = max(self.most, self.lives)
         while self.lives + ROOM > self.heap and self.left > ROOM:

@@ -23,7 +23,7 @@ from tests.boards.micropython.module import Module  # noqa: E402
 
 def look_up(name):
     in_world.world.tell(LOOK_UP, data=name.encode())
-    host = in_world.world.ask(LOOK_UP)[0]
+    host = in_world.world.ask(LOOK_UP)[in_world.HOST]
     if not host:
         raise OSError(-2)
     return in_world.unpacked(host)

@@ -38,8 +38,8 @@ def _told(raw):
     return "%d.%d.%d.%d" % tuple(raw[4:8]), struct.unpack_from(">H", raw, 2)[0]
 
 
-def _raw(host, port):
-    return real_getaddrinfo(host, port)[0][-1]
+def _raw(to):
+    return real_getaddrinfo(to[0], to[1])[0][-1]
 
 
 class socket(io.IOBase):
@@ -62,15 +62,20 @@ class socket(io.IOBase):
         self._inner.setsockopt(level, option, value)
 
     def bind(self, to):
-        self._inner.bind(_raw(address if to[0] == ANY else to[0], to[1]))
+        self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
     def sendto(self, data, to):
         if memory.is_deaf():
             return len(data)
-        host, port = to
-        for one in ADDRESSES if host == BROADCAST else (host,):
-            self._inner.sendto(data, _raw(one, port))
+        if to[0] == BROADCAST:
+            self._broadcast(data, to[1])
+        else:
+            self._inner.sendto(data, _raw(to))
         return len(data)
+
+    def _broadcast(self, data, port):
+        for host in ADDRESSES:
+            self._inner.sendto(data, _raw((host, port)))
 
     def recvfrom(self, most):
         data, sender = self._inner.recvfrom(most)
