@@ -6,6 +6,7 @@ import socket
 import struct
 
 from raft import interpreter
+from raft.interpreter import SMALL_HEAP
 from raft.messages import frame_bytes, next_frame
 
 AUTO = "auto"  # a host that is to be found (hello.py)
@@ -39,6 +40,7 @@ def host_of(address):
 
 MAX_SEARCHES = 16  # for frames inside of what was none, in what was read at one time
 SHORT_MS = 35000  # two lives of that length are none of a crash loop (board/safe_mode.py)
+LONG_MS = 10000  # after a long datagram, for which a small heap expects more of them
 LEAST_BYTES = 32  # of a datagram that only has to go
 
 
@@ -68,7 +70,8 @@ class Endpoint:
         self._at = 0  # what was handed out last
         self._next = self._end = 0  # what of the buffer hasn't been handed out
         self._searches = 0  # that are left
-        self._size = 0  # of what is read in one piece lately, if there is no room for long ones
+        self._size = 0  # of what is read in one piece lately, if it isn't enough for long ones
+        self._long_at = None  # when the last of these came, in ticks
         self._cut = None  # (size, ticks) of the first that found no more; None: there was room
         self._open()
 
@@ -163,6 +166,8 @@ class Endpoint:
             if e.errno != errno.EAGAIN:
                 self.errors += 1
             return None
+        if SMALL_HEAP:
+            self._expect(len(datagram), most // 4)
         if self._cut and size > self._cut[0]:
             self._cut = None
         if len(datagram) == size < most:
@@ -170,6 +175,18 @@ class Endpoint:
         if datagram:
             self.received += 1
         return datagram, sender
+
+    def _expect(self, size, short):
+        """One of that size has come: make room for long ones only as long as there are any.
+
+        Each read takes all that it may need, in one piece. An ESP32 whose heap has none raises no
+        MemoryError: it takes the radio's memory. The first long one has to be sent twice for that.
+        """
+        now = interpreter.ticks_ms()
+        if size >= short:
+            self._long_at = now
+        elif self._long_at is None or not 0 <= interpreter.ticks_diff(now, self._long_at) < LONG_MS:
+            self._size = short
 
     def _note_cut(self, size, most):
         """A datagram was cut off, and is no frame: `size` bytes had to do.

@@ -154,7 +154,11 @@ class Socket:
         world.tell(SEND, self._number, data)
 
     def recvfrom(self, most):
-        bytearray(most)  # which a board wants first, and then cuts off what is too much
+        try:
+            bytearray(most)  # which a board wants first, and then cuts off what is too much
+        except MemoryError:
+            print("MemoryError of a read")  # a node bears that, but a board's heap would grow
+            raise
         _, host, port, size = world.ask(READ, self._number, most)
         if not port:
             raise OSError(errno.EAGAIN)
