@@ -107,6 +107,7 @@ def link(
     found = Names(program, rom, public, beside.names)
     sources = writing.write(program, found)
     checking.check(sources)
+    sources = {name: direct.with_builtins(source) for name, source in sources.items()}
     found_origins = {
         piece.name: origins.of(program.statements(piece))
         for piece in program.pieces

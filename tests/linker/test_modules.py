@@ -284,3 +284,8 @@ def test_what_is_often_asked_of_struct_is_imported_by_its_name(same) -> None:
         """,
     )
     assert "struct.pack(" not in linked and "struct.unpack(" in linked
+
+
+def test_a_builtin_that_is_often_used_is_among_the_globals(same) -> None:
+    linked = same("40 2", main=f"both = [1, 2]\nprint({' + '.join(['len(both)'] * 20)}, max(both))")
+    assert "from builtins import len\n" in linked
