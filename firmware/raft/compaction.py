@@ -111,10 +111,10 @@ class Compaction:
         applied: the index up to which the machine's state goes.
         """
         store = self._store
-        if not store.can_end_snapshot():
+        if self._chunks is None and not self.is_due() or not store.can_end_snapshot():
             return False
         if self._chunks is None:
-            if not self.restored or not self.is_due() or not self._may_free(applied):
+            if not self.restored or not self._may_free(applied):
                 return False
             members = self._core.members_at(applied)
             if members is None:

@@ -202,19 +202,9 @@ def put_header(store, next_index, last_term, before, end, low):
     struct.pack_into("<I", buf, 44, crc32(store.reader.view[:44]))
 
 
-# A record is put into a buffer in these steps, each as small as what seal.py has for heartbeats.
-
-
-def put_kind(buf, at, type, kind, size):
-    struct.pack_into("<BBH", buf, at, type, kind, size)
-
-
-def put_numbers(buf, at, index, term):
-    struct.pack_into("<II", buf, at + 4, index, term)
-
-
-def put_data(buf, at, data):
-    """Returns where that ends."""
+def put_record(buf, at, type, kind, size, index, term, data):
+    """All of it but its CRC; returns where that goes."""
+    struct.pack_into("<BBHII", buf, at, type, kind, size, index, term)
     at += 12
     end = at + len(data)
     buf[at:end] = data

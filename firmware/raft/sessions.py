@@ -128,7 +128,7 @@ class Sessions:
 
     def _apply_once(self, session, known, data):
         number = struct.unpack_from("<I", data, 8)[0]
-        newest = struct.unpack_from(">I", known, 8)[0]
+        newest, credential = struct.unpack_from(">IH", known, 8)
         if number == 0 or number < newest:
             return _EXPIRED
         if number > newest:
@@ -136,7 +136,6 @@ class Sessions:
             result = self.machine.apply(data, self.time)
         else:
             result = known[_KNOWN_BYTES:]
-        credential = struct.unpack_from(">H", known, 12)[0]
         self._sessions[session] = _known(self.time, session, number, credential) + result
         return _DONE + result
 

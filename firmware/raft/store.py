@@ -37,10 +37,8 @@ from raft.sector import (
     SNAPSHOT,
     STATE,
     put_crc,
-    put_data,
     put_header,
-    put_kind,
-    put_numbers,
+    put_record,
     record_bytes,
     seal_again,
 )
@@ -150,10 +148,7 @@ class Store(Ring):
             i += 1
 
     def _put_entry(self, index, entry):
-        type = ENTRY | self._make_room(len(entry[2]))
-        put_kind(self.reader.buf, self._fill, type, entry[1], len(entry[2]))
-        put_numbers(self.reader.buf, self._fill, index, entry[0])
-        self._put_rest(entry[2])
+        self._put(ENTRY, entry[1], len(entry[2]), index, entry[0], entry[2])
         if index < self._fill_low:
             self._fill_low = index
         self.last = index
@@ -284,9 +279,9 @@ class Store(Ring):
     def _put(self, type, kind, size, index, term, data):
         """Put one record into the buffer, behind those that wait there."""
         type |= self._make_room(len(data))
-        put_kind(self.reader.buf, self._fill, type, kind, size)
-        put_numbers(self.reader.buf, self._fill, index, term)
-        self._put_rest(data)
+        buf, at = self.reader.buf, self._fill
+        end = put_record(buf, at, type, kind, size, index, term, data)
+        self._fill = put_crc(buf, self.reader.view, at, end, self.newest)
 
     def _make_room(self, data_bytes):
         """For a record behind those that wait; returns what its type has besides."""
@@ -301,11 +296,6 @@ class Store(Ring):
         self._next = self.last + 1
         self._next_term = self.last_term
         return FIRST
-
-    def _put_rest(self, data):
-        reader = self.reader
-        end = put_data(reader.buf, self._fill, data)
-        self._fill = put_crc(reader.buf, reader.view, self._fill, end, self.newest)
 
     def _begin_sector(self):
         """Take the next sector into use; its header leaves with the first records."""
@@ -342,8 +332,10 @@ class Store(Ring):
             reader = self.reader
             seal_again(reader.buf, reader.view, HEADER_BYTES, self._fill, self.newest)
         sector = self.newest % self.sectors
-        self.low[sector] = min(self.low[sector], self._fill_low)
-        self.offsets[sector] = min(self.offsets[sector], self._fill_offset)
+        if self._fill_low < self.low[sector]:
+            self.low[sector] = self._fill_low
+        if self._fill_offset < self.offsets[sector]:
+            self.offsets[sector] = self._fill_offset
         self._clear()
 
     def _is_programmed(self):
