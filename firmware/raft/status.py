@@ -5,6 +5,7 @@ import struct
 
 from raft import interpreter
 from raft.members import DEAD, LEARNER, STANDBY
+from raft.messages import MAX_REPLY
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
@@ -69,7 +70,10 @@ def status(node):
 
 def packed(found):
     """A status as a reply carries it (bytes): the longest there can be fits into a datagram."""
-    return json.dumps(found, separators=(",", ":")).encode()
+    data = json.dumps(found, separators=(",", ":")).encode()
+    if len(data) > MAX_REPLY and found["silent"]:  # of a board among thirty; MEMBERS tells it, too
+        return packed(dict(found, silent={}))
+    return data
 
 
 def _roles(core):

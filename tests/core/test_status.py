@@ -46,7 +46,11 @@ def widened(found: object) -> object:
 
 
 def test_the_status_of_the_largest_cluster_fits_into_a_datagram() -> None:
-    told = status.status(largest())
+    node = largest()
+    node.facts.append({"restarts": 0, "failures": 0, "rssi": -100, "gc": 0, "gc_ms": 0})
+    node.about = {"deployed": "0123abcd.0123abcd", "gone_back": "0123abcd.0123abcd"}
+
+    told = status.status(node)
 
     assert len(told["silent"]) == MAX_MEMBERS // 2 - 1
     assert len(status.packed(widened(told))) <= MAX_REPLY
