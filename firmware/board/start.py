@@ -13,11 +13,20 @@ import gc
 import json
 
 from board import safe_mode
+from board.heap import collections
 from board.safe_mode import Lives
 from board.tasks import STEP_MS, Tasks
 from board.versions import BACK, NEW
 from raft.events import Events
-from raft.interpreter import collect_early, print_exception, sleep_ms, unload
+from raft.interpreter import (
+    LEAST_GARBAGE,
+    WAKES_LATE,
+    collect_early,
+    free_heap,
+    print_exception,
+    sleep_ms,
+    unload,
+)
 
 # What a node consists of is loaded in these parts, with a collection behind each: what is loaded
 # takes a third more for a moment.
@@ -162,6 +171,9 @@ class Board:
                 part.node = node
         node.about["deployed"] = settings.get("deployed", "")
         node.on_update = self._update
+        if WAKES_LATE and free_heap() is not None:  # on a board
+            node.facts.append({"gc": 0, "gc_ms": 0})
+            node.idle = collections(node, node.facts[-1])
         if self._lives.is_updating:
             from board.update import Update
 
@@ -320,7 +332,7 @@ def made(folder, state, mark):
         settings = configuration(folder, lives.trial)
         if settings is None:
             return None
-        collect_early()
+        collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
         return Board(settings, lives, wifi, mark if state == BACK else "")
     except KeyboardInterrupt:
         from board.halt import end_well

@@ -20,6 +20,8 @@ import sys
 import time
 
 GROWN_BYTES = 112000
+SPARED_BYTES = 10240  # at the end of a small heap, which garbage is kept out of
+LEAST_GARBAGE = 4096  # bytes between two collections, however little room there is
 WAKES_LATE = sys.platform == "esp32"
 
 if sys.implementation.name == "micropython":
@@ -40,12 +42,18 @@ if sys.implementation.name == "micropython":
 
     free_heap = _left if sys.platform == "esp32" and not HAS_PSRAM else gc.mem_free
 
-    def collect_early():
-        """Collect garbage before the heap is full of it; to be called once."""
-        # What lives long then lies together; else it would lie everywhere in time, and leave
-        # no room for anything of size. A large heap has that room, and collecting it takes long.
+    def collect_early(small_bytes=0):
+        """Collect garbage, and again long before the heap is full: returns after how many bytes.
+
+        small_bytes: these, in a small heap; 0: as many as it has room for.
+        """
         gc.collect()
-        gc.threshold((gc.mem_alloc() + gc.mem_free()) // 4 if HAS_PSRAM else 4096)  # bytes
+        if HAS_PSRAM:
+            room = free_heap() // 4
+        else:
+            room = small_bytes or max(free_heap() - SPARED_BYTES, LEAST_GARBAGE)
+        gc.threshold(room)
+        return room
 
     def forget(package, module):
         """Leave a module to those who have imported it; once they are done, it can be collected."""
@@ -113,7 +121,7 @@ else:
     def free_heap():
         return None
 
-    def collect_early():
+    def collect_early(small_bytes=0):
         """CPython's memory doesn't fragment that way."""
 
     def forget(package, module):

@@ -54,7 +54,8 @@ class Node:
     now: when the clock was last looked at, in ticks. has_ticked: set whenever it has run
     (board/watchdog.py). facts: dicts of what `stat` events and the status tell beside the node's
     own; about: what only the status does. on_update: None, or answers orders of the cluster's owner
-    that bring another version (board/update.py). Raises ConfigError.
+    that bring another version (board/update.py). idle: None, or an iterator that takes a step
+    whenever nobody waits for the node (board/heap.py). Raises ConfigError.
     """
 
     VERSION = "0.1.0"
@@ -85,7 +86,7 @@ class Node:
         self.has_ticked = False
         self.facts = []
         self.about = {}
-        self.on_update = None
+        self.on_update = self.idle = None
         self._heartbeat_ms = config.get("heartbeat_ms", HEARTBEAT_MS)
         self.dead_ms = config.get("dead", {}).get("after_s", DEAD_S) * 1000
         self._report_ms = config.get("report_ms", REPORT_MS)
@@ -262,13 +263,22 @@ class Node:
                 while ticks_diff(ticks_ms(), begun) < pause_ms:
                     if ticks_diff(ticks_ms(), self.now) >= AWAKE_MS:
                         self._awake = 0
+                    if self.idle and not self._is_awaited():
+                        next(self.idle)
                     await sleep_ms(0 if self._awake else min(pause_ms, LATE_MS))
                     self._awake -= self._awake > 0
+                if self._awake:
+                    self._hear_peers()  # who waits for an answer goes before the tick
             else:
                 await sleep_ms(pause_ms)
             if self._begin_step():
                 self._pass_tick()
                 self._is_amid = False
+
+    def _is_awaited(self):
+        """Whether a command or a read waits here for what other nodes answer."""
+        leading = self.core.leading
+        return leading and leading.uncommitted or self.service.has_reads()
 
     def _pause_ms(self):
         if self.applied < self.core.commit:
@@ -350,6 +360,8 @@ class Node:
             self.pass_time()
             taken += 1
             if self.codec.decode(frame, m):
+                if m.kind == APPEND and self.core.silence_ms < AWAKE_MS:
+                    self._awake = AWAKE_TURNS  # too soon for a heartbeat: one read upon the other
                 if m.kind == APPEND and len(frame) == EMPTY_BYTES and self.core.hears_again(m):
                     self._answer(frame, m)
                 elif self.core.step(m):
@@ -443,13 +455,8 @@ class Node:
                 entries = core.log.slice(self.applied + 1, APPLY_BYTES, 0)
             except MemoryError:
                 entries = core.log.slice(self.applied + 1, 0, 0)  # one at a time
-            self._apply_some(entries, last)
-
-    def _apply_some(self, entries, last):
-        i = 0
-        while i < len(entries) and self.applied < last:
-            self._apply_one(self.applied + 1, entries[i])
-            i += 1
+            while entries and self.applied < last:
+                self._apply_one(self.applied + 1, entries.pop(0))
 
     def _apply_one(self, index, entry):
         if self.changes:

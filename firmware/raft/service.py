@@ -142,6 +142,10 @@ class Service:
             self._reads.remove(token)
             self.reads_wait.append((index, token[0], token[1]))
 
+    def has_reads(self):
+        """Whether any waits for its answer."""
+        return self._reads or self.reads_wait
+
     def answer_reads(self):
         """Answer the confirmed reads whose index is applied."""
         if not self.node.compaction.restored:

@@ -1,11 +1,16 @@
 """node.py on a board that is woken late: it stays awake while answers are due, as others do."""
 
 import asyncio
+import itertools
 
 import pytest
 
 import raft.node
-from tests.solo import Chip, Solo
+from raft import messages
+from tests.core.group import letter
+from tests.keys import SECRET
+from tests.sealing import codec_to
+from tests.solo import Chip, Solo, offline, put
 
 HEARTBEAT_MS = 30
 
@@ -76,3 +81,53 @@ def test_it_goes_to_sleep_in_time_however_long_a_turn_takes(node, slept, monkeyp
 
     assert slept[0] == 0 and node._awake == 0
     assert raft.node.LATE_MS in slept
+
+
+def test_a_follower_stays_awake_for_reads_and_not_for_heartbeats(monkeypatch) -> None:
+    monkeypatch.setattr(raft.node, "ticks_ms", lambda: 0)
+    node = of_three()
+    leader = codec_to(node, 2)
+
+    def is_awake_after(ms: int) -> bool:
+        node._awake = 0
+        node.core.pass_time(ms)
+        size = leader.encode(letter(messages.APPEND, 2, 1, 1))
+        node.endpoint.inbox.append(memoryview(bytearray(leader.frame(size))))
+        node._hear_peers()
+        return node._awake > 0
+
+    is_awake_after(0)  # it hears of its leader
+
+    assert [is_awake_after(ms) for ms in (50, 15, 50)] == [False, True, False]
+
+
+@pytest.mark.parametrize("waits", ["nobody", "write", "read"])
+def test_garbage_is_collected_only_while_nobody_waits(waits, monkeypatch) -> None:
+    monkeypatch.setattr(raft.node, "WAKES_LATE", True)
+    monkeypatch.setattr(raft.node, "ticks_ms", lambda: 0)  # so it never misses its followers
+    node = of_three()
+    node.core.term = 1
+    node.core._lead()
+    node._drive()
+    node.core.step(letter(messages.APPEND_REPLY, 2, 1, 1, 1))
+    assert node.core.commit == 1
+    if waits == "write":
+        node.core.propose(messages.COMMAND, put(1, 1))
+    elif waits == "read":
+        node.service.read(([], 1, None), bytes((messages.ANY,)))
+    node._drive()
+    node.idle = itertools.count()
+
+    asyncio.run(turns(node, 50))
+
+    assert (next(node.idle) > 0) == (waits == "nobody")
+
+
+def of_three():
+    """Node 1, which hears only what is put into its inbox."""
+    nodes = {str(i): {"host": "127.0.0.1", "port": 0, "client_port": 0} for i in (1, 2, 3)}
+    config = {"id": 1, "cluster": "bench", "keys": [SECRET], "nodes": nodes}
+    node = raft.node.Node(config, events=lambda what, **facts: None)
+    node.open(Chip())
+    offline(node)
+    return node

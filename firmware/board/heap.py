@@ -1,0 +1,29 @@
+"""Collects garbage while nobody waits for the node, and before the interpreter has to.
+
+A collection stops everything. But it has to come long before the heap is full: what lives long then
+lies together, and leaves room for things of some size.
+"""
+
+from raft.interpreter import LEAST_GARBAGE, collect_early, ticks_diff, ticks_ms
+
+# Garbage is estimated, for MicroPython goes through all of its heap to count it.
+DATAGRAM_BYTES = 600  # to or from a peer: mostly for its tag
+REQUEST_DATAGRAMS = 5  # a client's request and its answer leave as much as so many
+TURN_BYTES = 80  # of the event loop
+
+
+def collections(node, facts):
+    """A generator for `Node.idle`. facts: where it counts them, and keeps the longest (ms)."""
+    counted = left = 0
+    while True:
+        yield
+        datagrams = node.endpoint.sent + node.endpoint.received
+        datagrams += REQUEST_DATAGRAMS * node.service.endpoint.received
+        left -= (datagrams - counted) * DATAGRAM_BYTES + TURN_BYTES
+        counted = datagrams
+        if left <= 0:
+            begun = ticks_ms()
+            # The rest is for a write that begins just before the next one is due.
+            left = max(collect_early() // 3, LEAST_GARBAGE)
+            facts["gc"] += 1
+            facts["gc_ms"] = max(facts["gc_ms"], ticks_diff(ticks_ms(), begun))
