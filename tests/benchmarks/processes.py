@@ -28,7 +28,7 @@ WARM_UP = 200
 IN_FLIGHT = 64
 PARALLEL_WRITES = 8000
 ROUND_TRIPS = 3000
-FAIL_OVERS = 50
+FAIL_OVERS = 200  # of fewer, the 99th percentile is just the worst
 UP_S = 20.0
 VALUE = b"v" * 56
 

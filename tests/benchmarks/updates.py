@@ -62,10 +62,10 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
             for path in sorted(files):
                 transfer.bring(path)
             heap.append(board.memory.lives)
-            transfer.switch(mark)
+            switched = transfer.switch(mark)
         seconds.append((clock.now - began) / 1000)
         sent.append(transfer.bytes)
-        updating.await_trial(reached.places, 1, mark)
+        updating.await_trial(reached.places, 1, mark, switched)
 
     house.do(bring)
     return {
