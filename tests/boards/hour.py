@@ -4,8 +4,8 @@
     python -m tests.boards.hour --app everything --more-keys 22 --scarce
 
 Five clients write once a second each; again and again one of the boards is without power for a
-while; and every minute 24 new clients come at once: 29 keys of 100 bytes, which with 22 more
-are about 8 KB. Time is virtual (world.py), and one seed
+while, now and then until it needs a snapshot; and every minute 24 new clients come at once: 29 keys
+of 100 bytes, which with 22 more are about 8 KB. Time is virtual (world.py), and one seed
 decides everything. The exit status is 1 if a board has failed, its heap has grown more than once,
 its radio had too little memory left, or something that was acknowledged isn't there.
 """
@@ -36,12 +36,14 @@ FIRST_BURST_MS = 15_000
 BURSTS_MS = 60_000  # from one to the next
 CUT_MS = (20_000, 60_000)  # until the next board loses its power
 DOWN_MS = (1000, 30_000)
+LONG_DOWN_MS = 300_000  # more: by then the others have written over all that it lacks
+LONG_EVERY = 8  # power cuts, from the second one on
 HEAL_MS = 30_000  # after the last power cut
 STEP_MS = 1000
 LOOK_MS = 10_000
 ROW_MS = 300_000
-ROW = "{:>7} {:>12} {:>8} {:>9} {:>10} {:>14}"
-HEAD = ("minutes", "acknowledged", "refused", "restarts", "elections", "slowest burst")
+ROW = "{:>7} {:>12} {:>8} {:>9} {:>10} {:>10} {:>14}"
+HEAD = ("minutes", "acknowledged", "refused", "restarts", "snapshots", "elections", "slowest burst")
 
 
 class Lost(Exception):
@@ -138,6 +140,7 @@ class Hour:
             "boards.hour.acknowledged": self.acknowledged,
             "boards.hour.refused": self.refused,
             "boards.hour.restarts": self.restarts,
+            "boards.hour.snapshots": sum(watched.snapshots for watched in self.boards),
             "boards.hour.elections": sum(watched.elections for watched in self.boards),
             "boards.hour.slowest_burst_ms": self.slowest_ms,
             "boards.hour.heap_bytes": max(watched.memory.heap for watched in self.boards),
@@ -148,7 +151,8 @@ class Hour:
         minutes = f"{self.world.timeline.now / 60_000:.1f}"
         elections = sum(watched.elections for watched in self.boards)
         slowest = f"{self.slowest_ms / 1000:.1f} s"
-        counts = self.acknowledged, self.refused, self.restarts, elections
+        snapshots = sum(watched.snapshots for watched in self.boards)
+        counts = self.acknowledged, self.refused, self.restarts, snapshots, elections
         print(ROW.format(minutes, *counts, slowest), flush=True)
 
     # Power
@@ -162,6 +166,8 @@ class Hour:
         self.restarts += 1
         timeline = self.world.timeline
         back = timeline.now + self._dice.draw(*DOWN_MS)
+        if self.restarts % LONG_EVERY == 2:
+            back += LONG_DOWN_MS
         timeline.at(back, self._end_cut, watched.board)
         timeline.at(back + self._dice.draw(*CUT_MS), self._cut)
 

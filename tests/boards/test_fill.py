@@ -10,7 +10,7 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)
 
     assert found.idle - OWN <= heap.LEADER_BYTES
-    assert found.most < 112_000 - 8 * 1024
+    assert found.most <= heap.MOST_BYTES
     assert heap.names(heap.APP) <= heap.NAMES
 
 
@@ -18,4 +18,4 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
 def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     found = filled(app)  # fails if a board has no memory left
 
-    assert found.idle < found.full <= found.most < 112_000
+    assert found.idle < found.full <= found.most <= heap.MOST_BYTES

@@ -24,6 +24,8 @@ class Watched:
         self.board = board
         self.memory = Memory(0, MOST_HEAP, 0, 0)
         self.elections = 0  # that it has won
+        self.snapshots = 0  # that it has caught up by
+        self._own = 0  # index of the one that it has started with
         self._symbols = symbols
         self._line = Line(f"node {board.id}")
         self._read = 0
@@ -38,6 +40,9 @@ class Watched:
         self._read += len(said)
         for item in (*self._line.feed(said, now), *self._line.rest(now, 0)):
             self.elections += item.what == "leader"
+            if item.what == "recovered":
+                self._own = item.facts["snapshot"]
+            self.snapshots += item.what == "restored" and item.facts["index"] != self._own
             if item.kind == "traceback" or item.what in TROUBLE or "MemoryError" in item.text:
                 self._said.append(self._symbols.read(item).text)
         seen, worst = self.board.memory, self.memory

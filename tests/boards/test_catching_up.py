@@ -1,0 +1,53 @@
+"""A deployed board with the largest program and a full store comes back, while writes go on."""
+
+import pytest
+
+from host_tools import building, deploying
+from host_tools.client import Client
+from host_tools.firmware import FIRMWARE
+from tests.benchmarks.heap import MOST_BYTES
+from tests.boards import callers, deployed
+from tests.boards.fill import KEY, PROGRAMS, VALUE, fill_up
+from tests.boards.greenhouse import Greenhouse
+from tests.boards.watched import Watched
+from tests.boards.world import SCARCE_HEAP
+
+SIZE = 200  # of a value: 1,100 of them fill the ring
+AFTERWARDS = 200  # writes
+
+
+@pytest.mark.parametrize(("missed", "snapshots"), [(100, 0), (1100, 1)])
+def test_by_entries_or_by_a_snapshot(tmp_path, monkeypatch, missed, snapshots) -> None:
+    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
+    (tmp_path / "apps").symlink_to(PROGRAMS / "apps")
+    house = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, "everything")
+    symbols = deploying.built(deployed.config(house.described, 1)).symbols
+    boards = [Watched(board, symbols) for board in house.boards]
+    found = []
+
+    def write() -> None:
+        with Client(house.described.path) as client:
+            client.put("hot", bytes(SIZE))
+            away = next(board for board in house.boards if board.id != client.leader)
+            away.power_off()
+            fill_up(house.described.path)
+            for number in (1, 2, 3):  # room for what is written over
+                client.delete(KEY % number)
+            for number in range(missed + AFTERWARDS):
+                if number == missed:
+                    away.power_on()
+                client.put("hot", (b"%d" % number).ljust(SIZE))
+            callers.sleep(1000)
+            found.extend(client.local(key, away.id).value for key in ("hot", KEY % 0))
+
+    try:
+        house.do(write)
+    finally:
+        house.end()
+
+    for watched in boards:
+        watched.look()
+        assert not watched.problems, watched.last_words()
+    assert (int(found[0]), found[1]) == (missed + AFTERWARDS - 1, VALUE)
+    assert sum(watched.snapshots for watched in boards) == snapshots
+    assert max(watched.memory.most for watched in boards) <= MOST_BYTES
