@@ -11,6 +11,7 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
 
     assert found.idle - OWN <= heap.LEADER_BYTES
     assert found.most <= heap.MOST_BYTES
+    assert 109_000 < found.all < 115_000, "SCARCE_HEAP no longer leaves a board its 112,000 bytes"
     assert heap.names(heap.APP) <= heap.NAMES
 
 

@@ -34,7 +34,7 @@ NOTHING = bytes(4)
 
 # The same with 112,000 bytes for the board, as many as its heap has that has grown once. That would
 # grow again, and take what the radio needs: here who wants more, in one piece, finds no memory.
-SCARCE_HEAP = "191k"
+SCARCE_HEAP = "194k"
 
 RESET_MS = 1000  # until a board goes on that has reset itself
 PATIENCE_S = 60.0  # for a board that computes
@@ -127,6 +127,7 @@ class Board:
         self._lives = 0
         self._boxes: dict[int, Box] = {}
         self._wanted = 0  # sockets that it waits for, a bit each
+        self._unread_at = -1  # when it last began to wait for what was there already
         self._name = ""  # that it looks up
         self._turn = 0  # of whose wake-ups only the latest counts
         self._process: subprocess.Popen[bytes] | None = None
@@ -223,7 +224,9 @@ class Board:
                     self._turn += 1
                     self._wake_at(most)
                     if self._readable():
-                        self.look()
+                        # Time passes for one that leaves it unread, too: else the world stands.
+                        self._wake_at(max(self.world.timeline.now, self._unread_at + 1))
+                        self._unread_at = self.world.timeline.now
                     return
                 self._reply(self._readable().to_bytes(4, "little"))
             elif what == BIND:
