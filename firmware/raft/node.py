@@ -60,10 +60,6 @@ class Node:
 
     VERSION = "0.1.0"
 
-    # Here, for most nodes never have others
-    _failure = None
-    _is_stopped = False
-
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
         if found is None:
@@ -95,6 +91,8 @@ class Node:
         self._is_amid = False  # a step has begun, and not ended
         self._awake = 0  # turns for which it doesn't go to sleep
         self._tasks = []
+        self._failure = None  # has its place now: there may be no memory for that then
+        self._is_stopped = False
 
     def open(self, partition, memory=None):
         """Read the flash log, and open the sockets.
@@ -106,7 +104,7 @@ class Node:
         from raft.recovery import check_room, identify, tell  # here: a board unloads it
 
         config, keys, peers = self._given
-        self._given = None  # type: ignore[assignment] # some heap
+        del self._given  # some heap
         dead = config.get("dead", {})
         self.draw = interpreter.draw
         self.store = Store(partition, self.id)
@@ -434,6 +432,8 @@ class Node:
             self._send_one(m)
 
     def _send_one(self, m):
+        if SMALL_HEAP and m.kind == messages.SNAPSHOT:
+            m.data = self.store.see_snapshot(m.offset)  # see `Sending._send_pieces`
         address = self.addresses.get(m.dst)
         n = self.codec.encode(m) if address else 0
         if n:

@@ -9,6 +9,7 @@
 A rejection leads back to PROBE, an acceptance to REPLICATE.
 """
 
+from raft.interpreter import SMALL_HEAP
 from raft.messages import MAX_NUMBER
 
 PROBE = 0
@@ -19,7 +20,9 @@ STATES = ("probe", "replicate", "snapshot")
 # Appends with entries that may wait for their answers: as many as fit into the receiver's
 # buffer (messages.BUFFER_BYTES). An ESP32's socket would keep six datagrams.
 MAX_IN_FLIGHT = 2
-WINDOW_BYTES = 1536  # of a snapshot: three pieces (messages.MAX_PIECE) fit into that buffer too
+# Of a snapshot: three pieces (messages.MAX_PIECE) fit into that buffer too. But each takes as much
+# of the receiver's heap until it is written.
+WINDOW_BYTES = 512 if SMALL_HEAP else 1536
 
 
 class Progress:

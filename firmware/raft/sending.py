@@ -198,7 +198,10 @@ class Sending(Reads):
             m.offset = peer.offset
             m.size = snapshot.size
             m.crc = snapshot.crc
-            m.data = self.log.store.read_snapshot(peer.offset)
-            peer.offset += len(m.data)
+            if SMALL_HEAP:  # it may have no room for a copy: the driver reads it as it leaves
+                peer.offset += len(self.log.store.see_snapshot(peer.offset))
+            else:
+                m.data = self.log.store.read_snapshot(peer.offset)
+                peer.offset += len(m.data)
             sent = True
         return sent

@@ -165,6 +165,17 @@ def test_where_short_ones_found_no_room_for_a_moment_nothing_has_failed() -> Non
     assert endpoint.receive_from(1200) == (bytes(32), ("127.0.0.1", 1))
 
 
+def test_to_fail_a_node_needs_no_larger_table_of_attributes() -> None:
+    node = node_that_leads(Told())
+    node.endpoint.close()
+    node._clients.close()
+    before = len(node.__dict__)
+
+    node.failed("peers", MemoryError())
+
+    assert node._is_stopped and len(node.__dict__) == before
+
+
 class Guest:
     """Who may write. number: of the credential."""
 
