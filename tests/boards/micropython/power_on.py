@@ -43,6 +43,7 @@ ENTRY = "<2sBBII16sI"  # magic, type, subtype, offset, bytes, label, flags
 ENTRY_BYTES = 32
 MAGIC = b"\xaa\x50"
 PIECE_BYTES = 64
+NAMES_AT_ONCE = 32  # between two collections: else they lie all over the heap, and cut it up
 TABLE_LEAST = 4096  # bytes that a new table of names takes
 FILES = (Partition.TYPE_DATA, 0x82)  # the type and subtype of `vfs`
 
@@ -448,13 +449,17 @@ def start_anew():
 def know_names():
     """Let the names that an ESP32 has in its ROM take nothing of the program's heap."""
     with open(PROJECT + "/host_tools/linker/names.txt") as f:
-        for line in f:
+        for number, line in enumerate(f):
+            if number % NAMES_AT_ONCE == 0:
+                gc.collect()
             getattr(None, line.strip(), None)
     # The table of names doubles when it is full, and is larger here than on a board: by some KB.
     # Whether that comes while the board runs must not depend on how many names there are here.
     spare = 0
     before = after = gc.mem_alloc()
     while after - before < TABLE_LEAST:
+        if spare % NAMES_AT_ONCE == 0:
+            gc.collect()
         before = gc.mem_alloc()
         getattr(None, "spare-%d" % spare, None)
         after = gc.mem_alloc()
