@@ -20,6 +20,7 @@ from raft.kv import KeyValue
 from raft.log import Log
 from raft.machines import Machines
 from raft.messages import APPEND, EMPTY_BYTES, Codec, Message
+from raft.ring import Snapshot
 from raft.seal import Key, Seal
 from raft.sector import Reader
 from raft.sending import OTHERS_PACE_MS
@@ -491,5 +492,7 @@ def forget_start():  # noqa: F811
         Machines, KeyValue, Teller, Ready, Reader,
     ):  # fmt: skip
         made.__init__ = None  # type: ignore[assignment, method-assign]
-    Node.open = None  # type: ignore[assignment, method-assign]
+    Node.open = Snapshot.copy = None  # type: ignore[assignment, method-assign]
+    Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
+    Sessions.max_bytes = Machines.max_bytes = None  # type: ignore[assignment, method-assign]
     forget_start = None  # type: ignore[assignment]

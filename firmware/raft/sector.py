@@ -65,7 +65,7 @@ NONE = 0x3FFFFFFF  # in place of an index: there is none
 _MAGIC = b"RAFT"
 _RESIDUE = 0x2144DF1C  # CRC-32 of anything followed by its own CRC-32
 LOOK_BYTES = 128  # that are compared at a time
-BLANK = b"\xff" * LOOK_BYTES
+BLANK = b"\xff"
 
 
 def record_bytes(data_bytes):
@@ -165,7 +165,7 @@ class Reader:
         while at < SECTOR_BYTES:
             size = min(LOOK_BYTES, SECTOR_BYTES - at)
             i = self.see(at, size)
-            if self.view[i : i + size] != BLANK[:size]:
+            if self.view[i : i + size] != BLANK * size:
                 return False
             at += size
         return True

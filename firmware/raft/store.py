@@ -379,9 +379,10 @@ class Store(Ring):
         return seen == data
 
     def _is_blank(self, sector):
+        blank = BLANK * len(self._seen)  # takes heap only meanwhile
         for at in range(0, SECTOR_BYTES, LOOK_BYTES):
             self._device.readblocks(sector, self._seen, at)
-            if self._seen != BLANK:
+            if self._seen != blank:
                 return False
         return True
 
