@@ -78,7 +78,8 @@ class Following(Voting):
             return False
         if m.index != log.last or m.log_term != log.last_term or m.commit != self.commit:
             return False
-        if log.durable != log.last or self.doubt or self._is_unsaved() or self._is_new:
+        is_unwritten = log.durable != log.last or log.installed  # a snapshot counts in both
+        if is_unwritten or self.doubt or self._is_unsaved() or self._is_new:
             return False
         self._elapsed = self.silence_ms = 0
         self._told_commit = m.commit

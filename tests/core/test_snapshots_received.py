@@ -41,6 +41,20 @@ def receive(node: Member, data: bytes) -> None:
         node.hear(SNAPSHOT, 2, 5, 3, 1, piece=piece)
 
 
+def test_a_heartbeat_behind_the_last_piece_is_not_answered_before_that_is_durable() -> None:
+    (piece,) = pieces(snapshot_of(entries(1, 1, 1, 1), 100))
+    node = follower()
+    last = letter(SNAPSHOT, 2, 1, 5, 3, 1)
+    last.offset, last.size, last.crc, last.data = piece
+    beat = letter(APPEND, 2, 1, 5, 3, 1, commit=3)
+
+    node.core.step(last)
+    assert node.log.installed and not node.core.hears_again(beat)
+
+    node.hear(APPEND, 2, 5, 3, 1, commit=3)
+    assert node.core.hears_again(beat)
+
+
 # Losses
 
 
