@@ -14,7 +14,7 @@ APP = "shared_settings"
 LEADER_BYTES = 88_000
 MOST_BYTES = 102_000  # with any of the programs and a full store: 10 KB below what there is
 NAMES = 299  # with one more, their table takes another 2.4 KB of heap
-STEP_KB = 1  # by which a heap is made smaller until nodes fail in it
+STEP_KB = 4  # by which a heap is made smaller until nodes fail in it
 
 
 def measure() -> dict[str, float]:
