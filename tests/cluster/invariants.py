@@ -331,6 +331,8 @@ class Life:
                 watch.rotten.add(node.id)
             else:
                 self.disk = disk.found(node.store, write)
+                if write:
+                    self._forget_unwritten(self.disk.term + 1)
         except AssertionError as e:
             raise Violation("node %d has lost or made up something: %s" % (node.id, e)) from e
         if not node.core.doubt:
@@ -357,6 +359,16 @@ class Life:
         self._read, self.core.read = self.core.read, self._watched_read
         self._confirmed, node.service.confirmed = node.service.confirmed, self._watched_confirmed
         watch.lives.append(self)
+
+    def _forget_unwritten(self, term: int) -> None:
+        """The only voter leads at once, in RAM. If its power fails before that term is durable,
+        and nobody has heard of it, it never has."""
+        watch = self.watch
+        is_alone = list(self.core.members.voters) == [self.core.node]
+        if is_alone and watch.leaders.get(term) == self.core.node and term not in watch.rounds:
+            del watch.leaders[term]
+            for key in [key for key in watch.contents if key[1] == term]:
+                del watch.contents[key]
 
     def _remains(self) -> Model:
         """What is left on a flash that has lost something and says so."""
