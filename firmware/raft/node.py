@@ -359,11 +359,13 @@ class Node:
             self.pass_time()
             taken += 1
             if self.codec.decode(frame, m):
-                if m.kind == APPEND and self.core.silence_ms < AWAKE_MS:
-                    self._awake = AWAKE_TURNS  # too soon for a heartbeat: one read upon the other
-                if m.kind == APPEND and len(frame) == EMPTY_BYTES and self.core.hears_again(m):
-                    self._answer(frame, m)
-                elif self.core.step(m):
+                if m.kind == APPEND:
+                    if self.core.silence_ms < AWAKE_MS:
+                        self._awake = AWAKE_TURNS  # too soon for a heartbeat: read upon read
+                    if len(frame) == EMPTY_BYTES and self.core.hears_again(m):
+                        self._answer(frame, m)
+                        continue
+                if self.core.step(m) or self.applied < self.core.commit:
                     is_stirred = True
                     if hurries and self._has_answer() and self.endpoint.is_empty():
                         break  # what is left in the socket comes next
@@ -373,7 +375,6 @@ class Node:
                 if self.codec.stranger:
                     self.greeter.meet(self.codec.stranger)
                     self.codec.stranger = 0
-
         return is_stirred or self.applied < self.core.commit
 
     def _has_answer(self):

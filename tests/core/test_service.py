@@ -2,13 +2,27 @@
 
 from raft import access, requests, sessions
 from raft.calling import Caller
-from raft.messages import ANY, APPEND, NOT_LEADER, OK, OUT, READ, REFUSED, WRITE
+from raft.messages import (
+    ANY,
+    APPEND,
+    APPEND_REPLY,
+    COMMAND,
+    NOT_LEADER,
+    OK,
+    OUT,
+    PRE_VOTE_REPLY,
+    READ,
+    REFUSED,
+    VOTE_REPLY,
+    WRITE,
+)
 from raft.node import Node
+from raft.sending import STREAM
 from tests.core.group import CLUSTER, letter
 from tests.flash import RamFlash
 from tests.keys import SECRET
-from tests.sealing import caller_of
-from tests.solo import SECTORS, Solo, offline
+from tests.sealing import caller_of, codec_to
+from tests.solo import SECTORS, Solo, Wire, offline
 
 PORTABLE = True
 
@@ -31,13 +45,50 @@ class Clients:
         self.answers.append(bytes(data))
 
 
-def test_who_waits_for_a_read_at_a_node_that_is_out_is_sent_elsewhere() -> None:
+class Apart(Wire):
+    """A socket of which each datagram is read by itself."""
+
+    def is_empty(self) -> bool:
+        return True
+
+
+def second_of_three() -> Node:
     place = {"host": "127.0.0.1", "port": 0, "client_port": 0}
     nodes = {node: place for node in "123"}
     config = {"id": 2, "cluster": CLUSTER, "keys": [SECRET], "nodes": nodes}
     node = Node(config, events=lambda what, **facts: None)
     node.open(RamFlash(SECTORS))
     offline(node)
+    return node
+
+
+def test_a_command_is_applied_before_the_answers_beyond_a_majority_are_read() -> None:
+    node = second_of_three()
+    node.endpoint = Apart()
+    core, inbox = node.core, node.endpoint.inbox
+    codecs = [codec_to(node, peer) for peer in (1, 3)]
+
+    def both_say(kind: int, index: int) -> None:
+        for codec in codecs:
+            n = codec.encode(letter(kind, codec.node, 2, 1, index))
+            inbox.append(memoryview(bytearray(codec.frame(n))))
+        node._hear_peers()
+
+    core.tick(1000)
+    node._drive()
+    both_say(PRE_VOTE_REPLY, 1)
+    both_say(VOTE_REPLY, 1)
+    for _ in range(STREAM + 3):  # also once the news of commits is held back
+        both_say(APPEND_REPLY, core.log.last)
+
+        assert node.applied == core.log.last and len(inbox) == 1
+        node._hear_peers()
+        core.propose(COMMAND, b"")
+        node._drive()
+
+
+def test_who_waits_for_a_read_at_a_node_that_is_out_is_sent_elsewhere() -> None:
+    node = second_of_three()
     clients = node.service.endpoint = Clients()
     client = caller_of(node)
     node.core.step(letter(APPEND, 1, 2, 1))
