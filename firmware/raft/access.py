@@ -205,12 +205,13 @@ class Gate:
         through.used = self._clock
         if is_too_often:
             return TOO_OFTEN, request, b"", guest
-        payload = memoryview(bytearray(frame[REQUEST_BYTES:trailer]))
+        payload = frame[REQUEST_BYTES:trailer]
         if is_hidden:
+            payload = memoryview(bytearray(payload))
             start, end = known.cipher.reveal(payload, 0, len(payload))
             if not start:
                 return None
-            payload = payload[start:end]
+            payload = bytes(payload[start:end])
         return kind, request, payload, guest
 
     def _credential(self, key, number, role, frame, now):

@@ -8,6 +8,7 @@ serve(endpoint, handle): see there.
 HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that takes room there, and
 has a bound, has a lower one; what is linked for a kind of board without PSRAM takes it for granted.
 WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a task stays awake.
+IS_CPYTHON: for the few places where another way is faster there; a board gets none of them.
 JOINS_DATAGRAMS: whether `read_into` may give several datagrams in one piece.
 MAX_EMPTY: empty datagrams in a row that a socket may give without being closed: more than can wait
 in one.
@@ -96,6 +97,7 @@ if sys.implementation.name == "micropython":
 
         return aes(key, 2, iv)
 
+    IS_CPYTHON = False
     JOINS_DATAGRAMS = True
     MAX_EMPTY = 8 if sys.platform == "esp32" else 512
     NAME = "MicroPython %d.%d.%d" % sys.implementation.version[:3]
@@ -186,6 +188,7 @@ else:
         def decrypt(self, text, to):
             to[:] = self._cipher.decryptor().update(bytes(text))
 
+    IS_CPYTHON = True
     JOINS_DATAGRAMS = False
     MAX_EMPTY = 512
     NAME = "CPython %d.%d.%d" % sys.version_info[:3]

@@ -30,7 +30,7 @@ class Log:
         self.last = store.last
         self.last_term = store.last_term
         self.durable = store.last  # the highest index that would survive a power cut
-        self._ram_bytes = ram_bytes
+        self.ram_bytes = ram_bytes
         self._used = 0
         self._pending = 0  # bytes of records on their way to the flash
         self._first = self.last + 1  # index of _entries[0]
@@ -64,10 +64,10 @@ class Log:
         It is the first chunk of the snapshot: see `compaction.py`.
         """
         store = self.store
-        data = store.read_snapshot(0)
+        data = bytes(store.see_snapshot(0))
         size = 2 + (data[0] | data[1] << 8)
         while len(data) < size:
-            data += store.read_snapshot(len(data))
+            data += store.see_snapshot(len(data))
         return struct.unpack_from("<I", data, 2)[0], data[6:size]
 
     def term(self, index):
@@ -223,12 +223,12 @@ class Log:
         self._pending = 0
         self.chunks.clear()
         self.installed = None
-        if self._used <= self._ram_bytes:
+        if self._used <= self.ram_bytes:
             return
         # Down to three quarters, so that the list is moved now and then, not at each entry.
         drop = 0
         most = commit + 1 - self._first
-        while drop < most and self._used > self._ram_bytes * 3 // 4:
+        while drop < most and self._used > self.ram_bytes * 3 // 4:
             self._used -= ENTRY_RAM_BYTES + len(self._entries[drop][2])
             drop += 1
         del self._entries[:drop]

@@ -84,7 +84,7 @@ MicroPython: no allocation, and 34 years of one entry a second.
 
 from struct import pack_into, unpack_from
 
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.members import is_valid
 from raft.seal import SEAL_BYTES, TAG_BYTES, number
 
@@ -330,11 +330,14 @@ def parse(buf, m, start, end):
     kind = m.kind = buf[1] & ~HIDDEN
     m.src = buf[2]
     m.dst = buf[3]
-    m.term = number(buf, 8)
-    m.index = number(buf, 12)
-    m.log_term = number(buf, 16)
-    m.commit = number(buf, 20)
-    m.ctx = number(buf, 24)
+    if IS_CPYTHON:  # a tuple costs less than a call
+        m.term, m.index, m.log_term, m.commit, m.ctx = unpack_from("<5I", buf, 8)
+    else:
+        m.term = number(buf, 8)
+        m.index = number(buf, 12)
+        m.log_term = number(buf, 16)
+        m.commit = number(buf, 20)
+        m.ctx = number(buf, 24)
     if kind < PRE_VOTE or kind > OUT or m.term == 0:
         return False
     if (m.term | m.index | m.log_term | m.commit | m.ctx) > MAX_NUMBER:

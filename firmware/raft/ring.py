@@ -196,7 +196,7 @@ class Ring:
                     # No more than that: all entries of a sector would fill a small heap.
                     if index == start or index == start + len(found) and size <= room:
                         room -= size + AROUND_BYTES
-                        found.append((term, kind, reader.data(at, size)))
+                        found.append((term, kind, bytes(reader.data_view(at, size))))
                 behind = index + 1
             at = reader.next(at)
         return behind if at >= end else 0

@@ -27,7 +27,7 @@ from binascii import unhexlify
 from hashlib import sha256
 from struct import unpack_from
 
-from raft.interpreter import forget
+from raft.interpreter import IS_CPYTHON, forget
 
 KEY_BYTES = 32
 TAG_BYTES = 16
@@ -57,14 +57,22 @@ class Mac:
         ones = int.from_bytes(b"\1" * _BLOCK, "big")
         self.inner = (block ^ ones * _INNER).to_bytes(_BLOCK, "big")
         self.outer = (block ^ ones * _OUTER).to_bytes(_BLOCK, "big")
+        if IS_CPYTHON:  # it can copy a hash, and does so sooner than it begins one
+            self._begun: tuple = sha256(self.inner), sha256(self.outer)
 
     def digest(self, before, view):
         """The 32 bytes for what `before` and `view` are together."""
-        return _hmac(self, before, view)
+        made = self._begun[0].copy() if IS_CPYTHON else sha256(self.inner)
+        made.update(before)
+        made.update(view)
+        digest = made.digest()
+        made = self._begun[1].copy() if IS_CPYTHON else sha256(self.outer)
+        made.update(digest)
+        return made.digest()
 
     def derive(self, purpose):
         """Another key."""
-        return _hmac(self, b"", purpose)
+        return self.digest(b"", purpose)
 
     def is_sealed(self, before, frame, n):
         """Whether the tag at the end of `frame` (n bytes) is the one that belongs there."""
@@ -76,19 +84,9 @@ class Mac:
 # heap (py/objfun.c), as do slices; so these are small, and there are few of those.
 
 
-def _hmac(mac, before, view):
-    made = sha256(mac.inner)
-    made.update(before)
-    made.update(view)
-    digest = made.digest()
-    made = sha256(mac.outer)
-    made.update(digest)
-    return made.digest()
-
-
 def _is_sealed(mac, before, frame, tag):
     """Whether the tag from `tag` on in `frame` (memoryview) belongs to what is before it."""
-    digest = _hmac(mac, before, frame[:tag])
+    digest = mac.digest(before, frame[:tag])
     return is_same(digest, frame, tag)
 
 
@@ -172,7 +170,7 @@ class Session(Window):
         self.sent += 1
         struct.pack_into("<I", buf, n, self.sent)
         n += 4
-        tag = _hmac(self._mac, self._before, view[:n])
+        tag = self._mac.digest(self._before, view[:n])
         struct.pack_into(_TAG, buf, n, tag)
         return n + TAG_BYTES
 
@@ -198,7 +196,7 @@ class Session(Window):
 
     def was_there(self, frame, n):
         """Whether the number of what can't be opened is one that isn't new."""
-        return not self.is_new(struct.unpack_from("<I", frame, n - SEAL_BYTES)[0])
+        return not self.is_new(number(frame, n - SEAL_BYTES))
 
     def reveal(self, frame, start, end):
         """As Cipher.reveal. A peer may hide what it sends although this node doesn't."""

@@ -39,7 +39,7 @@ kind 2 the entries behind the snapshot go on from it, with one of kind 3 the log
 import struct
 from binascii import crc32
 
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 
 SECTOR_BYTES = 4096
 HEADER_BYTES = 48
@@ -64,7 +64,7 @@ NONE = 0x3FFFFFFF  # in place of an index: there is none
 
 _MAGIC = b"RAFT"
 _RESIDUE = 0x2144DF1C  # CRC-32 of anything followed by its own CRC-32
-LOOK_BYTES = 128  # that are compared at a time
+LOOK_BYTES = 1024 if IS_CPYTHON else 128  # that are compared at a time
 BLANK = b"\xff"
 
 
@@ -136,16 +136,12 @@ class Reader:
                 return offset
         return None
 
-    def data(self, at, size):
-        """The `size` bytes of data of the sound record at `at`."""
-        return bytes(self.data_view(at, size))
-
     def data_bytes(self, at):
-        """How many there are of the record at `at`, which is sound."""
+        """How many bytes of data the sound record at `at` has."""
         return self._data_bytes(self.see(at, RECORD_BYTES))
 
     def data_view(self, at, size):
-        """The same as a memoryview, valid until something else is read."""
+        """These `size` bytes as a memoryview, valid until something else is read."""
         start = self.see(at, RECORD_BYTES + size) + 12
         return self.view[start : start + size]
 

@@ -90,11 +90,10 @@ class Service:
             why = Refused("the credential's role is %s, and this needs %s" % roles)
             self.refuse(client, why)
         elif kind == messages.WRITE:
-            self._write(client, bytes(payload))
+            self._write(client, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
             self._tell(client, kind)
         else:
-            payload = bytes(payload)
             self._has_begun = True
             if kind == messages.READ:
                 self.read(client, payload)

@@ -39,7 +39,11 @@ from host_tools.linker.program import Program
 
 __all__ = ["LinkError", "Linked", "firmware_names", "link"]
 
-MICROPYTHON = {"sys.implementation.name": "micropython", "TYPE_CHECKING": False}
+MICROPYTHON = {
+    "sys.implementation.name": "micropython",
+    "IS_CPYTHON": False,
+    "TYPE_CHECKING": False,
+}
 
 
 @dataclass(frozen=True)

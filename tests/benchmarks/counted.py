@@ -23,7 +23,7 @@ UNSEALED = "RAFT_BENCH_UNSEALED"
 
 
 def crc(mac: object, before: bytes, view: bytes | memoryview) -> bytes:
-    """In place of `seal._hmac`."""
+    """In place of `seal.Mac.digest`."""
     return crc32(view).to_bytes(4, "little") * 8
 
 
@@ -35,7 +35,7 @@ def is_same(digest: bytes, frame: bytes | memoryview, tag: int) -> bool:
 def unseal() -> None:
     from raft import seal
 
-    seal._hmac = crc
+    seal.Mac.digest = crc
     seal.is_same = is_same
 
 

@@ -28,7 +28,10 @@ WRITES = 50  # to each cluster in each of them
 @contextmanager
 def unsealed() -> Iterator[None]:
     """What this process sends and takes has a CRC in place of the seal."""
-    with mock.patch.multiple("raft.seal", _hmac=counted.crc, is_same=counted.is_same):
+    with (
+        mock.patch("raft.seal.Mac.digest", counted.crc),
+        mock.patch("raft.seal.is_same", counted.is_same),
+    ):
         yield
 
 

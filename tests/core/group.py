@@ -157,7 +157,7 @@ class Member:
         self.voters = voters
         self.flash = RamFlash(sectors)
         self._draw = draw
-        self._ram_bytes = ram_bytes
+        self.ram_bytes = ram_bytes
         if terms or term:
             Store(self.flash, node).append(True, term or terms[-1], vote, 1, entries(1, *terms))
         self.start()
@@ -166,7 +166,7 @@ class Member:
         """Power on: all that it knows is what its flash holds."""
         self.flash = self.flash.copy()
         self.store = Store(self.flash, self.node)
-        self.log = Log(self.store, self._ram_bytes)
+        self.log = Log(self.store, self.ram_bytes)
         self.core = Core(
             self.node, founders(self.voters), self.log, self.store.term, self.store.vote,
             self._draw, doubt=self.store.doubt, **self._options,

@@ -255,6 +255,8 @@ def main():
     for _ in range(ROUNDS):
         turns.append(turn_us())
         for name, kind, options in FIGURES:
+            bench = None
+            gc.collect()  # the next chip needs the last one's piece of heap
             bench = kind(*options)
             times[name].append(run_us(bench) / bench.each)
             taken[name] = garbage(bench) / bench.each
