@@ -18,7 +18,6 @@ class Reconfiguring(Sending):
 
     def __init__(self, core):
         super().__init__(core)
-        self.successor = 0
         self.uncommitted = 0
         self._handing_since = 0
 

@@ -30,9 +30,10 @@ class Sending(Reads):
     def __init__(self, core):
         super().__init__(core)
         self.others_wait = False
+        self.successor = 0
         self._voters = self._others = ()  # of the peers: `peers` has the interpreter's order
         self._turn = 0  # of the others: who was sent to last
-        self._sent_at = 0  # when the last heartbeat left
+        self._sent_at = 0  # when the last heartbeat left, or what stands for one
         self._moved_at = 0  # when the commit index moved last
         self._stream = 0  # commands in a row that came just after a commit; at most STREAM
         self._more = False  # there may be entries to send
@@ -49,12 +50,27 @@ class Sending(Reads):
         for node in self._voters:
             used = self._send_round_to(self.peers[node]) or used
         self._first = None
+        if self._sent_at != self.clock and self._stands_for_heartbeat():
+            self._sent_at = self.clock
         self._must_send = self._news = self._held_news = self._more = False
         if used:
             self.round += 1
         elif self._reads and not self._voters:
             self.round += 1
             self._confirm_reads()
+
+    def _stands_for_heartbeat(self):
+        """Whether this round has asked all voters for an answer, and none of them lacks anything.
+
+        Leases are renewed with heartbeats, and a successor is told again: those need their own.
+        """
+        last = self.log.last
+        if self._gives_leases or self.successor or not (self._must_send or self.log.durable < last):
+            return False
+        for peer in self.peers.values():  # noqa: SIM110 - a generator takes heap
+            if peer.next <= last and peer.votes:
+                return False
+        return True
 
     def _follows_commit(self):
         """A command has come: does one come upon the other?"""
