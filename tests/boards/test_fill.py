@@ -2,8 +2,11 @@
 
 import pytest
 
+from host_tools import building
+from host_tools.firmware import FIRMWARE
 from tests.benchmarks import heap
-from tests.boards.fill import OWN, filled
+from tests.boards import deployed
+from tests.boards.fill import NODES, OWN, PROGRAMS, filled
 
 
 def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
@@ -20,3 +23,10 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     found = filled(app)  # fails if a board has no memory left
 
     assert found.idle < found.full <= found.most <= heap.MOST_BYTES
+
+
+def test_the_largest_program_leaves_the_usual_room_for_keys(tmp_path, monkeypatch):
+    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
+    described = deployed.cluster(tmp_path, NODES, deployed.settings_of("everything"))
+
+    assert deployed.config(described, 1)["room_kb"] == building.USUAL_ROOM_KB
