@@ -36,7 +36,7 @@ def main():
     system.write_to_reader()
     system.stop_on_signals()
     import raft.node
-    from host_tools.desktop.leaving import DeskNode
+    from host_tools.desktop.node import DeskNode
 
     raft.node.Node = viewed.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"), firmware + "/apps")

@@ -1,9 +1,13 @@
-"""A node on a desk: told to end by a signal, it lets another one lead first."""
+"""A node on a desk: it has RAM to spare; told to end by a signal, it lets another lead first."""
 
 import asyncio
 
 from host_tools.desktop import system
+from raft.interpreter import SMALL_HEAP
 from raft.node import Node
+
+# Of the newest entries: those of 64 writes in flight, and as many before, for who is a round behind
+LOG_RAM_BYTES = 24 * 1024
 
 
 class DeskNode(Node):
@@ -12,6 +16,8 @@ class DeskNode(Node):
     _is_told = False
 
     async def serve(self):
+        if not SMALL_HEAP:
+            self.core.log.ram_bytes = LOG_RAM_BYTES
         watch = asyncio.create_task(self._leave_when_told())
         try:
             await super().serve()
