@@ -1,6 +1,7 @@
 """Flash in a file, with the semantics of NOR flash."""
 
 import os
+import sys
 import time
 
 from host_tools.desktop.system import sync
@@ -12,8 +13,35 @@ ERASE_MS = (45, 300)
 
 # Ready: for what its chip does, a board needs no memory
 _ERASED = b"\xff" * BLOCK_BYTES
-_old = bytearray(PAGE_BYTES)
 _INIT, _DEINIT, _SYNC, _BLOCK_COUNT, _BLOCK_SIZE, _ERASE = 1, 2, 3, 4, 5, 6
+
+if sys.implementation.name == "micropython":
+    _old = bytearray(PAGE_BYTES)
+
+    def _read_at(file, buf, at):
+        file.seek(at)
+        return file.readinto(buf)
+
+    def _write_at(file, buf, at):
+        file.seek(at)
+        return file.write(buf)
+
+    def _is_erased(file, length, at):
+        for done in range(0, length, PAGE_BYTES):
+            old = memoryview(_old)[: min(length - done, PAGE_BYTES)]
+            if old != memoryview(_ERASED)[: _read_at(file, old, at + done)]:
+                return False
+        return True
+else:  # one system call each: a write waits for all of them
+
+    def _read_at(file, buf, at):
+        return os.preadv(file.fileno(), (buf,), at)
+
+    def _write_at(file, buf, at):
+        return os.pwrite(file.fileno(), buf, at)
+
+    def _is_erased(file, length, at):
+        return os.pread(file.fileno(), length, at) == b"\xff" * length
 
 
 class Flash:
@@ -63,7 +91,8 @@ class Flash:
             for erased in range(block, block + (len(buf) + BLOCK_BYTES - 1) // BLOCK_BYTES):
                 self.ioctl(_ERASE, erased)
         at = self._at(block, offset or 0, len(buf))
-        self._check_erased(at, len(buf))
+        if not _is_erased(self._file, len(buf), self.start + at):
+            self._complain(at, bytearray(len(buf)))
         self._write(at, buf, PAGE_BYTES, PAGE_MS)
 
     def close(self):
@@ -78,16 +107,8 @@ class Flash:
             )
         return at
 
-    def _check_erased(self, at, length):
-        end = at + length
-        while at < end:
-            old = memoryview(_old)[: min(end - at, PAGE_BYTES)]
-            self._read(at, old)
-            if old != memoryview(_ERASED)[: len(old)]:
-                self._complain(at, old)
-            at += len(old)
-
     def _complain(self, at, old):
+        self._read(at, old)
         i = next(i for i in range(len(old)) if old[i] != 0xFF)
         raise OSError(
             "programmed onto bytes that are not erased: offset 0x%x (block %d, byte %d) "
@@ -95,8 +116,7 @@ class Flash:
         )
 
     def _read(self, at, buf):
-        self._file.seek(self.start + at)
-        if self._file.readinto(buf) != len(buf):
+        if _read_at(self._file, buf, self.start + at) != len(buf):
             raise OSError("%s has become shorter" % self.path)
 
     def _write(self, at, buf, step, step_ms):
@@ -119,8 +139,7 @@ class Flash:
         self._put(at, new)
 
     def _put(self, at, buf):
-        self._file.seek(self.start + at)
-        if self._file.write(buf) != len(buf):
+        if _write_at(self._file, buf, self.start + at) != len(buf):
             raise OSError("%s: the disk is full" % self.path)
 
 

@@ -79,6 +79,26 @@ def test_programming_what_is_not_erased_says_where_and_changes_nothing() -> None
         flash.close()
 
 
+def test_a_long_program_is_checked_to_its_last_byte() -> None:
+    with Chip() as path:
+        flash = Flash(path)
+        flash.writeblocks(0, b"\xfe", 600)
+
+        assert "byte 600" in str(raises(OSError, flash.writeblocks, 0, bytes(601), 0))
+        flash.writeblocks(0, bytes(600), 0)
+        flash.close()
+
+
+def test_a_file_that_was_cut_short_is_neither_read_nor_programmed() -> None:
+    with Chip() as path:
+        flash = Flash(path)
+        open(path, "wb").close()
+
+        assert "shorter" in str(raises(OSError, flash.writeblocks, 1, b"a", 0))
+        assert "shorter" in str(raises(OSError, flash.readblocks, 1, bytearray(1), 0))
+        flash.close()
+
+
 def test_erasing_sets_one_sector_and_no_other() -> None:
     with Chip(bytes(BLOCKS * BLOCK_BYTES)) as path:
         flash = Flash(path)
