@@ -16,7 +16,7 @@ import asyncio
 import math
 import os
 import time
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Iterable
 from functools import partial
 from typing import Any
 
@@ -71,15 +71,15 @@ class AsyncClient(HasExchange):
         own = asking.connect()
         own.setblocking(False)
         self._asks.open(own)
-        self._transport, _ = await self._loop.create_datagram_endpoint(
-            lambda: _Ear(self._hear), sock=own
-        )
+        # No transport of asyncio's: that takes 256 KB for each datagram, and reads one a turn.
+        self._loop.add_reader(own, self._hear)
         return self
 
     async def __aexit__(self, *exc_info: object) -> None:
         """What is still asked ends as if its time were over."""
+        if self._asks.socket.fileno() >= 0:
+            self._loop.remove_reader(self._asks.socket)
         self._asks.close()
-        self._transport.close()
         self._set_timer()
 
     async def put(self, key: str | bytes, value: bytes) -> None:
@@ -143,8 +143,8 @@ class AsyncClient(HasExchange):
     async def recover(self, node: int, survivors: Iterable[int]) -> None:
         await self._run(calls.recover(self._asks, node, survivors))
 
-    async def _command(self, payload: bytes) -> bytes:
-        return await self._run(self._turns.command(payload))
+    def _command(self, payload: bytes) -> Awaitable[bytes]:
+        return self._run(self._turns.command(payload))
 
     # Waiting: one future for each call, and one timer for all of them
 
@@ -189,14 +189,14 @@ class AsyncClient(HasExchange):
         self._asks.go_on()
         self._set_timer()
 
-    def _hear(self, data: bytes, sender: tuple[str, int]) -> None:
-        self._asks.hear(data, sender)
-        # The loop itself reads but one each time that it looks round, which takes longer.
-        for _ in range(self._asks.under_way()):
+    def _hear(self) -> None:
+        asks = self._asks
+        for _ in range(asks.under_way() or 1):
             try:
-                self._asks.hear(*self._asks.socket.recvfrom(messages.MAX_DATAGRAM + 1))
+                data, sender = asks.socket.recvfrom(messages.MAX_DATAGRAM + 1)
             except OSError:
                 break  # there is none
+            asks.hear(data, sender)
         self._set_timer()
 
 
@@ -224,13 +224,6 @@ class AsyncWatch:
 
     async def __anext__(self) -> Change:
         return await self._client._run(self._follows.next())
-
-
-class _Ear(asyncio.DatagramProtocol):
-    """hear: gets what comes, and from where."""
-
-    def __init__(self, hear: Callable[[bytes, tuple[str, int]], None]) -> None:
-        self.datagram_received = hear  # type: ignore[method-assign, assignment]
 
 
 def _wake(waiting: asyncio.Future[None]) -> None:

@@ -42,6 +42,8 @@ class Copy:
 
 def value(given: bytes) -> bytes:
     """What is stored."""
+    if type(given) is bytes:
+        return given
     return bytes(memoryview(given))  # unlike bytes(5), refuses what isn't bytes
 
 

@@ -37,6 +37,7 @@ from host_tools.questions import (
 from host_tools.secret import SecretsError
 
 LOOK_UP_S = 5.0  # for all names at the beginning, and between two look-ups of those that are silent
+KEYS_S = 0.02  # between two looks at the file of keys, as long as all calls are answered
 
 
 class Exchange:
@@ -71,6 +72,7 @@ class Exchange:
             self._note(member)
         self._secrets = secret.path_beside(cluster.path)
         self._read_ns = self._changed_ns()
+        self._keys_due = 0.0
         self._caller = self._new_caller()
         self._questions: dict[Question, None] = {}  # in order
         self._numbers: dict[int, Question] = {}  # by those of their datagrams
@@ -131,7 +133,8 @@ class Exchange:
             return
         now = self.now()
         if not self._questions:
-            self._take_new_keys()
+            if now >= self._keys_due:
+                self._take_new_keys()
             self.search = Search(self.usual_s)
         question.deadline = question.deadline or now + self.timeout
         self._questions[question] = None
@@ -325,6 +328,7 @@ class Exchange:
 
     def _take_new_keys(self) -> None:
         """Who goes on for long must be heard after a change of the key, too (rotation.py)."""
+        self._keys_due = self.now() + KEYS_S
         changed_ns = self._changed_ns()
         if changed_ns == self._read_ns:
             return
