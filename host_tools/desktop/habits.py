@@ -19,7 +19,7 @@ BEFORE_WRAP_MS = 2000  # so soon after the start the ticks begin again at 0
 RTOS_TICK_MS = 10
 TURN_S = 0.0001  # that a turn of its event loop takes at least
 
-_looked = 0  # when somebody stayed awake last
+_awake = 0  # tasks that wait for nothing but their next turn
 
 _OF_SOCKETS = {"empty", "mailbox", "mtu", "enomem", "speed", "wakeups", "powersave"}
 
@@ -78,17 +78,19 @@ def _wake_by_ticks():
         if ms > 0:
             await sleep_ms(ms + -(ticks_ms() + ms) % RTOS_TICK_MS)
         else:  # the event loop goes on at once, and looks at the sockets each time
-            global _looked
-            _looked = ticks_ms()
+            global _awake
             time.sleep(TURN_S)
-            await sleep_ms(0)
+            _awake += 1
+            try:
+                await sleep_ms(0)
+            finally:
+                _awake -= 1
 
     async def wait():
         begun = ticks_ms()
         while True:
-            await sleep_ms(0 if ticks_ms() - _looked <= 1 else 1)
-            now = ticks_ms()
-            if now // RTOS_TICK_MS != begun // RTOS_TICK_MS or now - _looked <= 1:
+            await sleep_ms(0 if _awake else 1)
+            if _awake or ticks_ms() // RTOS_TICK_MS != begun // RTOS_TICK_MS:
                 return
 
     interpreter.sleep_ms = sleep
