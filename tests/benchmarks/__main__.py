@@ -57,6 +57,8 @@ TARGETS = {
     "habits.write_ratio": 0.5,
     "habits.read_ratio": 0.5,
     "desk.write_round_trips.p50": 4,
+    "desk.blocking.write_round_trips.p50": 4,
+    "desk.disk.round_trips_beyond_two_programs": 4,
     "failover.median_ms": 230,
     "failover.p99_ms": 400,
     "commit.cpython.round_trips": 6,

@@ -1,7 +1,8 @@
-"""Three nodes on this machine, their flash in RAM, as a program with the asyncio client sees them.
+"""Three nodes on this machine, their flash in RAM or on its disk, as both clients see them.
 
-No disk is measured, and no network but loopback; nodes and client share the cores. Times are those
-of this machine, so they are told in bare UDP round trips of the same run, too.
+No network is measured but loopback; nodes and client share the cores. Times are those of this
+machine, so they are told in bare UDP round trips, too. A machine's speed changes from second to
+second: all is measured in turn, ROUNDS times, and each figure is the median of these.
 """
 
 import asyncio
@@ -12,12 +13,15 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from host_tools.aio import AsyncClient
+from host_tools.client import Client
 from host_tools.desk import CPYTHON
-from host_tools.processes import Processes
-from tests.benchmarks.processes import VALUE, key, udp_round_trip_ms
+from host_tools.processes import PROJECT, Processes
+from tests.benchmarks import processes
+from tests.benchmarks.processes import VALUE, flash_program_ms, key, udp_round_trip_ms
 from tests.clusters import free_cluster
 
 NODES = 3
+ROUNDS = 9
 WARM_UP = 500
 SEQUENTIAL = 1500
 IN_FLIGHT = 64
@@ -25,6 +29,7 @@ FIRST = 10 * IN_FLIGHT  # writes that don't count: sessions are opened
 PARALLEL = 200 * IN_FLIGHT
 TIMEOUT_S = 20.0
 RAM = Path("/dev/shm")  # on Linux
+BUILD = PROJECT / "build"  # on a disk, which /tmp often isn't
 
 Write = Callable[[int], Awaitable[object]]
 
@@ -60,7 +65,7 @@ async def per_second(write: Write) -> float:
     return PARALLEL / (time.perf_counter() - start)
 
 
-async def with_client(path: Path) -> dict[str, float]:
+async def with_async_client(path: Path) -> dict[str, float]:
     async with AsyncClient(path, TIMEOUT_S) as client:
 
         def write(number: int) -> Awaitable[None]:
@@ -77,14 +82,44 @@ async def with_client(path: Path) -> dict[str, float]:
     }
 
 
-def measure() -> dict[str, float]:
+def blocking_ms(path: Path) -> float:
+    with Client(path, TIMEOUT_S) as client:
+        return processes.sequential_ms(client)
+
+
+def round_in_ram(path: Path) -> dict[str, float]:
+    write_ms = blocking_ms(path)
     round_trip_ms = udp_round_trip_ms()
-    with in_ram() as folder:
-        cluster = free_cluster(Path(folder) / "cluster.toml", NODES)
-        with Processes(cluster, CPYTHON, lambda node, line: None) as processes:
-            for node in cluster.nodes:
-                processes.start(node)
-            figures = asyncio.run(with_client(cluster.path))
-    figures["desk.udp_round_trip_ms"] = round_trip_ms
-    figures["desk.write_round_trips.p50"] = figures["desk.write_ms.p50"] / round_trip_ms
-    return figures
+    figures = asyncio.run(with_async_client(path))
+    return figures | {
+        "desk.udp_round_trip_ms": round_trip_ms,
+        "desk.write_round_trips.p50": figures["desk.write_ms.p50"] / round_trip_ms,
+        "desk.blocking.write_ms.p50": write_ms,
+        "desk.blocking.write_round_trips.p50": write_ms / round_trip_ms,
+    }
+
+
+def round_on_disk(path: Path) -> dict[str, float]:
+    program_ms = flash_program_ms(path.parent, NODES)
+    write_ms = blocking_ms(path)
+    beyond_ms = write_ms - 2 * program_ms
+    return {
+        "desk.disk.flash_program_ms": program_ms,
+        "desk.disk.write_ms.p50": write_ms,
+        "desk.disk.round_trips_beyond_two_programs": beyond_ms / udp_round_trip_ms(),
+    }
+
+
+def medians(folder: str, one_round: Callable[[Path], dict[str, float]]) -> dict[str, float]:
+    cluster = free_cluster(Path(folder) / "cluster.toml", NODES)
+    with Processes(cluster, CPYTHON, lambda node, line: None) as nodes:
+        for node in cluster.nodes:
+            nodes.start(node)
+        rounds = [one_round(cluster.path) for _ in range(ROUNDS)]
+    return {name: statistics.median(each[name] for each in rounds) for name in rounds[0]}
+
+
+def measure() -> dict[str, float]:
+    BUILD.mkdir(exist_ok=True)
+    with in_ram() as ram, tempfile.TemporaryDirectory(dir=BUILD) as disk:
+        return medians(ram, round_in_ram) | medians(disk, round_on_disk)

@@ -94,7 +94,7 @@ def udp_round_trip_ms() -> float:
         echo.communicate()
 
 
-def flash_program_ms(folder: Path) -> float:
+def flash_program_ms(folder: Path, nodes: int = NODES) -> float:
     """Median time of one program of the desk's flash while as many nodes do the same."""
     writers = [
         subprocess.Popen(
@@ -103,7 +103,7 @@ def flash_program_ms(folder: Path) -> float:
             text=True,
             cwd=PROJECT,
         )
-        for i in range(NODES)
+        for i in range(nodes)
     ]
     return statistics.median(float(writer.communicate()[0]) for writer in writers)
 
