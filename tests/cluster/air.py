@@ -212,4 +212,7 @@ class Socket(lwip.Socket):
             since, stood_ms = self._inner.deaf_since
             board.world.was_deaf(board.local_ms() - since, board.stood_ms - stood_ms)
             board.air.count("lost with a closed socket", len(self._waiting))
+            # Another task may wait for it: an ESP32's poll answers POLLNVAL (modsocket.c).
+            timeline = board.air.timeline
+            timeline.at(board.wake_ms(timeline.now), timeline.wake, self._inner.fileno())
         self._inner.close()
