@@ -2,12 +2,17 @@
 
 import asyncio
 
+import raft.node
 from host_tools.desktop import system
 from raft.interpreter import SMALL_HEAP
 from raft.node import Node
+from raft.sector import SECTOR_BYTES
 
 # Of the newest entries: those of 64 writes in flight, and as many before, for who is a round behind
 LOG_RAM_BYTES = 24 * 1024
+# Each read of entries goes through all of their sector. A node that is elected soon after its start
+# answers nobody until it has applied its log: so it takes whole sectors, for a few ms at a time.
+APPLY_BURST, APPLY_BYTES = 256, SECTOR_BYTES
 
 
 class DeskNode(Node):
@@ -18,6 +23,7 @@ class DeskNode(Node):
     async def serve(self):
         if not SMALL_HEAP:
             self.core.log.ram_bytes = LOG_RAM_BYTES
+            raft.node.APPLY_BURST, raft.node.APPLY_BYTES = APPLY_BURST, APPLY_BYTES
         watch = asyncio.create_task(self._leave_when_told())
         try:
             await super().serve()
