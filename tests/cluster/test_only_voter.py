@@ -15,7 +15,7 @@ at 37070 ms: n1->n2 append takes 48.496 ms
 at 37072 ms: n1 is told: remove n1
 at 37090 ms: n2->n1 rejected takes 28.821 ms
 at 37100 ms: n1->n2 append takes 39.979 ms
-at 37100 ms: n1 loses power after 4 datagrams
+at 37100 ms: n1 loses power after 2 datagrams
 at 37100 ms: n2->n1 accepted is lost
 at 37200 ms: n2 loses power after 11 bytes programmed, 3986 erased
 """
