@@ -30,7 +30,11 @@ T = TypeVar("T")
 
 
 class Browser:
-    """What a person does with a page; each of its looks waits for what it looks for."""
+    """What a person does with a page; each of its looks waits for what it looks for.
+
+    The ring is drawn with the next frame and texts later still, so what one part of the page
+    shows has to be waited for in the others.
+    """
 
     def __init__(self, driver: Chrome) -> None:
         self.driver = driver
@@ -56,6 +60,22 @@ class Browser:
         selector = "button:enabled:not([aria-disabled])"
         return self.wait(lambda: next((b for b in self.all(selector) if b.text == text), None))
 
+    def press(self, text: str) -> None:
+        """The button of that name, also if it is drawn anew just then."""
+        self.wait(lambda: self.button(text).click() or True)
+
+    def choose(self, selector: str) -> int:
+        """Click on such a node and wait for its buttons; which it is."""
+        element = self.one(selector)
+        node = int(element.get_attribute("data-node") or 0)
+        element.click()
+        self.wait(lambda: self.text("#chosen h2").startswith(f"Node {node}: "))
+        return node
+
+    def frame(self) -> None:
+        """Until the ring has been drawn again."""
+        self.driver.execute_async_script("requestAnimationFrame(arguments[0])")
+
     def refusal(self, text: str) -> str:
         """What is said when the grey button of that name is pressed."""
         grey = "button[aria-disabled]"
@@ -64,7 +84,7 @@ class Browser:
 
     def leader(self) -> int:
         """The one that the ring shows."""
-        return int(self.one(".node.leader").get_attribute("data-node") or 0)
+        return int(self.wait(lambda: self.one(".node.leader").get_attribute("data-node")))
 
     def errors(self) -> list[str]:
         """What its console has complained of."""

@@ -41,7 +41,7 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             first = agreed(browser, boards)
 
             # What can't be done is grey, says why, and does nothing if it is pressed
-            browser.one(".node.leader").click()
+            browser.choose(".node.leader")
             for deed in ("Kill", "Pause", "Time out"):
                 assert "boards are left alone" in browser.refusal(deed)
             assert not browser.all("#scene-list button")
@@ -49,19 +49,18 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             # A write arrives
             browser.one("#value").clear()
             browser.one("#value").send_keys("by the page")
-            browser.button("Write").click()
+            browser.press("Write")
             browser.wait(lambda: "by the page" in browser.text("#values"))
             assert desk.told("get", "lamp") == "by the page\n"
             assert [len(board.events("start")) for board in boards] == starts
 
             # A member is removed, and added again, by who is sure of that
-            browser.one(".node.follower").click()
-            removed = browser.text("#chosen h2").split(":")[0]
-            browser.button("Remove").click()
+            removed = f"Node {browser.choose('.node.follower')}"
+            browser.press("Remove")
             browser.driver.switch_to.alert.accept()
             browser.wait(lambda: f"{removed} is no member any more" in browser.text("#events"))
             browser.one("#network summary").click()
-            browser.button("Add a node").click()
+            browser.press("Add a node")
             browser.driver.switch_to.alert.accept()
             browser.wait(lambda: "Nodes 1, 2 and 3 have a vote now" in browser.text("#events"))
 

@@ -46,24 +46,21 @@ def test_the_ring_shows_the_leader_that_status_names(browser: Browser, folder: P
 
 
 def test_a_kill_by_click_shows_an_election_and_the_time_before_stays(browser: Browser) -> None:
-    killed = browser.leader()
+    killed = browser.choose(".node.leader")
 
-    browser.one(".node.leader").click()
-    browser.button("Kill").click()
+    browser.press("Kill")
 
     browser.one(f".node.down[data-node='{killed}']")
-    browser.one(".node.leader")
-    successor = browser.leader()
+    successor = browser.wait(lambda: (found := browser.leader()) == last_elected(browser) and found)
     assert successor != killed
-    events = browser.wait(lambda: re.findall(r"Node (\d) leads in term", browser.text("#events")))
-    assert events[0] == str(successor)
     assert "heard no leader for" in browser.text("#events")
 
     back = browser.button("◂")
-    browser.wait(lambda: back.click() or browser.all(f".node.leader[data-node='{killed}']"))
-    browser.button("Live").click()
+    before = f".node.leader[data-node='{killed}']"
+    browser.wait(lambda: back.click() or browser.frame() or browser.all(before))
+    browser.press("Live")
     browser.one(f".node.leader[data-node='{successor}']")
-    browser.button("Start").click()
+    browser.press("Start")
     browser.one(f".node.follower[data-node='{killed}']")
 
 
@@ -73,7 +70,7 @@ def test_a_write_is_seen_in_all_logs_and_stays_text(browser: Browser) -> None:
     browser.one("#value").clear()
     browser.one("#value").send_keys(text)
 
-    browser.button("Write").click()
+    browser.press("Write")
 
     browser.wait(lambda: text in browser.text("#values"))
     browser.wait(lambda: len(browser.all(f"#logs .committed[title*='{text}']")) == 5)
@@ -91,12 +88,12 @@ def test_a_line_that_is_drawn_cuts_the_links_that_it_crosses(browser: Browser) -
 
     browser.wait(lambda: len(browser.all(".link.cut")) == 4)
     browser.one("#network summary").click()
-    browser.button("Mend all links").click()
+    browser.press("Mend all links")
     browser.wait(lambda: not browser.all(".link.cut"))
 
 
 def test_a_scene_says_what_to_look_at(browser: Browser) -> None:
-    browser.button("A leader cut off").click()
+    browser.press("A leader cut off")
 
     browser.wait(lambda: "has an entry that nobody else gets" in browser.text("#events"))
     browser.wait(lambda: "The links are whole" in browser.text("#events"))
@@ -141,6 +138,11 @@ def test_a_run_is_kept_as_a_page_that_plays_by_itself(tmp_path: Path) -> None:
 
         browser.wait(lambda: browser.leader() == leader)
         assert browser.errors() == []
+
+
+def last_elected(browser: Browser) -> int:
+    """By the list of events, which has the newest at its top."""
+    return int(re.findall(r"Node (\d) leads in term", browser.text("#events"))[0])
 
 
 def is_wider(browser: Browser) -> bool:
