@@ -77,6 +77,20 @@ def test_a_write_is_seen_in_all_logs_and_stays_text(browser: Browser) -> None:
     assert browser.all("#values img") == []
 
 
+def test_a_click_counts_although_the_log_grows_under_it(browser: Browser) -> None:
+    node = browser.choose(".node.follower:not(.chosen)")
+    facts = browser.text("#chosen dl")
+    hand = ActionChains(browser.driver)
+
+    hand.click_and_hold(browser.button("Kill")).send_keys("c").perform()
+    browser.wait(lambda: browser.text("#chosen dl") != facts)
+    hand.release().perform()
+
+    browser.one(f".node.down[data-node='{node}']")
+    browser.press("Start")
+    browser.one(f".node.follower[data-node='{node}']")
+
+
 def test_a_line_that_is_drawn_cuts_the_links_that_it_crosses(browser: Browser) -> None:
     browser.one(".node.leader")
     ring = browser.one("#ring")

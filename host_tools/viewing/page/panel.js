@@ -55,6 +55,17 @@ function table(facts) {
   return list;
 }
 
+/** @param {Node} node */
+function factsOf(node) {
+  /** @type {[string, string][]} */
+  const facts = [];
+  if (node.term !== undefined) facts.push(["term", `${node.term}`]);
+  if (node.vote !== undefined) facts.push(["voted for", node.vote ? `node ${node.vote}` : "nobody in this term"]);
+  if (node.last !== undefined) facts.push(["log", `up to entry ${node.last}, committed up to ${node.commit}`]);
+  if (node.snapshot) facts.push(["snapshot", `up to entry ${node.snapshot}`]);
+  return facts;
+}
+
 export class Panel {
   /** @param {Run} run @param {Do|null} act null: nothing can be done */
   constructor(run, act) {
@@ -76,6 +87,12 @@ export class Panel {
   draw(state, time, chosen) {
     this._once("chosen", this._keyOf(state, chosen), () =>
       refill(at("chosen"), () => this._drawChosen(state, chosen)));
+    // These change with each write, and a button that is replaced while pressed loses its click.
+    const node = typeof chosen === "number" && state.nodes.get(chosen);
+    if (node) {
+      const facts = factsOf(node);
+      this._once("facts", `${facts}`, () => at("chosen").querySelector("dl").replaceWith(table(facts)));
+    }
     this._once("scene-list", JSON.stringify(state.world), () => this._drawWorld(state));
     this._once("values", [...state.values.values()].map((v) => `${v.key} ${v.value} ${v.index}`)
       .join("\n"), () => this._drawValues(state));
@@ -97,7 +114,8 @@ export class Panel {
   _keyOf(state, chosen) {
     if (typeof chosen !== "number") return chosen ? `${chosen.at} ${chosen.from} ${chosen.to}` : state.scene;
     const node = state.nodes.get(chosen);
-    return JSON.stringify([node && { ...node, log: 0, timer: 0, timerAt: 0 }, state.world.cuts]);
+    const shown = shownNodes(state).map(({ id }) => id);
+    return JSON.stringify([chosen, node?.role, node?.life, node?.why, shown, state.world.cuts]);
   }
 
   /** Go to what was chosen. */
@@ -136,13 +154,7 @@ export class Panel {
     const id = node.id;
     const role = isThere(node) ? node.role || "starts" : node.life === "silent" ? "no answer" : node.life;
     box.append(heading(`Node ${id}: ${role}`));
-    /** @type {[string, string][]} */
-    const facts = [];
-    if (node.term !== undefined) facts.push(["term", `${node.term}`]);
-    if (node.vote !== undefined) facts.push(["voted for", node.vote ? `node ${node.vote}` : "nobody in this term"]);
-    if (node.last !== undefined) facts.push(["log", `up to entry ${node.last}, committed up to ${node.commit}`]);
-    if (node.snapshot) facts.push(["snapshot", `up to entry ${node.snapshot}`]);
-    box.append(table(facts));
+    box.append(table(factsOf(node)));
     if (this._act) this._drawDeeds(box, state, node, this._act);
   }
 
