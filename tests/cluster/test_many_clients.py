@@ -23,6 +23,7 @@ PATIENCE_S = 60.0
 CLIENTS = 50
 EACH = 5  # of them adds so often
 UNREAD = 3000  # answers that the one who never listens gets: more than its socket holds
+LIFE_S = 5  # of a short session: one that is in use outlasts an election
 EXPIRED = bytes((sessions.EXPIRED,))
 
 
@@ -109,6 +110,16 @@ class Garbling(Rude):
         return bytes(data) if self._dice.random() < 0.8 else self._dice.randbytes(1400)
 
 
+def add_after_expiry(client: Client, key: str) -> int:
+    """The sum. After a slow answer the client has sent two copies, and can't know what the test
+    does: that the session was over before the first."""
+    try:
+        return client.add(key)
+    except Unknown as error:
+        assert "session expired" in str(error)
+        return client.add(key)
+
+
 def test_fifty_clients_at_once_lose_nothing_whoever_else_is_there(tmp_path: Path) -> None:
     with running(tmp_path / "cluster.toml") as cluster, Client(cluster.path, PATIENCE_S) as first:
         first.put("before", b"")
@@ -137,7 +148,7 @@ def test_fifty_clients_at_once_lose_nothing_whoever_else_is_there(tmp_path: Path
             for _ in range(sessions.MAX_SESSIONS):
                 many._session.id = 0
                 many.put("many", b"")
-        assert first.add("total") == total + 1
+        assert add_after_expiry(first, "total") == total + 1
         assert first._session.id != opened
 
 
@@ -149,19 +160,19 @@ def test_an_expired_session_is_replaced_and_what_was_sent_in_it_does_nothing(
     tmp_path: Path,
 ) -> None:
     with (
-        running(tmp_path / "cluster.toml", session_s=1) as cluster,
+        running(tmp_path / "cluster.toml", session_s=LIFE_S) as cluster,
         Client(cluster.path, PATIENCE_S) as idle,
         Client(cluster.path, PATIENCE_S) as busy,
     ):
         assert idle.add("n") == 1
         expired = idle._session.id
-        assert idle._session.life_s == 1
-        assert busy.lock("time", "earlier", 2)[0]
-        until(lambda: busy.lock("time", "later", 2)[0] > 0)  # two seconds have passed
+        assert idle._session.life_s == LIFE_S
+        assert busy.lock("time", "earlier", LIFE_S + 1)[0]
+        until(lambda: busy.lock("time", "later", 2)[0] > 0)  # that time has passed
 
         for number in (2, 99):
             command = sessions.command(expired, number, requests.add(b"n", 1))
             assert busy._run(asking(Request(messages.WRITE, command))) == EXPIRED
         idle._session.life_s = 1_000_000  # it doesn't know
-        assert idle.add("n") == 2
+        assert add_after_expiry(idle, "n") == 2
         assert idle._session.id != expired
