@@ -13,7 +13,7 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools import cluster
 from host_tools.micropython import Interpreter
-from tests import own_network
+from tests import own_network, tiers
 from tests.interpreter import portable
 
 CPYTHON = "cpython"
@@ -24,6 +24,16 @@ HOW_TO_GET = "run `make setup`"
 def interpreter_of(nodeid: str) -> str:
     match = IN_MICROPYTHON.search(nodeid)
     return match[1] if match else CPYTHON
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    choices = tiers.QUICK, tiers.SLOW, tiers.ALL
+    parser.addoption("--tier", choices=choices, default=tiers.ALL, help="see tests/tiers.py")
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
+    tiers.select(config, items, all_but_first)
 
 
 def pytest_configure(config: pytest.Config) -> None:

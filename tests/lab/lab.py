@@ -65,7 +65,7 @@ _KEY = b"lab"
 
 
 IS_CPYTHON = sys.implementation.name == "cpython"
-SHARE = 3  # of many rounds, one in so many is for MicroPython under `make test`
+SHARE = 3  # of many rounds, one in so many is for MicroPython under `make test-all`
 
 
 class Run:

@@ -1,4 +1,4 @@
-"""All that is claimed and takes too long for `make test`, one part after the other.
+"""All that is claimed and takes too long for `make test-all`, one part after the other.
 
     python -m tests.proof                   everything; in about half an hour on two cores
     python -m tests.proof model lab         some parts

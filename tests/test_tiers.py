@@ -1,0 +1,30 @@
+"""The two tiers together are all tests, and a test that is named runs in either."""
+
+import subprocess
+import sys
+
+from host_tools.processes import PROJECT
+from tests.tiers import QUICK_TESTS
+
+SLOW_FILE = "tests/boards/test_hour.py"
+
+
+def collected(*arguments):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *arguments]
+    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True)
+    return {line for line in done.stdout.splitlines() if "::" in line}
+
+
+def test_each_test_is_in_exactly_one_tier():
+    quick, slow = collected("--tier", "quick"), collected("--tier", "slow")
+
+    assert not quick & slow and quick | slow == collected()
+    assert [name for name in QUICK_TESTS if not any(t.startswith(name) for t in quick)] == []
+    assert any(test.startswith(SLOW_FILE) for test in slow)
+
+
+def test_a_slow_test_runs_if_it_is_named():
+    in_file = collected(SLOW_FILE)
+
+    assert collected("--tier", "quick", SLOW_FILE) == in_file
+    assert collected("--tier", "quick", "-k", "test_hour") >= in_file

@@ -1,0 +1,53 @@
+"""Divides the tests into those of `make test`, which take a few minutes, and the slow rest.
+
+`--tier quick` and `--tier slow` select one of the two; without the option all tests run. Tests that
+the command line names, by a path or by `-k`, run whichever tier they are in.
+"""
+
+import pytest
+
+QUICK, SLOW, ALL = "quick", "slow", "all"
+
+# Beginnings of test ids. Between them they touch every part of the project.
+QUICK_TESTS = (
+    "tests/core/",
+    "tests/store/test_log.py",
+    "tests/store/test_power_cut.py",
+    "tests/store/test_ring.py",
+    "tests/messages/test_frames.py",
+    "tests/messages/test_independently.py",
+    "tests/messages/test_seal.py",
+    "tests/cluster/test_kill.py",
+    "tests/cluster/test_scripts.py",
+    "tests/lab/test_elections.py",
+    "tests/linker/test_modules.py",
+    "tests/host/test_client.py",
+    "tests/host/test_cluster_file.py",
+    "tests/host/test_make.py",
+    "tests/host/test_readmes.py",
+    "tests/host/test_released.py",
+    "tests/host/test_shared.py",
+    "tests/boards/test_deploy.py::test_a_change_of_the_configuration_is_all_that_is_written",
+    "tests/viewing/test_guards.py",
+    "tests/test_tiers.py",
+)
+
+
+def is_quick(nodeid: str, other_interpreters: tuple[str, ...]) -> bool:
+    """Whether `make test` runs that test. It leaves out those of `other_interpreters`."""
+    endings = tuple(f"[{name}]" for name in other_interpreters)
+    return nodeid.startswith(QUICK_TESTS) and not nodeid.endswith(endings)
+
+
+def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, ...]) -> None:
+    """Remove the tests of the other tier from `items`. others: see `is_quick`."""
+    tier = config.getoption("tier")
+    is_named = config.args_source == pytest.Config.ArgsSource.ARGS or config.getoption("keyword")
+    if tier == ALL or tier == QUICK and is_named:
+        return
+    kept, left_out = [], []
+    for item in items:
+        is_wanted = is_quick(item.nodeid, others) == (tier == QUICK)
+        (kept if is_wanted else left_out).append(item)
+    items[:] = kept
+    config.hook.pytest_deselected(items=left_out)
