@@ -32,6 +32,7 @@ from tests.boards.rom import FLASH_BYTES, SYNC_PACKET, Flash, Loader
 
 POWER_ON = Path(__file__).resolve().parent / "micropython" / "power_on.py"
 HEAP = "256k"  # what power_on.py takes, and all that an ESP32 has for heap and radio (memory.py)
+PSRAM_HEAP = "4m"
 MAC = "24:0a:c4:c0:db:01"  # with the two bytes that SLIP escapes
 PROMPT = "\n>>> "
 
@@ -110,6 +111,7 @@ class Board:
     load_s: how long it is silent while a node's code is loaded.
     trouble: None, or why it is reset whenever its application has printed a text: boot.PANIC or
     boot.BROWN_OUT, and the text.
+    heap: HEAP, or PSRAM_HEAP for a board with PSRAM.
     address: what its network gives it when it starts.
     output: all that it has printed, whether anybody has listened or not.
     """
@@ -133,6 +135,7 @@ class Board:
         self.pulled: tuple[int, int] | None = None
         self.load_s = 0.0
         self.trouble: tuple[str, str] | None = None
+        self.heap = HEAP
         self.address = ADDRESSES[0]
         self.output = bytearray()
         self._line = -1  # our end of the pty
@@ -274,8 +277,9 @@ class Board:
         """Gives what has ended it, if no hand has."""
         says = app_description.decode(boot.application(self.flash))
         is_sketch = bool(says) and not says.startswith(app_description.MICROPYTHON)
+        micropython = command(self.flash.path, heap=self.heap)
         with subprocess.Popen(
-            [sys.executable, "-c", SKETCH] if is_sketch else command(self.flash.path),
+            [sys.executable, "-c", SKETCH] if is_sketch else micropython,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -17,6 +17,7 @@ RADIO_WANTS = 38 * 1024  # when it is made
 RADIO_TAKES = 16 * 1024  # of that piece
 RADIO_LEAST = 24 * 1024  # left in that piece: with less, datagrams get lost
 ROOM = 1280  # the largest request that a node makes again and again
+PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM: its heap takes only that
 LOOK_MS = 250  # between two collections to find out what lives, unless the heap is full
 
 
@@ -34,6 +35,8 @@ class Memory:
         gc.collect()
         self._base = gc.mem_alloc() - OWN
         self._all = gc.mem_alloc() + gc.mem_free() - self._base
+        if self._all >= PSRAM_LEAST:
+            self.heap = self._all
 
     def look(self):
         """Let the heap grow if what lives has outgrown it."""

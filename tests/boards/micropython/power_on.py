@@ -477,6 +477,8 @@ def have_memory(file):
             name = ("asyncio." + name).rstrip(".")
         if name == NODE and NODE not in sys.modules and LOAD_S:
             time.sleep(LOAD_S)
+        if name.startswith("apps."):
+            builtins.__import__ = load  # an app's relative imports need the real one
         module = load(name, globals, locals, names)
         memory.look()
         return module

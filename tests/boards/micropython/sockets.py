@@ -14,8 +14,10 @@ from socket import socket as RealSocket
 from host_tools.desktop.loopback import ADDRESSES
 
 AF_INET = 2
+SOCK_STREAM = 1
 SOCK_DGRAM = 2
 SOL_SOCKET = 1
+SO_REUSEADDR = 2
 SO_BROADCAST = 6
 SO_RCVBUF = 8
 
@@ -31,7 +33,8 @@ memory = None  # memory.Memory
 def getaddrinfo(host, port, *how):
     # Here, for another board may have that address on this network, and sends from there.
     raw = real_getaddrinfo(address if host == OWN else host, port)[0][-1]
-    return [(AF_INET, SOCK_DGRAM, 0, "", _told(raw))]
+    kind = how[1] if how[1:] and how[1] else SOCK_STREAM
+    return [(AF_INET, kind, 0, "", _told(raw))]
 
 
 def _told(raw):
@@ -42,10 +45,42 @@ def _raw(to):
     return real_getaddrinfo(to[0], to[1])[0][-1]
 
 
-class socket(io.IOBase):
+def socket(family=AF_INET, kind=SOCK_STREAM, protocol=0):
+    return Datagrams() if kind == SOCK_DGRAM else Stream(RealSocket(AF_INET, SOCK_STREAM))
+
+
+class Stream(io.IOBase):
+    """A TCP socket. While the radio lacks memory, it makes and takes no connections."""
+
+    def __init__(self, inner):
+        self._inner = inner
+
+    def __getattr__(self, name):
+        return getattr(self._inner, name)
+
+    def ioctl(self, request, arg):
+        return self._inner.fileno() if request == GET_FILE_NUMBER else -1
+
+    def bind(self, to):
+        self._inner.bind(_raw((address, to[1]) if to[0] in (ANY, "") else to))
+
+    def connect(self, to):
+        if memory.is_deaf():
+            raise OSError(errno.ENOMEM)
+        self._inner.connect(_raw(to))
+
+    def accept(self):
+        inner, peer = self._inner.accept()
+        if memory.is_deaf():
+            inner.close()
+            raise OSError(errno.ECONNABORTED)
+        return Stream(inner), _told(peer)
+
+
+class Datagrams(io.IOBase):
     """A UDP socket, non-blocking."""
 
-    def __init__(self, *how):
+    def __init__(self):
         self._inner = RealSocket(AF_INET, SOCK_DGRAM)
         self._inner.setsockopt(SOL_SOCKET, SO_RCVBUF, MAILBOX)
 
@@ -62,6 +97,7 @@ class socket(io.IOBase):
         self._inner.setsockopt(level, option, value)
 
     def bind(self, to):
+        memory.look()  # a node that opens has loaded its app
         self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
     def sendto(self, data, to):
