@@ -37,7 +37,7 @@ JOINING = "joining"  # a node that waits for its network (firmware/board/console
 
 FACTS = """
 def facts():
-    import sys, json, machine
+    import gc, sys, json, machine
     from esp32 import Partition
     config, rom, mac = {}, 0, machine.unique_id()
     if mac[3:5] == b"\\xff\\xfe":  # of eight bytes six, the same for a whole batch
@@ -54,12 +54,19 @@ def facts():
     except (ImportError, AttributeError):
         pass  # an older MicroPython, or one that was built without
     try:
-        with open("config.json") as f:
-            config = json.load(f)
-        if type(config) is not dict or type(config.get("id")) is not int:
-            config = {}  # another program's
-    except (OSError, ValueError, MemoryError):
-        pass
+        with open("versions/now") as f:
+            folder = f.readline().strip()
+    except OSError:
+        folder = ""
+    for name in (folder + "raft-node.json", folder + "config.json"):
+        try:
+            with open(name) as f:
+                found = json.load(f)
+            if type(found) is dict and type(found.get("id")) is int:  # else another program's
+                config = found
+                break
+        except (OSError, ValueError, MemoryError):
+            pass
     print(repr({
         "chip": sys.implementation._machine.split(" ")[-1].replace("-", "").lower(),
         "mac": mac.hex(),
@@ -68,6 +75,7 @@ def facts():
         "node": config.get("id"),
         "deployed": config.get("deployed", ""),
         "rom": rom,
+        "has_psram": gc.mem_free() > 512 * 1024,
         "lives": machine.RTC().memory(),
         "partitions": [p.info()[:5] for kind in (0, 1) for p in Partition.find(kind)],
     }))
@@ -141,6 +149,7 @@ class Facts:
     rom: int
     ends: Ends
     partitions: tuple[Partition, ...]
+    has_psram: bool = False
 
     @property
     def has_raft(self) -> bool:

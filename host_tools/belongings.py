@@ -12,7 +12,7 @@ MOST = 500  # files that are listed to find out whose they are
 # the heap. What else is mounted there, a card or ROMFS, is no part of the flash's files.
 #
 # Whose they are: the main.py of each version of ours begins alike, and a node that has lost it has
-# a config.json with nodes in it. A new MicroPython has a boot.py of comments alone.
+# a configuration with nodes in it. A new MicroPython has a boot.py of comments alone.
 ON_BOARD = """
 import json, os
 
@@ -39,7 +39,7 @@ def is_ours():
     if main:
         return "A board's entry" in main
     try:
-        return "nodes" in json.loads(text("config.json"))
+        return "nodes" in json.loads(text("raft-node.json") or text("config.json"))
     except (ValueError, TypeError, MemoryError):
         return False
 
@@ -52,6 +52,7 @@ def is_new_boot():
 """
 PARTS = ("raft", "board", "apps")
 PART_ENDS = (".mpy", ".new")
+AT_ROOT = ("main.py.new", "raft-node.json.new", "raft-app.txt", "raft-app.txt.new")
 
 
 def strange(repl: Repl) -> tuple[File, ...]:
@@ -74,7 +75,7 @@ def _files(repl: Repl, most: int) -> Sequence[File]:
 
 def _is_part(path: str) -> bool:
     """Of a node that isn't whole: somebody has pulled the cable while it became one."""
-    return path.split("/")[0] in PARTS and path.endswith(PART_ENDS) or path == "main.py.new"
+    return path.split("/")[0] in PARTS and path.endswith(PART_ENDS) or path in AT_ROOT
 
 
 def save(repl: Repl, folder: Path) -> Sequence[File]:

@@ -6,21 +6,33 @@ the table is called by that, which costs a board nothing.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 HEADER_BYTES = 4
 SHORT = 128  # places below it take one byte
-BYTECODE = 0  # the kind of code that mpy-cross makes
+BYTECODE, NATIVE, VIPER, ASSEMBLER = range(4)  # kinds of code
+RELOCATED = 0x70  # flags of a module in C: its data and relocations follow
 # Kinds of constants
 WITHOUT_DATA = range(5)
-WITH_END = (5, 6)  # texts and bytes: a zero follows
+TEXT = 5
+WITH_END = (TEXT, 6)  # texts and bytes: a zero follows
 TUPLE = 10
 # What follows a code, by its upper half (py/bc.h, MP_BC_FORMAT): two bits each
 OPERANDS = 0x3A4
 NAME, NUMBER, JUMP = 1, 2, 3
 WITH_BYTE = 0x9E  # codes without any of these bits have one more byte
-STORE_NAME = 0x16
+LOAD_CONST_STRING, STORE_NAME = 0x10, 0x16
+SIGNED_JUMPS = 0x44  # and the codes of jumps below it; the others go forwards
+
+
+class Instruction(NamedTuple):
+    """at: its offset in the file. operand: a place in the table, a number, or a jump's target."""
+
+    at: int
+    code: int
+    operand: int
 
 
 @dataclass(frozen=True)
@@ -30,7 +42,7 @@ class Function:
     place: of its name in the table. at, size: where that stands, and in how many bytes. around: the
     number of the function in which it is defined; of the module itself, -1. bytes: of all that it
     takes. uses: how often it has the place of which name. stays: it isn't only there for a moment,
-    as the body of a module or a class is.
+    as the body of a module or a class is. arguments: the places of their names.
     """
 
     place: int
@@ -40,22 +52,73 @@ class Function:
     bytes: int
     uses: Counter[int]
     stays: bool
+    arguments: tuple[int, ...]
+    is_generator: bool
+    code: tuple[Instruction, ...]
 
 
 class Module:
-    """names: its table. Those that all MicroPythons know stand there by their numbers."""
+    """names: its table. Those that all MicroPythons know stand there by their numbers.
+
+    texts: its longer string constants. functions: those in bytecode. Raises IndexError or
+    ValueError if the file is damaged.
+    """
 
     def __init__(self, data: bytes) -> None:
         self.names: list[str | int] = []
+        self.texts: list[str] = []
         self.functions: list[Function] = []  # each behind the one around it
+        self.has_machine_code = False
         self._data = data
         self._at = HEADER_BYTES
-        names, constants = self._number(), self._number()
+        if data[2] & 0x40:  # extensions of its processor's instructions
+            self._number()
+        self._counts_at = self._at
+        names, self._constants = self._number(), self._number()
         for _ in range(names):
             self._read_name()
-        for _ in range(constants):
+        self._constants_at = self._at
+        for _ in range(self._constants):
             self._skip_constant()
+        self._code_at = self._at
         self._read_function(-1)
+
+    def with_names(self, new: Mapping[int, str]) -> bytes:
+        """The module's file with other names at these places of its table."""
+        names = [new.get(place, name) for place, name in enumerate(self.names)]
+        return self._head(names) + self._data[self._code_at :]
+
+    def as_main(self) -> bytes:
+        """The file of the same module, which first sets `__name__` to "__main__".
+
+        MicroPython can run compiled code only by importing it. A line put before the source would
+        change all line numbers; two instructions put before its code change none.
+        """
+        first = len(self.names)
+        code = bytes([LOAD_CONST_STRING, *_encoded(first), STORE_NAME, *_encoded(first + 1)])
+        self._at = self._code_at
+        size, kind = divmod(self._number(), 8)
+        end = self._at + size
+        signature = self._packed()
+        info, _ = self._sizes()  # a module has no cells
+        begin = self._at
+        self._number()  # its name; the table of lines follows, whose new entry skips the new code
+        lines = self._data[begin : self._at] + bytes([len(code)])
+        lines += self._data[self._at : begin + info]
+        body = signature + _sizes(len(lines)) + lines + code + self._data[begin + info : end]
+        head = self._head([*self.names, "__main__", "__name__"])
+        return head + _encoded(8 * len(body) + kind) + body + self._data[end:]
+
+    def _head(self, names: Sequence[str | int]) -> bytes:
+        """All of the file before its code, with that table."""
+        parts = [self._data[: self._counts_at], _encoded(len(names)), _encoded(self._constants)]
+        for name in names:
+            if isinstance(name, int):
+                parts.append(_encoded(2 * name + 1))
+            else:
+                text = name.encode(errors="surrogateescape")
+                parts.append(_encoded(2 * len(text)) + text + b"\0")
+        return b"".join(parts) + self._data[self._constants_at : self._code_at]
 
     def renamed(self, places: dict[int, int]) -> bytes:
         """The module's file with other names for these functions. places: by their numbers."""
@@ -81,8 +144,11 @@ class Module:
         if is_known:
             self.names.append(size)
         else:
-            self.names.append(self._data[self._at : self._at + size].decode())
+            self.names.append(self._text(size))
             self._at += size + 1
+
+    def _text(self, size: int) -> str:
+        return self._data[self._at : self._at + size].decode(errors="surrogateescape")
 
     def _skip_constant(self) -> None:
         kind = self._data[self._at]
@@ -94,40 +160,67 @@ class Module:
             for _ in range(size):
                 self._skip_constant()
         else:
+            if kind == TEXT:
+                self.texts.append(self._text(size))
             self._at += size + (kind in WITH_END)
 
     def _read_function(self, around: int) -> None:
         size, kind = divmod(self._number(), 8)
-        if kind & 3 != BYTECODE:
-            raise ValueError("machine code")
         end = self._at + size
-        names = 1 + self._arguments()
-        sizes = self._packed()
-        info = sum((byte >> 1 & 0x3F) << 6 * i for i, byte in enumerate(sizes))
-        cells = sum((byte & 1) << i for i, byte in enumerate(sizes))
-        begin = at = self._at
-        place = self._number()
-        length = self._at - at
-        uses = Counter(self._number() for _ in range(names - 1))
-        self._at = begin + info + cells
-        stays = True
-        while self._at < end:
-            code = self._data[self._at]
-            self._at += 1
-            operand = OPERANDS >> 2 * (code >> 4) & 3
-            if operand == NAME:
-                uses[self._number()] += 1
-                stays = stays and code != STORE_NAME
-            elif operand == NUMBER:
-                self._number()
-            elif operand == JUMP:
-                self._at += 2 if self._data[self._at] & 0x80 else 1
-            self._at += not code & WITH_BYTE
-        number = len(self.functions)
-        self.functions.append(Function(place, at, length, around, size, uses, stays))
+        if kind & 3 == BYTECODE:
+            self.functions.append(self._bytecode(around, size, end))
+            around = len(self.functions) - 1
+        else:
+            self.has_machine_code = True
+            self._at = end
+            flags = self._number()  # or, of native code, where its signature is
+            if kind & 3 == VIPER and flags & RELOCATED:
+                return
+            if kind & 3 == ASSEMBLER:
+                self._number(), self._number()  # its arguments
         if kind & 4:
             for _ in range(self._number()):
-                self._read_function(number)
+                self._read_function(around)
+
+    def _bytecode(self, around: int, size: int, end: int) -> Function:
+        first, second = self._data[self._at : self._at + 2]
+        is_generator = bool(first & 0x80 and second & 0x40)  # the lowest of its flags
+        count = self._arguments()
+        info, cells = self._sizes()
+        at = self._at
+        place = self._number()
+        length = self._at - at
+        arguments = tuple(self._number() for _ in range(count))
+        self._at = at + info + cells
+        code = []
+        while self._at < end:
+            code.append(self._instruction())
+        uses = Counter(arguments) + Counter(i.operand for i in code if has_name(i))
+        stays = all(i.code != STORE_NAME for i in code)
+        return Function(
+            place, at, length, around, size, uses, stays, arguments, is_generator, tuple(code)
+        )
+
+    def _instruction(self) -> Instruction:
+        at, code, operand = self._at, self._data[self._at], 0
+        self._at += 1
+        if _operand(code) in (NAME, NUMBER):
+            operand = self._number()
+        elif _operand(code) == JUMP:
+            low, high = self._data[self._at : self._at + 2]
+            is_long = low >= 0x80
+            self._at += 1 + is_long
+            operand = self._at + (low & 0x7F | high << 7 if is_long else low)
+            if code <= SIGNED_JUMPS:
+                operand -= 0x4000 if is_long else 0x40
+        self._at += not code & WITH_BYTE
+        return Instruction(at, code, operand)
+
+    def _sizes(self) -> tuple[int, int]:
+        """Bytes of a function's names and lines, and of its cells."""
+        sizes = self._packed()
+        info = sum((byte >> 1 & 0x3F) << 6 * i for i, byte in enumerate(sizes))
+        return info, sum((byte & 1) << i for i, byte in enumerate(sizes))
 
     def _arguments(self) -> int:
         """How many a function has, from what its code begins with."""
@@ -144,6 +237,33 @@ class Module:
             self._at += 1
         self._at += 1
         return self._data[begin : self._at]
+
+
+def has_name(instruction: Instruction) -> bool:
+    """Whether its operand is a place in the table."""
+    return _operand(instruction.code) == NAME
+
+
+def is_jump(instruction: Instruction) -> bool:
+    return _operand(instruction.code) == JUMP
+
+
+def _operand(code: int) -> int:
+    return OPERANDS >> 2 * (code >> 4) & 3
+
+
+def _encoded(number: int) -> bytes:
+    """The reverse of `Module._number`."""
+    data = [number & 0x7F]
+    while number := number >> 7:
+        data.insert(0, number & 0x7F | 0x80)
+    return bytes(data)
+
+
+def _sizes(info: int) -> bytes:
+    """The reverse of `Module._sizes`, without cells."""
+    rest = _sizes(info >> 6) if info >> 6 else b""
+    return bytes([(info & 0x3F) << 1 | 0x80 * bool(rest)]) + rest
 
 
 def apart(functions: Sequence[Function], usable: Iterable[int]) -> dict[int, int]:

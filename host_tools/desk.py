@@ -6,18 +6,30 @@ import json
 import os
 import socket
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools import keys, micropython, secret
+from host_tools import app_settings, keys, micropython, secret
 from host_tools.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.names import Names
+from host_tools.toolchain import app_folder
+from host_tools.toolchain.app_folder import CODE, DATA_LIST, RESERVED
+from host_tools.toolchain.compiler import BuildError
 
 CPYTHON = "cpython"
 MICROPYTHON = "micropython"
 RUN = Path(__file__).resolve().parent / "desktop" / "run.py"
-CONFIG_FILE = "config.json"
+CONFIG_FILE = "raft-node.json"
+OLD_CONFIG_FILE = "config.json"  # of earlier versions; now that name is the app's
+OLD_CONFIG_BYTES = 8192
+APP_ENTRY = "host_tools.desktop.app"
 FLASH_FILE = "raft.flash"
+# No data of an app, though they may lie beside it: what raftctl keeps, and a desk's hardware
+NOT_DATA = (
+    *RESERVED, secret.FILE, "backup", "credentials", "state", "symbols", FLASH_FILE, "nvs.json",
+    "rtc.bin",
+)  # fmt: skip
 ERASED_KB = b"\xff" * 1024
 ALL = "0.0.0.0"  # addresses of this machine
 LOOK_UP_S = 2.0  # for the name of the own machine
@@ -56,7 +68,11 @@ def become_node(
     try:
         state.mkdir(parents=True, exist_ok=True)
         lock = _lock(state)
-        secret.write(state / CONFIG_FILE, json.dumps(config).encode())
+        # MicroPython joins no pair of escapes to one character.
+        secret.write(state / CONFIG_FILE, json.dumps(config, ensure_ascii=False).encode())
+        _remove_old_config(state / OLD_CONFIG_FILE)
+        if app:
+            _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
         if not (state / FLASH_FILE).exists():
             _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb)
     except OSError as e:
@@ -68,9 +84,41 @@ def become_node(
 def _config(cluster: Cluster, node: int, app: Path | None) -> dict[str, Any]:
     config = cluster.desk_config(node, keys.of(cluster.path))
     if app is not None:
-        config["app"] = cluster.app | {"name": app.stem}
-        config.setdefault("desk", {})["apps"] = str(app.resolve().parent)
+        config |= app_settings.config(cluster.app | {"name": app.stem})
+        config["entry"] = APP_ENTRY
+        config.setdefault("desk", {}).update(apps=str(app.resolve().parent), main=app.name)
     return config
+
+
+def _remove_old_config(file: Path) -> None:
+    """Unless it is an app's own."""
+    with suppress(FileNotFoundError), file.open("rb") as opened:
+        text = opened.read(OLD_CONFIG_BYTES)
+        if text.startswith(b'{"id": ') and b'"keys"' in text and b'"nodes"' in text:
+            file.unlink()
+
+
+def _data_list(folder: Path, cluster: Cluster) -> bytes:
+    """The files there that the node copies into its folder for the app, as a board does."""
+    try:
+        found = {
+            path: file
+            for path, file in app_folder.files(folder).items()
+            if path.partition("/")[0] not in NOT_DATA
+            and f"{file}".isprintable() and file != cluster.path.resolve()
+        }  # fmt: skip
+        # Modules are imported from where they are; the copies are for an app that reads them.
+        data = {path for path in found if not path.endswith(CODE)}
+        left_out = app_folder.too_many({path: found[path].stat().st_size for path in found}, data)
+        kept = [path for path in found if path not in left_out]
+        entries = [(app_folder.read(found[path]), str(found[path]), path) for path in kept]
+    except BuildError as e:
+        print(f"warning: the app gets no data files: {e}", file=sys.stderr)
+        return b""
+    if data.intersection(left_out):
+        files = app_folder.listed(data.intersection(left_out))
+        print(f"warning: left out, since a board has no room for them: {files}", file=sys.stderr)
+    return app_folder.data_list(entries)
 
 
 def state_folder(cluster: Cluster, node: int) -> Path:

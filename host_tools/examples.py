@@ -24,7 +24,7 @@ EXAMPLES = {
     "boards": ("raftctl boards",),
     "firmware": ("raftctl firmware", "raftctl firmware esp32_generic"),
     "up": ("raftctl up", "raftctl up 4 --firmware ESP32_GENERIC-v1.26.1.bin"),
-    "deploy": ("raftctl deploy", "raftctl deploy 2"),
+    "deploy": ("raftctl deploy", "raftctl deploy 2", "raftctl deploy --check"),
     "flash": ("raftctl flash 2", "raftctl flash --port /dev/ttyUSB0 --wipe"),
     "monitor": ("raftctl monitor", "raftctl monitor 2 --filter Error"),
     "doctor": ("raftctl doctor",),

@@ -6,12 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from host_tools import deploying, running, symbols
-from host_tools.building import MAIN
 from host_tools.cluster import Cluster
 from host_tools.deploying import Deployed
 from host_tools.flashing import Report
 from host_tools.serial_lines import Item
-from host_tools.starting import DeployError
+from host_tools.starting import DeployError, Heap, ProgramError
+from host_tools.toolchain.linked_firmware import MAIN
 from host_tools.updating import GoneBack, Transfer, UpdateError, Updater, await_trial, room_for
 from host_tools.view import LEARNER, OUT
 
@@ -70,10 +70,13 @@ def _moved(described: Cluster) -> Cluster | None:
     return None if nodes == described.nodes else replace(described, nodes=nodes)
 
 
-def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: Path) -> Deployed:
+def deploy(
+    reached: Reached, config: Mapping[str, Any], report: Report, folder: Path, force: bool = False
+) -> Deployed:
     """Let the node run with that `config.json` and its files; whole, or as it was.
 
-    folder: where cluster.toml is, for the board's symbols. Raises DeployError.
+    folder: where cluster.toml is, for the board's symbols. force: deploy an app that seems too
+    large. Raises DeployError.
     """
     node = config["id"]
     if not reached.deployed:
@@ -81,6 +84,8 @@ def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: 
             f"node {node} has a firmware that can't be replaced over the network yet: plug its "
             "board in this time, and deploy again"
         )
+    if not force and (why := deploying.too_large(config)):
+        raise ProgramError(why)
     firmware_mark = reached.deployed.partition(".")[2]
     mark, files = deploying.contents(config, reached.micropython, firmware_mark)
     del files[MAIN]  # it finds the version that runs, and stays
@@ -90,7 +95,7 @@ def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: 
             sent = _bring(transfer, node, files, report)
             switched = transfer.switch(mark)
         report("trying the new version", None)
-        await_trial(reached.places, node, mark, switched)
+        status = await_trial(reached.places, node, mark, switched)
     except GoneBack as e:
         why, known = str(e), deploying.built(config).symbols
         told = known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
@@ -98,7 +103,8 @@ def deploy(reached: Reached, config: Mapping[str, Any], report: Report, folder: 
     except UpdateError as e:
         raise DeployError(str(e)) from e
     symbols.save(folder, node, mark, deploying.built(config).symbols)
-    return Deployed(sent, (), True, "")
+    heap = Heap(*status["start_heap"]) if "start_heap" in status else None
+    return Deployed(sent, (), True, "", heap=heap)
 
 
 def _bring(

@@ -27,6 +27,7 @@ from host_tools import (
     flashing,
     libraries,
     remote,
+    romfs,
     running,
     symbols,
 )
@@ -41,8 +42,10 @@ from host_tools.reporting import Report
 from host_tools.running import Voters
 from host_tools.secret import Secrets
 from host_tools.settings import FileError
-from host_tools.starting import DeployError, ProgramError
+from host_tools.starting import DeployError, Heap, ProgramError
+from host_tools.toolchain.usage import Need
 
+PSRAM = b"SPIRAM with"  # in the name of a MicroPython that uses it
 BOOT_S = 30.0  # the first start after flashing makes a file system
 LOOK_S = 0.3
 HEARD_S = 5.0  # until a leader has heard a node that has come up
@@ -70,7 +73,8 @@ class Job:
     far as it has told: it waits to be added. address: in its network, as it has told. was_tried:
     False if it was left as it is because the program has failed on another one. failure: of the
     program there (starting.Started); the node runs. asked: its board, if that is plugged in;
-    reached: or else the node, if it answers in the network.
+    reached: or else the node, if it answers in the network. heap: as the board has measured it
+    after the start. notes: warnings, a line each.
     """
 
     member: Member
@@ -88,6 +92,8 @@ class Job:
     failure: str = ""
     address: str = ""
     room_kb: int | None = None
+    heap: Heap | None = None
+    notes: tuple[str, ...] = ()
     asked: Asked | None = field(default=None, repr=False)
     reached: Reached | None = field(default=None, repr=False)
     image: Path | None = field(default=None, repr=False)
@@ -103,8 +109,8 @@ class Rollout:
 
     firmwares: to flash where MicroPython is missing, or another; what was downloaded, too.
 
-    None: nothing is flashed. force: look at boards as well that say that they are as they should.
-    at_once: restart nodes that run all at the same time.
+    None: nothing is flashed. force: look at boards as well that say that they are as they should,
+    and deploy an app that seems too large. at_once: restart nodes that run all at the same time.
     """
 
     def __init__(
@@ -314,7 +320,11 @@ class Rollout:
     def _flash(self, job: Job, asked: Asked) -> None:
         board = boards.load(job.member.board)
         has_all = False
-        lacking = self._lacking(job)
+        image = job.image.read_bytes() if job.image else b""
+        config = self._config(job.member)
+        is_bounded = not self._force and PSRAM not in image
+        too_large = deploying.too_large(config, romfs.FUNCTION in image) if is_bounded else ""
+        lacking = self._lacking(job, image)
         if asked.runs != NOTHING:
             self._report(job.member.id, "comparing MicroPython", None)
             with Repl(job.port, reset=attached.Resetter()) as repl:
@@ -324,7 +334,7 @@ class Rollout:
                     raise NotUp(f"{job.port} has the board {there} now: `raftctl up` again")
                 has_all = comparing.has_all(repl, board, job.image)
                 lacking = [] if has_all else libraries.absent(repl, lacking)
-                if not has_all and (lacking or job.image is None):
+                if not has_all and (lacking or too_large or job.image is None):
                     repl.restart()  # what has run may run on
         if has_all:
             return
@@ -333,8 +343,9 @@ class Rollout:
                 f"{job.port} has no MicroPython that can keep a raft log: get it with `make "
                 f"firmware BOARD={board.name}`, or give its file with --firmware"
             )
-        if lacking:
-            raise ProgramError(libraries.remedy(job.port, lacking, self._elsewhere(job)))
+        if too_large:
+            raise ProgramError(too_large)
+        deploying.check_imports(job.port, config, lacking)
         done = flashing.flash(
             job.port, job.image, board, False, flashing.BAUD,
             lambda step, share: self._report(job.member.id, step, share), claim=True,
@@ -344,13 +355,11 @@ class Rollout:
         self._report(job.member.id, "starting MicroPython", None)
         job.micropython = _booted(job.port)
 
-    def _elsewhere(self, job: Job) -> Mapping[str, str]:
-        return deploying.built(self._config(job.member)).elsewhere
-
-    def _lacking(self, job: Job) -> list[str]:
-        """What the program imports, and neither this machine nor the new MicroPython has."""
-        image = job.image.read_bytes() if job.image else b""
-        return [module for module in self._elsewhere(job) if module.encode() not in image]
+    def _lacking(self, job: Job, image: bytes) -> list[str]:
+        """What the app certainly imports, and neither its folder nor the new MicroPython has."""
+        missing = deploying.built(self._config(job.member)).missing
+        needed = [module for module, by in missing.items() if by.need == Need.CERTAIN]
+        return [module for module in needed if module.encode() not in image]
 
     def _deploy(self, job: Job, is_led: bool) -> None:
         config, folder = self._config(job.member), self._cluster.path.parent
@@ -359,13 +368,16 @@ class Rollout:
             self._report(job.member.id, step, share)
 
         if job.reached:
-            done = remote.deploy(job.reached, config, report, folder)
+            done = remote.deploy(job.reached, config, report, folder, self._force)
         else:
             done = deploying.deploy(
-                job.port, config, job.member.mac, job.firmware_mark, report, folder, is_led
-            )
+                job.port, config, job.member.mac, job.firmware_mark, report, folder, is_led,
+                self._force,
+            )  # fmt: skip
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
-        job.address = done.address
+        job.address, job.heap, job.notes = done.address, done.heap, done.notes
+        if done.heap and done.heap.warning and "small_heap" in config["board"]:
+            job.notes += (done.heap.warning,)
         job.room_kb = config.get("room_kb")
         if done.failure:
             job.failure = done.failure

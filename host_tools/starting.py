@@ -2,8 +2,9 @@
 
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
 
 import serial
 
@@ -12,9 +13,11 @@ from host_tools.cluster import is_address
 from host_tools.repl import ReplError
 from host_tools.serial_lines import Board, Item
 from host_tools.symbols import Symbols
+from host_tools.toolchain.budget import LEAST_RESERVE
 
 UP_S = 60.0  # from a board's start to its node's, on a bad network
 READ_S = 0.1
+ANSWER_S = 3.0  # for a node to report its heap
 TRIES = 3  # failed attempts to join the network, after which it won't
 LIVES = 3  # a program may bring its node down twice, then that runs without it (board/start.py)
 WATCH_MS = 5000  # of a node's life, in which its program may fail yet
@@ -32,14 +35,44 @@ class ProgramError(DeployError):
     """The program can't run, or fails: on other boards, too, most likely."""
 
 
+class Heap(NamedTuple):
+    """As a board has measured it, in bytes. room: what more keys and values may take of `free`."""
+
+    free: int
+    room: int
+
+    @property
+    def failure(self) -> str:
+        """Empty unless the heap has grown into the memory that the radio needs."""
+        if self.free >= 0:
+            return ""
+        return (
+            f"it takes {-self.free:,} bytes of memory more than the board can spare of its radio's"
+        )
+
+    @property
+    def warning(self) -> str:
+        """Empty unless the heap is low."""
+        if self.free - self.room >= LEAST_RESERVE:
+            return ""
+        return (
+            f"the heap is low: {self.free:,} bytes are free, and the node needs {self.room:,} for "
+            f"more keys and values and {LEAST_RESERVE:,} to work; let the app allocate less, or "
+            "the board may lose its radio under load"
+        )
+
+
 @dataclass(frozen=True)
 class Started:
     """has_vote: no learner, as far as it has said. address: in its network. failure: what its
-    program has failed with, a traceback if it has told one; empty if all is well."""
+    program has failed with, a traceback if it has told one; empty if all is well. heap: after the
+    program's first seconds, if the board has told it. notes: warnings, a line each."""
 
     has_vote: bool
     address: str
     failure: str = ""
+    heap: Heap | None = None
+    notes: tuple[str, ...] = ()
 
 
 def until_up(
@@ -54,7 +87,7 @@ def until_up(
     while time.monotonic() < end and start.failed_joins < TRIES:
         for item in map(known.read, _heard(port, line, parser)):
             if start.take(item):
-                return start.told()
+                return replace(start.told(), heap=_heap(port, line, parser))
             if start.is_anew and start.lives <= LIVES:
                 end = time.monotonic() + UP_S
     return start.unfinished()
@@ -80,6 +113,7 @@ class _Start:
         self._crash = ""  # the one that has ended a life
         self._failure = ""
         self._trouble = ""
+        self._notes: list[str] = []
 
     def take(self, item: Item) -> bool:
         """Whether that was all there is to wait for. Raises DeployError."""
@@ -93,6 +127,11 @@ class _Start:
             self._has_begun = True
         elif what == "failure" and facts.get("task") not in OF_BOARD:
             self._failure = self._failure or self._crash or self._said or str(facts.get("error"))
+        elif what == "replaced":
+            file, kept = facts["file"], facts["kept"]
+            self._notes.append(
+                f"the app's {file} has replaced the board's, which is kept as {kept}"
+            )
         elif what == "wifi_up":
             self._ip = str(facts["ip"])
         elif what == "wifi_down":
@@ -122,7 +161,7 @@ class _Start:
         return bool(self._failure) or is_late
 
     def told(self) -> Started:
-        return Started(self._has_vote, self._ip, self._failure)
+        return Started(self._has_vote, self._ip, self._failure, notes=tuple(self._notes))
 
     def unfinished(self) -> Started:
         """What there is to say when the time is over. Raises DeployError."""
@@ -145,6 +184,20 @@ class _Start:
                 f"{host} in cluster.toml: change that and deploy all again, or let your router "
                 "give it that one"
             )
+
+
+def _heap(port: str, line: serial.Serial, parser: Board) -> Heap | None:
+    """Ask the node (firmware/board/console.py)."""
+    end = time.monotonic() + ANSWER_S
+    with suppress(
+        OSError, ReplError, KeyError, ValueError
+    ):  # the figure is no part of the deployment
+        line.write(b"\r")
+        while time.monotonic() < end:
+            for item in _heard(port, line, parser):
+                if item.what == "board":
+                    return Heap(int(item.facts["heap"]), int(item.facts["room"]))
+    return None
 
 
 def _heard(port: str, line: serial.Serial, parser: Board) -> list[Item]:

@@ -20,10 +20,12 @@ from host_tools.linker.origins import Origin
 from host_tools.serial_lines import Item
 
 FOLDER = "symbols"  # beside cluster.toml
-FRAME = re.compile(r'  File "([^"]+)", line \d+, in (\S+)')
+FRAME = re.compile(r'  File "([^"]+)", line (\d+), in (\S+)')
 LAST = re.compile(r"[A-Za-z_][\w.]*: ")  # how the line begins that tells the exception
 TELLING = ("start", "board")  # the events by which a board tells what was deployed
 ERRORS = {"safe_mode": "reason"}  # where an event has the text of an exception; else in `error`
+
+Functions = Mapping[str, Mapping[str, Sequence[Origin]]]
 
 
 @dataclass(frozen=True)
@@ -33,8 +35,20 @@ class Symbols:
     functions: of each piece, by their names; several where there were too few. texts: of errors.
     """
 
-    functions: Mapping[str, Mapping[str, Sequence[Origin]]]
+    functions: Functions
     texts: Sequence[str]
+
+    def to_json(self) -> dict[str, Any]:
+        return {"functions": self.functions, "texts": self.texts}
+
+    @classmethod
+    def from_json(cls, content: Mapping[str, Any]) -> "Symbols":
+        """Raises KeyError, TypeError or AttributeError if that isn't from `to_json`."""
+        functions = {
+            piece: {name: [Origin(*origin) for origin in found] for name, found in named.items()}
+            for piece, named in content["functions"].items()
+        }
+        return cls(functions, list(map(str, content["texts"])))
 
     def read(self, item: Item) -> Item:
         """The same as if the sources ran there. What isn't ours stays as it is."""
@@ -67,7 +81,9 @@ class Symbols:
 
     def _frame(self, line: str) -> str:
         match = FRAME.fullmatch(line)
-        origins = self.functions.get(match[1], {}).get(match[2]) if match else None
+        origins = self.functions.get(match[1], {}).get(match[3]) if match else None
+        if match and origins and origins[0].file == match[1]:  # an app's: its lines are right
+            return line[: match.start(3)] + origins[0].name
         told = [f'"{origin.file}", in {origin.name}' for origin in origins or ()]
         return f"  File {' or '.join(told)}" if told else line
 
@@ -77,7 +93,7 @@ def save(folder: Path, node: int, deployed: str, symbols: Symbols, has_run: bool
 
     folder: where cluster.toml is. has_run: whether its program was seen to run, or there is none.
     """
-    content = {"deployed": deployed, "functions": symbols.functions, "texts": symbols.texts}
+    content = {"deployed": deployed, **symbols.to_json()}
     _write(folder, node, content | {"has_run": has_run})
 
 
@@ -99,13 +115,7 @@ def load(folder: Path, node: int | None, deployed: str) -> Symbols | None:
         return None
     content = _read(folder, node)
     try:
-        if content["deployed"] != deployed:
-            return None
-        functions = {
-            piece: {name: [Origin(*origin) for origin in found] for name, found in named.items()}
-            for piece, named in content["functions"].items()
-        }
-        return Symbols(functions, list(map(str, content["texts"])))
+        return Symbols.from_json(content) if content["deployed"] == deployed else None
     except (KeyError, TypeError, AttributeError):
         return None
 

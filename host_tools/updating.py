@@ -151,12 +151,15 @@ class Transfer:
 def room_for(files: Mapping[str, bytes]) -> int:
     """What these files take of a board's file system, in bytes, with a folder for each."""
     folders = {path.rpartition("/")[0] for path in files}
-    blocks = sum(len(data) // (BLOCK_BYTES - 8) + 1 for data in files.values())
+    sizes = [len(data) for data in files.values()]
+    # The board copies an app's data files to where that reads them.
+    sizes += [len(files[path]) for path in files if "/" in path and not path.endswith(".mpy")]
+    blocks = sum(size // (BLOCK_BYTES - 8) + 1 for size in sizes)
     return (blocks + 2 * len(folders) + 2) * BLOCK_BYTES
 
 
-def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float) -> None:
-    """Wait until the node has found the version of that mark good.
+def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float) -> dict[str, Any]:
+    """Wait until the node has found the version of that mark good; its status then.
 
     places: where it may be. switched: when it was told to start that one (s).
     Raises GoneBack, UpdateError.
@@ -169,7 +172,7 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
                 if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
                     continue  # it has yet to start anew
                 if status.get("deployed") == mark and "trial" not in status:
-                    return
+                    return status
                 if status.get("gone_back") == mark:
                     raise GoneBack(_why(asks, node))
                 if status.get("deployed") != mark:

@@ -37,6 +37,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    # Linked firmware is cached for all tests, and not in the user's own cache.
+    os.environ["XDG_CACHE_HOME"] = str(config.rootpath / ".tools" / "cache")
     if not hasattr(config, "workerinput"):  # workers of xdist are started in the same network
         config.pluginmanager.register(own_network.Guard())
         return

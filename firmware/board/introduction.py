@@ -21,16 +21,24 @@ def introduce(node, events, deployed, wifi, counts):
             facts["gone_back"] = node.about["gone_back"]
     else:
         facts["role"] = "joining"
-    gc.collect()  # what is garbage isn't in use
+    heap, room = memory(node)
     events(
         "board",
         # such as "Generic ESP32S3 module with ESP32-S3" (ports/esp32/mpconfigport.h)
         chip=sys.implementation._machine.split(" ")[-1].replace("-", "").lower(),
         interpreter=INTERPRETER,
         deployed=deployed,
-        heap=free_heap() or 0,
+        heap=heap,
+        room=room,
         **facts,
     )
+
+
+def memory(node):
+    """(free bytes of heap, bytes that more keys and values may still take of them)"""
+    gc.collect()  # what is garbage isn't in use
+    store = node.sessions.machine.default if node else None
+    return free_heap() or 0, max(0, store.max_bytes - store.used) if hasattr(store, "used") else 0
 
 
 def link(wifi):

@@ -31,15 +31,18 @@ from raft.interpreter import (
 # What a node consists of is loaded in these parts, with a collection behind each: what is loaded
 # takes a third more for a moment.
 PARTS = ("raft.node",)
-CONFIG_FILE = "config.json"
+CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
 
 
 class Board:
     """What is around a node.
 
-    settings: as config.json holds them. wifi: None if there is none. gone_back: the mark of a
-    version that has failed here, if this one runs again because of that (board/versions.py).
+    settings: the configuration. wifi: None if there is none. gone_back: the mark of a version that
+    has failed here, if this one runs again because of that (board/versions.py). has_node: whether
+    a node was started. failure: what that has ended with.
     """
+
+    resume = None  # runs the node on when the app has ended (board/hosted.py)
 
     def __init__(self, settings, lives, wifi, gone_back):
         self._settings = settings
@@ -50,14 +53,14 @@ class Board:
         self._wifi = wifi
         self._watchdog = None
         self._gone_back = gone_back
-        self._has_node = False
-        self._failure = None  # of the node
+        self.has_node = False
+        self.failure = None
 
-    def live(self):
-        """Come to safe mode, or run until somebody stops it."""
+    def live(self, folder):
+        """Come to safe mode, or run the version in that folder until somebody stops it."""
         has_watchdog = "watchdog_ms" in self._around
         try:
-            self._try_to_live()
+            self._try_to_live(folder)
         except KeyboardInterrupt:
             from board import halt
 
@@ -66,19 +69,22 @@ class Board:
             if has_watchdog:
                 halt.loosen()
 
-    def _try_to_live(self):
+    def _try_to_live(self, folder):
         lives = self._lives
         try:
             if lives.cause:
                 self._events("restarted", after=lives.cause, crashes=lives.crashes)
             if not is_halted(self._around, self._events):
-                self._run()
+                self._run(folder)
         except KeyboardInterrupt:
             raise
         except BaseException as e:
-            restart(e, lives, self._events)
+            self.crash(e)
 
-    def _run(self):
+    def crash(self, error):
+        restart(error, self._lives, self._events)
+
+    def _run(self, folder):
         """Run the program, and a node without one if there is none, or it doesn't come so far."""
         if "watchdog_ms" in self._around:
             from board.watchdog import Watchdog
@@ -87,44 +93,47 @@ class Board:
         if self._lives.is_updating:
             self._events("updating")
         elif "app" in self._settings:
-            self._run_program(self._settings["app"]["name"])
-        if not self._has_node:
+            self._run_program(folder, self._settings["app"]["name"])
+        if not self.has_node:
             from raft.node import Node
 
-            self._run_node(Node(self._settings))
-        if self._failure:
-            raise self._failure  # whatever the program has made of it
+            node = Node(self._settings)
+            self.run_node(node, node.serve, None)
+        if self.resume and not self.failure:
+            self.resume()
+        if self.failure:
+            raise self.failure  # whatever the program has made of it
 
-    def _run_program(self, name):
-        from raft.program import hosts
-
-        hosts.append((self._host, self._settings))
+    def _run_program(self, folder, name):
         try:
             if self._lives.quick == safe_mode.CRASHES - 1:
                 raise RuntimeError("apps/%s.py is left out: the board has ended badly twice" % name)
-            __import__("apps." + name)
-            if not self._has_node:
+            __import__(prepared(self, folder, self._settings, self._events, self._lives.trial))
+            if not self.has_node:
                 raise RuntimeError("apps/%s.py has to end with node.run()" % name)
         except (Exception, SystemExit) as e:
-            if self._has_node or isinstance(e, MemoryError):
+            if self.failure or isinstance(e, MemoryError):
                 raise  # it is the node that has failed; or the heap has taken what the radio needs
             self._tasks.failed("app", e)
 
-    def _host(self, node):
-        self._run_node(node, node.begin)
-
-    def _run_node(self, node, begin=None):
-        self._has_node = True
+    def run_node(self, node, serve, begin):
+        self.has_node = True
         try:
-            asyncio.run(self._serve(node, begin))
+            asyncio.run(self.serve(node, serve, begin))
         except BaseException as e:
-            self._failure = e
+            self.failure = e
             raise
 
-    async def _serve(self, node, begin):
+    def host(self, node, serve):
+        from board.hosted import start
+
+        return start(self, node, serve)
+
+    async def serve(self, node, serve, begin):
+        """serve: the driver's method of that name, which an app's node overrides."""
         try:
             await self._open(node, begin)
-            await node.serve()
+            await serve()
         finally:
             await self._tasks.stop()
 
@@ -211,6 +220,20 @@ def is_halted(board, events):
     return is_held
 
 
+def prepared(board, folder, settings, events, trial):
+    """Prepare the board for its app; the name of the module to import."""
+    from board.launch import prepare
+
+    entry = prepare(folder, settings, events, trial)
+    unload("board", "launch")
+    gc.collect()
+    from raft.program import hosts
+
+    hosts.append((board, settings))
+    gc.collect()
+    return entry
+
+
 def open_node(node):
     from board import identity  # here, so that nothing keeps it when it is unloaded
     from board.flash import raft_partition
@@ -239,15 +262,17 @@ def configuration(folder, trial):
 
 
 def unchecked(folder):
-    """What config.json holds there; if something is wrong with it, `configuration` finds out."""
-    try:
-        with open(folder + CONFIG_FILE) as f:
-            if f.read(1) != "\ufeff":  # what editors of Windows put in front
-                f.seek(0)
-            settings = json.load(f)
-    except (OSError, ValueError):
-        settings = None
-    return settings if isinstance(settings, dict) else {}
+    """The configuration there; if something is wrong with it, `configuration` finds out."""
+    for name in CONFIG_FILES:
+        try:
+            with open(folder + name) as f:
+                if f.read(1) != "\ufeff":  # what editors of Windows put in front
+                    f.seek(0)
+                settings = json.load(f)
+            return settings if isinstance(settings, dict) else {}
+        except (OSError, ValueError):
+            pass
+    return {}
 
 
 def give_up(lives, folder):
@@ -313,7 +338,7 @@ def main(folder="", state=0, other="", mark=""):
     """Run the version that `versions.enter` (board/versions.py) has entered."""
     board = made(folder, state, mark)
     if board:
-        board.live()
+        board.live(folder)
 
 
 def made(folder, state, mark):
@@ -349,7 +374,7 @@ def forget_start(objects):  # noqa: F811
     objects: that are the only ones of their classes.
     """
     global configuration, forget_start, give_up, is_halted, load_node, made, open_node, radio
-    global unchecked, writer
+    global prepared, unchecked, writer
 
     from raft import node
 
@@ -358,7 +383,7 @@ def forget_start(objects):  # noqa: F811
     unload("board", "flash")
     unload("raft", "recovery")
     configuration = give_up = is_halted = load_node = made = None  # type: ignore[assignment]
-    open_node = radio = unchecked = writer = None  # type: ignore[assignment]
+    open_node = prepared = radio = unchecked = writer = None  # type: ignore[assignment]
     Board._open = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None

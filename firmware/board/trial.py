@@ -52,7 +52,7 @@ class Trial:
         try:
             from board import versions
 
-            with open(self._folder + versions.FAILURE, "w") as f:
+            with open(versions.ROOT + self._folder + versions.FAILURE, "w") as f:
                 if isinstance(error, str):
                     f.write(error)
                 else:
@@ -76,4 +76,8 @@ class Trial:
         self._lives.trial = None
         self.parts.remove(self)
         unload("board", "versions")
+        from board.introduction import memory
+
+        self.node.about["start_heap"] = memory(self.node)
+        unload("board", "introduction")
         unload("board", "trial")

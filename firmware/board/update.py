@@ -67,8 +67,10 @@ class Update:
         self._file = None  # of the new version
         self._source = None  # the same, of the one that runs
         self._piece = bytearray(PIECE_BYTES)
-        self._here = versions.now()[0]
-        self._there = versions.FOLDERS[self._here == versions.FOLDERS[0]]
+        here = versions.now()[0]
+        self._folders = here, versions.FOLDERS[here == versions.FOLDERS[0]]
+        self._here = versions.ROOT + here
+        self._there = versions.ROOT + self._folders[1]
 
     def step(self):
         """End it when that is due."""
@@ -116,7 +118,7 @@ class Update:
         elif what == CLEAR:
             return b"+" if cleared(self._there) else b""
         elif what == SWITCH:
-            versions.note(self._there, versions.NEW, self._here, str(data, "utf-8"))
+            versions.note(self._folders[1], versions.NEW, self._folders[0], str(data, "utf-8"))
             self._is_over = True
         elif what == WHY:
             return self._failure()
@@ -135,7 +137,7 @@ class Update:
         }
 
     def _failure(self):
-        with open(versions.now()[2] + versions.FAILURE, "rb") as f:
+        with open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as f:
             f.seek(max(0, f.seek(0, 2) - PIECE_BYTES))
             return f.read()
 

@@ -12,9 +12,11 @@ next start takes the one before again.
 import os
 import sys
 
+# Before each path that is opened: the app may have changed the working directory.
+ROOT = "/" if sys.platform == "esp32" else ""
 FOLDER = "versions"
 FOLDERS = "versions/a/", "versions/b/"
-NOW = "versions/now"
+NOW = ROOT + "versions/now"
 FAILURE = "failure"  # in the folder of a version: what it has failed with
 
 # How it is with the version that runs. BACK: the one that came last has failed.

@@ -114,6 +114,7 @@ class Client:
 
     async def query(self, payload):
         """The answer (bytes) to a query."""
+        await self.opened()
         node, began = self.node, ticks_ms()
         answers = []
         is_asked = False
@@ -138,6 +139,7 @@ class Client:
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
         if len(payload) > MAX_PAYLOAD or not self.node.sessions.machine.is_valid(payload):
             raise ValueError("malformed, or too long: %r" % payload[:20])
+        await self.opened()
         line, task = self._line, asyncio.current_task()
         line.append(task)
         try:
@@ -146,6 +148,12 @@ class Client:
             return await self._send(payload)
         finally:
             line.remove(task)
+
+    async def opened(self):
+        """Wait until the node is open: beside `node.serve()` an app may ask before that."""
+        await sleep_ms(0)  # a cluster of one commits at once: a loop of writes must still yield
+        while not self.node.core:
+            await sleep_ms(RESEND_MS)
 
     async def _send(self, payload):
         node = self.node

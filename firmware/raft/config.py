@@ -1,6 +1,7 @@
 """What `config.json` must say for a node to run."""
 
 import json
+import os
 from binascii import unhexlify
 
 from raft.core import ELECTION_MS, HEARTBEAT_MS
@@ -9,6 +10,8 @@ from raft.seal import KEY_BYTES, keys_of
 from raft.sessions import SESSION_S
 
 FILE = "config.json"
+# raftctl writes this one, because many apps have a config.json of their own.
+DEPLOYED_FILE = "raft-node.json"
 MAX_KEYS = 2  # while they are changed
 MAX_DEAD_S = 1000000  # a leader counts in ms, up to 2^30
 
@@ -23,14 +26,19 @@ def load(folder=""):
     By default it is the working directory, on a board `/`.
     What `checked` has made of it is there as "checked".
     """
+    name = DEPLOYED_FILE
     try:
-        with open(folder + FILE) as f:
+        os.stat(folder + name)
+    except OSError:
+        name = FILE
+    try:
+        with open(folder + name) as f:
             if f.read(1) != "\ufeff":  # what editors of Windows put in front
                 f.seek(0)
             config = json.load(f)
     except (OSError, ValueError) as e:
         raise ConfigError(
-            "%s can't be read (%r): save it as UTF-8, or deploy this node again" % (FILE, e)
+            "%s can't be read (%r): save it as UTF-8, or deploy this node again" % (name, e)
         )
     config["checked"] = checked(config)
     return config

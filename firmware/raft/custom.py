@@ -27,6 +27,7 @@ class Machine:
             from raft.opening import check
 
             forget("raft", "opening")
+            await self._node.client().opened()
             await check(self._node, command)
             self._is_known = True
         return await self._node.client().command(command)

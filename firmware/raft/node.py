@@ -60,6 +60,7 @@ class Node:
     """
 
     VERSION = "0.1.0"
+    core: "Core" = None  # type: ignore[assignment] # until it is opened
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")

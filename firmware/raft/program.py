@@ -16,7 +16,7 @@ from raft.node import Node as Driver
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
 
-# What runs a program's node, and config.json as it was read: board/start.py puts itself here.
+# (the board.start.Board that runs the app, the configuration), once there is one
 hosts = []
 
 
@@ -26,6 +26,8 @@ class Node(Driver):
     settings, nodes: the keys `app` and `nodes` of config.json (dicts). timeout_ms: how long the
     cluster is asked at most, each time. supervisor: runs what runs beside it, from `begin` on.
     """
+
+    is_served = False  # whether the app has called `serve`
 
     def __init__(self, config, machine=None, events=None):
         super().__init__(config, machine, events)
@@ -52,7 +54,12 @@ class Node(Driver):
                 "node.run() wants main.py around it: reset the board, or on a desk start the "
                 "program with `raftctl node --id N --app FILE.py`"
             )
-        hosts[0][0](self)
+        hosts[0][0].run_node(self, super().serve, self.begin)
+
+    def serve(self):
+        """The same as `run`, for an app with a main coroutine: await it, or make a task of it."""
+        self.is_served = True
+        return hosts[0][0].host(self, super().serve) if hosts else super().serve()
 
     # What nodes share
 
@@ -86,7 +93,7 @@ class Node(Driver):
     def client(self):
         """Asks the cluster: the one client of all that the program shares (client.Client)."""
         if self._client is None:
-            if self.supervisor is None:
+            if not (self.supervisor or self.is_served):
                 raise RuntimeError("nothing can be asked of the cluster before node.run()")
             from raft.client import Client
 
@@ -122,17 +129,17 @@ class Node(Driver):
 
     def task(self, function):
         """Run the coroutine function beside the node; a decorator, too."""
-        self._beside(_name(function), function)
+        self.beside(_name(function), function)
         return function
 
     def on_role(self, call):
         """Call `call(role)` at the start, and whenever the role has changed.
 
         role: "follower", "precandidate", "candidate", "leader"; "learner" while it has no vote,
-        "out" when it is no member any more. Of quick changes only the last may be told. It must
-        not block.
+        "out" when it is no member any more. Of quick changes only the last may be told. It may be
+        a coroutine function: the next change is told when it has returned.
         """
-        self._beside("on_role", self._tell_program, call)
+        self.beside("on_role", self._tell_program, call)
         return call
 
     def leader_only(self, function):
@@ -142,7 +149,7 @@ class Node(Driver):
         cut off notices after an election timeout, and there may be another one by then: what
         must never be done twice at a time wants a lock.
         """
-        self._beside(_name(function), self._while_leading, function)
+        self.beside(_name(function), self._while_leading, function)
         return function
 
     def begin(self, supervisor):
@@ -152,7 +159,7 @@ class Node(Driver):
             supervisor.start(name, function, *args)
         self._waiting = []
 
-    def _beside(self, name, function, *args):
+    def beside(self, name, function, *args):
         if self.supervisor:
             self.supervisor.start(name, function, *args)
         else:
@@ -169,7 +176,9 @@ class Node(Driver):
             role = self.core.role_name()
             if role != told:
                 told = role
-                call(role)
+                result = call(role)
+                if hasattr(result, "send"):  # a coroutine
+                    await result
             await sleep_ms(LOOK_MS)
 
     async def _while_leading(self, function):

@@ -32,6 +32,11 @@ class Dict:
             raise KeyError(key)
         return value
 
+    def __setitem__(self, key, value=None):
+        raise TypeError("use await d.set(key, value) or await d.delete(key)")
+
+    __delitem__ = __setitem__
+
     def __contains__(self, key):
         return self.local(key, self) is not self
 
@@ -56,6 +61,17 @@ class Dict:
         """The value of `key`, or `default` if there is none."""
         value = requests.own_value(self._node, self._key(key))
         return default if value is None else decoded(value)
+
+    def changes(self):
+        """An async iterator of (key, value): all keys at first, then each change (feed.Feed)."""
+        from raft.feed import Feed
+
+        return Feed(self._node, self._prefix.encode())
+
+    def on_change(self, call):
+        """Call `call(key, value)`, which may be a coroutine function, for all of `changes`."""
+        self._node.beside("on_change", self.changes().call_each, call)
+        return call
 
     # The cluster
 

@@ -10,6 +10,7 @@ from rich.table import Table
 
 from host_tools import (
     attached,
+    building,
     cluster,
     completion,
     overwriting,
@@ -20,6 +21,7 @@ from host_tools import (
 )
 from host_tools.attached import Silent
 from host_tools.cluster import Cluster
+from host_tools.commands import check
 from host_tools.options import (
     NOT_POSSIBLE,
     Failure,
@@ -33,6 +35,11 @@ from host_tools.secret import CLUSTER, WIFI
 
 nodes_argument = click.argument(
     "nodes", nargs=-1, metavar="[NODES|PORTS]", shell_complete=completion.nodes
+)
+force_option = click.option(
+    "--force",
+    is_flag=True,
+    help="Look at the files of nodes that seem up to date, and deploy an app that seems too large.",
 )
 at_once_option = click.option(
     "--at-once", is_flag=True, help="Restart nodes that run all at the same time."
@@ -51,6 +58,7 @@ at_once_option = click.option(
     metavar="FILE",
     help="MicroPython's .bin; for several chips, again.  [default: what `make firmware` got]",
 )
+@force_option
 @overwriting.options
 @at_once_option
 @json_option
@@ -59,6 +67,7 @@ def up(
     cluster_file: Path,
     names: tuple[str, ...],
     firmwares: tuple[Path, ...],
+    force: bool,
     yes: bool,
     backup: Path | None,
     at_once: bool,
@@ -81,14 +90,17 @@ def up(
     waits until `raftctl add`. One that fails stops no other, unless it is the app that fails there:
     then the others keep what they have. The exit status is 2 if one did.
     """
-    _roll_out(nodes, cluster_file, names, firmwares, yes, backup, False, at_once, as_json)
+    _roll_out(nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json)
 
 
 @click.command()
 @nodes_argument
 @cluster_option
 @ports_option
-@click.option("--force", is_flag=True, help="Look at the files of nodes that seem as they should.")
+@force_option
+@click.option(
+    "--check", "only_check", is_flag=True, help="Build, print the memory budget, touch no board."
+)
 @overwriting.options
 @at_once_option
 @json_option
@@ -97,6 +109,7 @@ def deploy(
     cluster_file: Path,
     names: tuple[str, ...],
     force: bool,
+    only_check: bool,
     yes: bool,
     backup: Path | None,
     at_once: bool,
@@ -112,9 +125,12 @@ def deploy(
     says by itself whether what was deployed last has changed since, and is left alone if not. With
     --force it is stopped, for all of its files to be looked at, and started again.
 
-    The app of cluster.toml is watched for its first seconds. If it fails on one board, the others
-    don't get it.
+    The app of cluster.toml goes along with all files of its folder. One that is too large for a
+    board's memory is refused; --check prints the figures. The app is watched for its first seconds.
+    If it fails on one board, the others don't get it.
     """
+    if only_check:
+        return check.report(cluster.load(cluster_file), as_json)
     _roll_out(nodes, cluster_file, names, None, yes, backup, force, at_once, as_json)
 
 
@@ -134,6 +150,8 @@ def _roll_out(
     places = [name for name in named if not name.isdecimal()]
     _check(nodes, described)
     secrets = secret.load(secret.path_beside(cluster_file), CLUSTER, WIFI)
+    building.forget()
+    check.warn(described)
     try:
         # Boards whose nodes run need no port.
         usual = ports.found if firmwares is None else ports.candidates
@@ -149,10 +167,15 @@ def _roll_out(
     with reporting(console, as_json) as report:
         jobs = Rollout(described, secrets, firmwares, force, at_once, report).run(nodes, found)
     failed = [job for job in jobs if job.problem]
+    for job in jobs:
+        for note in job.notes:
+            click.echo(f"warning: node {job.member.id}: {note}", err=True)
     if as_json:
         click.echo(json.dumps([_as_object(job) for job in jobs]))
     else:
         console.print(_table(jobs))
+        if heaps := [f"{job.heap.free:,} on node {job.member.id}" for job in jobs if job.heap]:
+            click.echo(f"bytes of heap free after the start: {', '.join(heaps)}")
         silent = [board.problem for board in found if isinstance(board, Silent) and failed]
         for line in [*map(_told, failed), *silent]:
             click.echo(line, err=True)
@@ -223,6 +246,8 @@ def _as_object(job: Job) -> dict[str, Any]:
         "flashed": job.flashed,
         "wiped": job.wiped,
         "room_kb": job.room_kb,
+        "heap_free": job.heap and job.heap.free,
+        "warnings": job.notes,
         "written": job.written,
         "removed": job.removed,
         "was_up": job.was_up,

@@ -5,14 +5,14 @@ A node on a desk has those that its config.json lists as `habits` of `desk`; tha
 for those of a socket `lwip.py`.
 """
 
-import json
 import time
+
+from host_tools.desktop import config
 
 HABITS = (
     "empty", "mailbox", "mtu", "enomem", "speed", "wakeups", "powersave", "flash", "nvs", "wrap",
 )  # fmt: skip
 ALL = "all"
-CONFIG_FILE = "config.json"
 
 TICKS_PERIOD = 1 << 30  # ms
 BEFORE_WRAP_MS = 2000  # so soon after the start the ticks begin again at 0
@@ -25,12 +25,8 @@ _OF_SOCKETS = {"empty", "mailbox", "mtu", "enomem", "speed", "wakeups", "powersa
 
 
 def wanted():
-    """The names (set) that the working directory's config.json lists."""
-    try:
-        with open(CONFIG_FILE) as f:
-            return set(json.load(f).get("desk", {}).get("habits", ()))
-    except (OSError, ValueError):
-        return set()  # firmware/main.py says what is wrong
+    """The names (set) that the node's configuration lists."""
+    return set(config.read().get("desk", {}).get("habits", ()))
 
 
 def apply():

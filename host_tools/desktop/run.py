@@ -2,13 +2,12 @@
 
     <interpreter> /.../host_tools/desktop/run.py STATE LOCK_FD <interpreter>
 
-STATE: the folder, with `config.json` and `raft.flash`. LOCK_FD: the open file that keeps other
+STATE: the folder, with the configuration and `raft.flash`. LOCK_FD: the open file that keeps other
 processes out of it. What follows is how to start the interpreter again: `machine.reset()` does.
-In config.json, `desk` may name a folder of programs in the place of the shipped apps (`apps`), the
+In that, `desk` may name a folder of programs in the place of the shipped apps (`apps`), the
 address where the node listens (`address`), and habits of a real board (`habits.py`).
 """
 
-import json
 import os
 import sys
 
@@ -24,13 +23,14 @@ def main():
     sys.path[:] = [here + "/stand_ins", firmware] + others + [project]
     os.chdir(sys.argv[1])
 
-    from host_tools.desktop import failures, faults, habits, loopback, system, viewed
+    from host_tools.desktop import config, failures, faults, habits, loopback, system, viewed
 
+    config.home = os.getcwd() + "/"
     failures.apply()
     faults.apply()
     habits.apply()
     viewed.apply()
-    desk = settings()
+    desk = config.read().get("desk", {})
     loopback.take(loopback.ADDRESSES[0])
     listen_at(desk.get("address"))
     system.write_to_reader()
@@ -39,7 +39,7 @@ def main():
     from host_tools.desktop.node import DeskNode
 
     raft.node.Node = viewed.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
-    find_apps(desk.get("apps"), firmware + "/apps")
+    find_apps(desk.get("apps"))
     path = firmware + "/main.py"
     with open(path) as f:
         code = compile(f.read(), path, "exec")
@@ -56,21 +56,12 @@ def listen_at(address):
             udp.OWN = address
 
 
-def settings():
-    try:
-        with open("config.json") as f:
-            return json.load(f).get("desk", {})
-    except (OSError, ValueError):
-        return {}  # firmware/main.py says what is wrong
-
-
-def find_apps(folder, usual):
+def find_apps(folder):
     if folder:
         import apps
 
         # A list, or a text in MicroPython
         apps.__path__ = folder if isinstance(apps.__path__, str) else [folder]
-    sys.path.append(folder or usual)  # for what a program imports from beside it
 
 
 try:

@@ -8,17 +8,14 @@ name of its own gets one that the firmware has anyway. The program does the same
 board's heap. What is asked for by a text (`getattr`) keeps its name.
 """
 
-import ast
 from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from types import MappingProxyType
 
 from host_tools.linker import (
     checking,
     constants,
-    direct,
     inlining,
     layers,
     members,
@@ -31,13 +28,13 @@ from host_tools.linker import (
     unused,
     writing,
 )
-from host_tools.linker.beside import Beside
 from host_tools.linker.naming import Names, kept_attributes
 from host_tools.linker.origins import Origin
+from host_tools.linker.outside import Outside, export
 from host_tools.linker.parsing import LinkError
 from host_tools.linker.program import Program
 
-__all__ = ["LinkError", "Linked", "firmware_names", "link"]
+__all__ = ["LinkError", "Linked", "Outside", "firmware_names", "link"]
 
 MICROPYTHON = {
     "sys.implementation.name": "micropython",
@@ -50,13 +47,12 @@ MICROPYTHON = {
 class Linked:
     """sources: of each piece, by its name. texts: of errors, by their numbers (texts.py); raised:
     the exception ("module:name") that has said it first. origins: of the functions and classes of
-    each piece, in the order of `origins.definitions`. beside: the sources of these modules."""
+    each piece, in the order of `origins.definitions`."""
 
     sources: Mapping[str, str]
     texts: Sequence[str]
     raised: Sequence[str]
     origins: Mapping[str, Sequence[Origin]]
-    beside: Mapping[str, str]
 
 
 @cache
@@ -77,44 +73,41 @@ def link(
     known: Mapping[str, object] = MICROPYTHON,
     names: Iterable[str] | None = None,
     seldom: Container[str] = (),
-    others: Mapping[str, ast.Module] = MappingProxyType({}),
-    files: Mapping[str, Path] = MappingProxyType({}),
+    outside: Outside | None = None,
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
-    heads, exports, known, files: see `program.Program`. roots: globals ("module:name") that others
-    ask for; public: those that keep their names where they are needed. circles: see
-    `unused.drop`; told: see `texts.take_out`. names: in the firmware's ROM. seldom:
-    modules whose functions are called so seldom that a call may take a piece of heap. others:
-    modules that run beside the program, and aren't linked (beside.py); of one that nobody has, what
-    is asked of it. Raises LinkError.
+    heads, exports, known: see `program.Program`. roots: globals ("module:name") that others ask
+    for; public: those that keep their names where they are needed. circles: see `unused.drop`.
+    told: modules whose errors keep their texts. names: in the firmware's ROM. seldom: modules whose
+    functions are called so seldom that a call may take a piece of heap. outside: what code that
+    isn't linked uses of it. Raises LinkError.
     """
-    given = dict(exports or {})
-    program = Program(folders, heads, known, given, others, files)
-    beside = Beside(program, others, given)
-    roots = {*roots, *beside.roots}
+    outside = outside or Outside()
+    program = Program(folders, heads, known, dict(exports or {}), outside.imports)
+    roots = {*roots, *map(program.symbol, outside.roots)}
+    asked = outside.attributes
+    texts.keep(program, told)
     constants.inline(program)
-    unused.drop(program, roots, circles, beside.asked)
-    direct.ask(program)
+    unused.drop(program, roots, circles, asked)
     layers.merge(program, roots)
     rom = firmware_names() if names is None else frozenset(names)
-    kept = kept_attributes(program, public) | beside.names
+    kept = kept_attributes(program, public) | asked
     members.tell_apart(program, kept)
-    receivers.tell_apart(program, kept, rom | beside.names)
-    shortening.shorten(program, rom | roots | beside.names)
-    inlining.inline(program, rom | roots | beside.names, seldom)
+    receivers.tell_apart(program, kept, rom | asked)
+    shortening.shorten(program, rom | roots | asked)
+    inlining.inline(program, rom | roots | asked, seldom)
     unrolling.unroll(program)
-    unused.drop(program, roots, circles, beside.asked)
-    errors, raised = texts.take_out(program, told)
+    unused.drop(program, roots, circles, asked)
+    errors, raised = texts.take_out(program)
     members.share(program)
     places.share(program)
-    found = Names(program, rom, public, beside.names)
+    reserved = outside.reserved.union(*outside.imports.values())
+    found = Names(program, rom, public, asked, outside.keywords, reserved)
     sources = writing.write(program, found)
+    export(outside, program, found, sources)
     checking.check(sources)
-    sources = {name: direct.with_builtins(source) for name, source in sources.items()}
-    found_origins = {
-        piece.name: origins.of(program.statements(piece))
-        for piece in program.pieces
-        if piece.name in sources
-    }
-    return Linked(sources, errors, raised, found_origins, beside.written(found))
+    found_origins: dict[str, list[Origin]] = {name: [] for name in sources}
+    for piece in program.pieces:
+        found_origins[piece.name] = origins.of(program.statements(piece))
+    return Linked(sources, errors, raised, found_origins)

@@ -14,7 +14,7 @@ Attributes of objects stay as they are.
 
 import ast
 import copy
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from host_tools.linker.parsing import LinkError
@@ -42,15 +42,13 @@ class Imports:
 
     exports: (package, name) -> "module:name" of what a package gives without defining it.
     is_there: whether a module of the program has been loaded whenever this one runs. objects:
-    modules that are used as objects: they have to stay modules. beside: those that aren't linked,
-    and do something when they are loaded.
+    modules that are used as objects: they have to stay modules.
     """
 
     is_ours: Callable[[str], bool]
     exports: dict[tuple[str, str], str]
     is_there: Callable[[str], bool]
     objects: set[str]
-    beside: Container[str] = ()
 
 
 @dataclass
@@ -181,21 +179,17 @@ class Binder(ast.NodeTransformer):
                 load = ast.Call(ast.Name("__import__", ast.Load()), [ast.Constant(alias.name)], [])
                 place = ast.Name(self._text(top, node), ast.Store())
                 bound.append(ast.Assign([place], load, lineno=node.lineno))
-            elif self._is_looked_up(node, alias.name):
+            elif id(node) in self._first:
                 self._scopes[0].names[alias.asname or top] = f":{alias.name}"
             else:
                 own = ast.alias(alias.name, self._text(alias.asname or top, node))
                 bound.append(ast.copy_location(ast.Import([own]), node))
         return bound
 
-    def _is_looked_up(self, node: ast.stmt, module: str) -> bool:
-        """Whether it is all the same when that module is loaded."""
-        return id(node) in self._first and module not in self._imports.beside
-
     def visit_ImportFrom(self, node: ast.ImportFrom) -> ast.AST | list[ast.stmt] | None:
         module = node.module or ""
         if not self._imports.is_ours(module):
-            is_looked_up = self._is_looked_up(node, module)
+            is_looked_up = id(node) in self._first
             for alias in node.names:
                 name = alias.asname or alias.name
                 if is_looked_up:

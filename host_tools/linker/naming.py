@@ -29,7 +29,7 @@ ASKED_FOR = frozenset(
 
 class Names:
     """New names. rom: those of the firmware. public: globals ("module:name") that keep theirs.
-    others: names in modules that aren't linked, and know the program's objects.
+    asked, keywords, reserved: see `outside.Outside`.
 
     attributes: old -> new; globals: "module:name" -> new; arguments: by their place, those that
     are never given by name.
@@ -40,17 +40,19 @@ class Names:
         program: Program,
         rom: Iterable[str],
         public: Container[str],
-        others: Collection[str] = (),
+        asked: Collection[str],
+        keywords: Collection[str],
+        reserved: Collection[str],
     ) -> None:
         self._program = program
         found = _Found(program)
         rom = set(rom)
-        taken = found.all() | set(dir(builtins)) | ASKED_FOR | set(others)
+        taken = found.all() | set(dir(builtins)) | ASKED_FOR | {*asked, *keywords, *reserved}
         free = _free(rom, taken)
-        self.keywords = found.keywords | set(others)
+        self.keywords = found.keywords | set(keywords)
         self._in_classes = found.in_classes
         self.attributes: dict[str, str] = {}
-        kept = rom | kept_attributes(program, public) | set(others)
+        kept = rom | kept_attributes(program, public) | set(asked)
         for name, _ in found.attributes.most_common():
             is_own = name in found.own or members.APART in name  # of a class that was left out
             stays = name in kept or not is_own or name.startswith("__")

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from host_tools import settings
 from host_tools.linker.walking import walk
 
 _COMPARES = {ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Is: operator.is_}
@@ -30,25 +29,15 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
 def parse(path: Path, module: str) -> ast.Module:
     """All of it, whose imports aren't relative any more. Raises LinkError."""
     try:
-        tree = ast.parse(text(path), str(path))
+        tree = ast.parse(path.read_bytes(), str(path))
     except SyntaxError as e:
         raise LinkError(f"{path}, line {e.lineno}: {e.msg}") from e
-    except ValueError as e:
-        raise LinkError(f"{path} can't be read: {e}") from e
     parts = module.split(".") + ["__init__"] * (path.name == "__init__.py")
     for node in walk(tree):
         if isinstance(node, ast.ImportFrom) and node.level:
             node.module = ".".join([*parts[: -node.level], *filter(None, [node.module])])
             node.level = 0
     return tree
-
-
-def text(path: Path) -> str:
-    """Raises LinkError."""
-    try:
-        return settings.read_text(path, "put it there", settings.FileError)
-    except settings.FileError as e:
-        raise LinkError(str(e)) from e
 
 
 def constant(value: Any) -> ast.Constant:

@@ -1,7 +1,7 @@
 """A program of several modules, and which of them are loaded together."""
 
 import ast
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -36,8 +36,8 @@ class Program:
 
     heads: of each piece that is loaded at the start, in that order, its name, and modules that it
     has beside what they import. Whatever is only imported within functions is a piece of its own.
-    known: see `parsing.read`. exports, beside: see `binding.Imports`. files: modules that lie
-    elsewhere, or in the place of those in the folders. Raises LinkError.
+    known: see `parsing.read`. exports: see `binding.Imports`. imported: modules that others import.
+    Raises LinkError.
     """
 
     def __init__(
@@ -46,14 +46,11 @@ class Program:
         heads: Mapping[str, Sequence[str]],
         known: Mapping[str, object],
         exports: dict[tuple[str, str], str],
-        beside: Mapping[str, ast.Module],
-        files: Mapping[str, Path],
+        imported: Iterable[str],
     ) -> None:
         self._folders = folders
         self._known = known
         self._exports = exports
-        self._beside = beside
-        self._files = files
         self._trees: dict[str, ast.Module] = {}
         self._found_numbers: dict[str, set[str]] = {}
         self._asked_for_numbers: list[str] = []
@@ -63,6 +60,8 @@ class Program:
         self._reserved = {module: name for name, modules in heads.items() for module in modules}
         for name, modules in heads.items():
             self._add_piece(Piece(name), modules)
+        for module in sorted(imported):
+            self._take_alone(module)
         self._add_lazy()
         self.modules = {name: self._bound(name) for piece in self.pieces for name in piece.modules}
         trees = [module.tree for module in self.modules.values()]
@@ -74,11 +73,9 @@ class Program:
         self.shared = {name for node in nodes for name in node.names}  # local variables
 
     def is_ours(self, module: str) -> bool:
-        return module not in self._beside and self._path(module) is not None
+        return self._path(module) is not None
 
     def _path(self, module: str) -> Path | None:
-        if module in self._files:
-            return self._files[module]
         for folder in self._folders:
             path = folder.joinpath(*module.split("."))
             for file in (path.with_suffix(".py"), path / "__init__.py"):
@@ -119,9 +116,6 @@ class Program:
     def _add_lazy(self) -> None:
         """Pieces for what is imported within functions alone, until nothing new is found."""
         done: set[str] = set()
-        for tree in self._beside.values():
-            for wanted in list(self._wanted(list(walk(tree)))):
-                self._take_alone(wanted)
         while waiting := [module for module in self.home if module not in done]:
             for module in waiting:
                 done.add(module)
@@ -178,7 +172,7 @@ class Program:
         def is_there(module: str) -> bool:
             return self.is_there(module, name)
 
-        imports = Imports(self.is_ours, self._exports, is_there, self.objects, self._beside)
+        imports = Imports(self.is_ours, self._exports, is_there, self.objects)
         binder = Binder(name, imports)
         tree = self._tree(name)
         binder.bind(tree)

@@ -10,15 +10,25 @@ from collections.abc import Container, Sequence
 
 from host_tools.linker.naming import exceptions, is_exception
 from host_tools.linker.program import Program
+from host_tools.linker.walking import walk
 
 SHORTEST = 20  # characters; a number takes half of that
 CONVERSION = re.compile(r"%[-#0 +]*\d*(?:\.\d+)?[a-zA-Z]")
 TOLD = re.compile(r"~(\d+)((?:\|[^~|]*)*)~")
 
 
-def take_out(program: Program, left: Container[str]) -> tuple[list[str], list[str]]:
-    """The texts, by their numbers, and whose they are. left: exceptions whose texts stay."""
-    taker = _Taker(program, left)
+def keep(program: Program, modules: Container[str]) -> None:
+    """Mark the texts of these modules, which stay wherever later passes move their functions."""
+    for module in program.modules.values():
+        if module.name in modules:
+            for node in walk(module.tree):
+                if isinstance(node, ast.Constant):
+                    node.stays = True  # type: ignore[attr-defined]
+
+
+def take_out(program: Program) -> tuple[list[str], list[str]]:
+    """The texts, by their numbers, and whose they are."""
+    taker = _Taker(program)
     for module in program.modules.values():
         taker.visit(module.tree)
     return taker.texts, taker.raised
@@ -37,17 +47,16 @@ def read(text: str, texts: Sequence[str]) -> str:
 
 
 class _Taker(ast.NodeTransformer):
-    def __init__(self, program: Program, left: Container[str]) -> None:
+    def __init__(self, program: Program) -> None:
         self.texts: list[str] = []
         self._program = program
         self.raised: list[str] = []
-        self._left = left
         self._exceptions = exceptions(program) | set(filter(is_exception, dir(builtins)))
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         self.generic_visit(node)
         name = self._program.symbol(node.func.id) if isinstance(node.func, ast.Name) else ""
-        if name in self._exceptions and name not in self._left:
+        if name in self._exceptions:
             node.args = [self._taken(argument, name) for argument in node.args]
         return node
 
@@ -62,7 +71,7 @@ class _Taker(ast.NodeTransformer):
         text = node.left if is_formatted else node  # type: ignore[attr-defined]
         if not isinstance(text, ast.Constant) or not isinstance(text.value, str):
             return node
-        if len(text.value) < SHORTEST or "%%" in text.value:
+        if len(text.value) < SHORTEST or "%%" in text.value or hasattr(text, "stays"):
             return node
         if text.value not in self.texts:
             self.texts.append(text.value)

@@ -12,8 +12,8 @@ from tests.boards.world import SCARCE_HEAP
 
 APP = "shared_settings"
 LEADER_BYTES = 88_000
-MOST_BYTES = 102_000  # with any of the programs and a full store: 10 KB below what there is
 NAMES = 299  # with one more, their table takes another 2.4 KB of heap
+LOADED = "raft/interpreter.mpy", "board/start.mpy", "raft/node.mpy", "raft/program.mpy"
 STEP_KB = 4  # by which a heap is made smaller until nodes fail in it
 
 
@@ -35,7 +35,7 @@ def names(app: str) -> int:
     """How many names are in RAM, for the firmware's ROM doesn't have them."""
     keys = frozenset(deployed.boards.load(deployed.KIND).config())
     files = building.build(app, keys).files
-    loaded = [files[name.replace(".", "/") + ".mpy"] for name in building.heads(app, keys)]
+    loaded = [files[path] for path in (*LOADED, f"apps/{app}.mpy")]
     found = {name for data in loaded for name in Module(data).names if isinstance(name, str)}
     return len(found - firmware_names())
 

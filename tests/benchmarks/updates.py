@@ -4,8 +4,8 @@ import tempfile
 from pathlib import Path
 
 from host_tools import deploying, folders, remote, updating
-from host_tools.building import MAIN
 from host_tools.firmware import FIRMWARE
+from host_tools.toolchain.linked_firmware import MAIN
 from host_tools.updating import Transfer
 from tests.boards import callers, deployed
 from tests.boards.deployed import settings_of

@@ -1,6 +1,5 @@
 """Boards as `raftctl up` leaves them, without the time that it takes: their flash, in a file."""
 
-import ast
 import json
 import re
 import subprocess
@@ -11,9 +10,10 @@ from types import MappingProxyType
 from typing import Any
 
 from host_tools import boards, building, desk, secret
+from host_tools.board_files import CONFIG
 from host_tools.boards import VFS
 from host_tools.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
-from host_tools.deploying import CONFIG, config_of, files
+from host_tools.deploying import config_of, files
 from host_tools.secret import Secrets, Wifi
 from tests.boards import images
 from tests.boards.rom import Flash
@@ -44,7 +44,7 @@ def cluster(folder: Path, nodes: int, app: dict[str, Any]) -> Cluster:
 
 def settings_of(app: str) -> dict[str, Any]:
     """Those of a program in firmware/apps/ that its text has as an example."""
-    example = re.search(r'"app": (\{.*\})', ast.get_docstring(building.program(app)) or "")
+    example = re.search(r'"app": (\{.*\})', building.main_file(app).read_text("utf-8"))
     assert example, app
     found: dict[str, Any] = json.loads(example[1])
     return found
@@ -68,12 +68,12 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
     """Make its file system anew; what else is in that flash stays. more: files of somebody's."""
     kind = boards.load(KIND)
     own = config(described, node)
-    contents = {**files(own), CONFIG: json.dumps(own).encode(), **more}
+    contents = {**files(own), CONFIG: json.dumps(own, ensure_ascii=False).encode(), **more}
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:
         for path, data in contents.items():
             file = Path(folder, path)
-            file.parent.mkdir(exist_ok=True)
+            file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(data)
         interpreter = desk.interpreter_command(desk.MICROPYTHON)
         place = [str(flash), str(vfs.offset), str(vfs.size)]

@@ -5,7 +5,6 @@ import pytest
 from host_tools import building, deploying
 from host_tools.client import Client
 from host_tools.firmware import FIRMWARE
-from tests.benchmarks.heap import MOST_BYTES
 from tests.boards import callers, deployed
 from tests.boards.fill import KEY, PROGRAMS, VALUE, fill_up
 from tests.boards.greenhouse import Greenhouse
@@ -50,4 +49,3 @@ def test_by_entries_or_by_a_snapshot(tmp_path, monkeypatch, missed, snapshots) -
         assert not watched.problems, watched.last_words()
     assert (int(found[0]), found[1]) == (missed + AFTERWARDS - 1, VALUE)
     assert sum(watched.snapshots for watched in boards) == snapshots
-    assert max(watched.memory.most for watched in boards) <= MOST_BYTES

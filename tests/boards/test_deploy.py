@@ -20,6 +20,7 @@ from host_tools.cluster import on_free_ports
 from host_tools.options import NOT_POSSIBLE
 from host_tools.processes import PROJECT
 from host_tools.secret import Wifi
+from host_tools.toolchain.linked_firmware import MAIN
 from tests.boards.board import MAC, PROMPT, Board, flashed
 from tests.boards.bridge import bridged
 from tests.boards.images import STOCK_TABLE, firmware
@@ -102,7 +103,7 @@ def done_before(tmp_path_factory: pytest.TempPathFactory) -> Path:
     with flashed(folder / PORT, CHIP) as board:
         board.until_printed(PROMPT)
         done = Desk(folder, board).done("deploy")
-        assert set(done["written"]) == {*deploying.files(CONFIG), "config.json"}
+        assert set(done["written"]) == {*deploying.files(CONFIG), "raft-node.json"}
     return folder
 
 
@@ -130,7 +131,7 @@ def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: Desk) -> None:
 def test_what_is_deployed_does_not_tell_where_it_was_made() -> None:
     for path, data in deploying.files(CONFIG).items():
         assert str(PROJECT).encode() not in data
-        assert path == deploying.MAIN or Path(path).stem.encode() + b".py" not in data
+        assert path == MAIN or Path(path).stem.encode() + b".py" not in data
 
 
 def test_what_differs_on_the_board_is_replaced_and_nothing_else(deployed: Desk) -> None:
@@ -156,7 +157,7 @@ def test_a_change_of_the_configuration_is_all_that_is_written(deployed: Desk) ->
 
     file.write_text(text + "pin = 5\n")
 
-    assert deployed.done("deploy")["written"] == ["config.json"]
+    assert deployed.done("deploy")["written"] == ["raft-node.json"]
     deployed.board.until(lambda: deployed.board.events("leader_led"))
 
 
@@ -166,7 +167,7 @@ def test_a_board_at_a_url_is_like_any_other(deployed: Desk, scheme: str) -> None
     file = deployed.folder / "cluster.toml"
     file.write_text(file.read_text().replace("127.0.0.1", "localhost"))
     with bridged(deployed.board.port, scheme) as deployed.port:
-        assert deployed.done("deploy")["written"] == ["config.json"]
+        assert deployed.done("deploy")["written"] == ["raft-node.json"]
         assert deployed.done("deploy")["was_up"]
 
 
@@ -179,7 +180,7 @@ def test_the_raft_log_survives_a_renewal_of_micropython(deployed: Desk) -> None:
     done = deployed.done("up", "--firmware", str(newer))
 
     assert done["flashed"] == ["boot loader", "application"] and not done["wiped"]
-    assert done["written"] == ["config.json"]  # which MicroPython it has
+    assert done["written"] == ["raft-node.json"]  # which MicroPython it has
     with deployed.client() as client:
         assert client.get("lamp") == b"on"
     assert deployed.done("up", "--firmware", str(newer))["was_up"]
@@ -265,7 +266,7 @@ def test_a_board_whose_port_is_in_use_is_reached_by_the_network(deployed: Desk) 
     finally:
         ports.close(port)
 
-    assert {"config.json", "apps/leader_led.mpy"} <= set(done["written"])
+    assert {"raft-node.json", "apps/leader_led.mpy"} <= set(done["written"])
     assert again["was_up"] and not again["written"]
 
 
@@ -318,7 +319,7 @@ def test_an_address_that_has_changed_is_told(deployed: Desk) -> None:
     file = deployed.folder / "cluster.toml"
     text = file.read_text()
     file.write_text(text.replace("127.0.0.1", "localhost"))
-    assert deployed.done("deploy")["written"] == ["config.json"]  # a name may be any address
+    assert deployed.done("deploy")["written"] == ["raft-node.json"]  # a name may be any address
 
     file.write_text(text.replace("127.0.0.1", "127.0.0.2"))
 

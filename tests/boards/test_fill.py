@@ -4,6 +4,7 @@ import pytest
 
 from host_tools import building
 from host_tools.firmware import FIRMWARE
+from host_tools.toolchain.budget import USUAL_ROOM_KB
 from tests.benchmarks import heap
 from tests.boards import deployed
 from tests.boards.fill import NODES, OWN, PROGRAMS, filled
@@ -13,20 +14,19 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)
 
     assert found.idle - OWN <= heap.LEADER_BYTES
-    assert found.most <= heap.MOST_BYTES
     assert 109_000 < found.all < 115_000, "SCARCE_HEAP no longer leaves a board its 112,000 bytes"
     assert heap.names(heap.APP) <= heap.NAMES
 
 
 @pytest.mark.parametrize("app", ["traffic_light", "everything"])
 def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
-    found = filled(app)  # fails if a board has no memory left
+    found = filled(app)  # fails if a board has no memory left, or its heap grows a second time
 
-    assert found.idle < found.full <= found.most <= heap.MOST_BYTES
+    assert found.idle < found.full <= found.most
 
 
 def test_the_largest_program_leaves_the_usual_room_for_keys(tmp_path, monkeypatch):
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of("everything"))
 
-    assert deployed.config(described, 1)["room_kb"] == building.USUAL_ROOM_KB
+    assert deployed.config(described, 1)["room_kb"] == USUAL_ROOM_KB

@@ -35,7 +35,7 @@ def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Write:
             file = folder / "apps" / name
             file.parent.mkdir(exist_ok=True)
             file.write_text(textwrap.dedent(text))
-        building._build.cache_clear()
+        building.forget()
         file = tmp_path / "cluster.toml"
         if "[app]" not in file.read_text():
             file.write_text(file.read_text() + '\n[app]\nname = "mine"\n')
@@ -67,12 +67,12 @@ def test_one_that_fails_is_told_until_it_is_mended_while_the_node_goes_on(
     problem, traceback = failure(desk)
 
     assert "apps/mine.py fails: ValueError: no display" in problem
-    assert 'File "apps/mine.py", in show' in traceback
+    assert 'File "apps/mine.py", line 6, in show' in traceback
     with desk.client() as client:
         client.put("lamp", b"on")
     again = desk.run("deploy")
     assert again.exit_code == NOT_POSSIBLE and "its app fails" in again.stdout
-    assert 'File "apps/mine.py", in show' in again.stderr
+    assert 'File "apps/mine.py", line 6, in show' in again.stderr
     write(BEGINNING + "node.run()")
     assert desk.done("deploy")["written"]
     assert desk.done("deploy")["was_up"]
@@ -104,7 +104,9 @@ def test_what_fails_in_its_first_seconds_is_told(
 
 def test_what_nobody_has_is_told_before_anything_is_written(desk: Desk, write: Write) -> None:
     write(BEGINNING + "import ssd1306\nssd1306.show()\nnode.run()")
-    files = "import os; print([os.stat(n) for n in ('main.py', 'config.json')], os.listdir('apps'))"
+    files = (
+        "import os; print([os.stat(n) for n in ('main.py', 'raft-node.json')], os.listdir('apps'))"
+    )
     before = desk.told("exec", files)
     assert "main.py" not in before  # the board is at its prompt now
 
@@ -169,6 +171,6 @@ node.run()
     done = desk.done("deploy")
 
     files = "helper", "pack/__init__", "pack/deeper", "pack/inner"
-    assert {f"lib/{name}.mpy" for name in files} < set(done["written"])
+    assert {f"apps/{name}.mpy" for name in files} < set(done["written"])
     facts = desk.board.events("told")[0].facts
     assert facts == {"a": "2", "b": "7", "c": "3", "d": "5", "e": "4"}

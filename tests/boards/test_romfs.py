@@ -54,7 +54,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: Desk)
 
     # then its library is there, and nowhere else, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
-    assert done["written"] == [ROM, "config.json", "main.py"]
+    assert done["written"] == [ROM, "raft-node.json", "main.py"]
     assert set(done["removed"]) == LIBRARY
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
@@ -69,7 +69,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: Desk)
 
     # when it gets the old one again, its library is a file system's as before
     done = desk.done("up", "--firmware", str(desk.folder / "plain"))
-    assert set(done["written"]) == LIBRARY | {"main.py", "config.json"}
+    assert set(done["written"]) == LIBRARY | {"main.py", "raft-node.json"}
     with desk.client() as client:
         assert client.get("lamp") == b"on"
 
@@ -118,7 +118,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: Desk) -> None:
     desk.board.plug_in()
     desk.board.until(lambda: desk.board.text[said:].endswith(PROMPT))
     assert "Traceback" not in desk.board.text[said:]
-    assert desk.done("deploy")["written"] == [ROM, "config.json", "main.py"]
+    assert desk.done("deploy")["written"] == [ROM, "raft-node.json", "main.py"]
 
 
 def test_a_board_that_has_lost_its_library_says_what_to_do(desk: Desk) -> None:

@@ -12,9 +12,9 @@ from tests.boards.test_up import Monitor
 
 SPOIL = """
 import json
-with open("config.json") as f: config = json.load(f)
+with open("raft-node.json") as f: config = json.load(f)
 del config["nodes"]
-with open("config.json", "w") as f: json.dump(config, f)
+with open("raft-node.json", "w") as f: json.dump(config, f)
 """
 ERROR = "the raft partition belongs to node 1, this is node 2: erase it, or correct the id"
 

@@ -10,10 +10,10 @@ import pytest
 
 from host_tools import building, deploying, desk, keys, rotation, secret
 from host_tools.boards import VFS, load
-from host_tools.building import compiled
 from host_tools.cluster import CLIENT_PORT, PORT
 from host_tools.firmware import FIRMWARE
 from host_tools.secret import Secrets, Wifi
+from host_tools.toolchain.compiler import compiled
 from host_tools.updating import BEGIN, Transfer, UpdateError, Updater
 from tests.boards import callers, deployed
 from tests.boards.deployed import KIND, SECRETS
@@ -67,7 +67,7 @@ def test_five_boards_get_another_app_and_setting_while_clients_write(built: Buil
     jobs = house.deploy()
 
     assert [job.problem for job in jobs] == [""] * 5, house.said()
-    assert all({"config.json", "apps/leader_led.mpy"} <= set(job.written) for job in jobs)
+    assert all({"raft-node.json", "apps/leader_led.mpy"} <= set(job.written) for job in jobs)
     assert len(set(house.versions())) == 1
     assert house.written > 0 and not house.refused
     assert SECRETS.wifi and not any(SECRETS.wifi.password.encode() in data for data in sent)

@@ -2,7 +2,7 @@
 
     python -m tests.host.failing --interpreter micropython
 
-All of them that are called at all, in as many lives as that takes; `make test-all` has some of them.
+All of them that are called at all, in as many lives as that takes; `make test-all` has some.
 What they raise is what a function of a program may, want of memory, what the outside may be the
 reason of, and in coroutines the cancellation of another task (host_tools/desktop/failures.py).
 """

@@ -26,7 +26,7 @@ def test_own_apps_go_before_the_shipped_ones(work: Path) -> None:
     (work / "apps" / "lock.py").write_text(APP)
     (work / "apps" / "mine.py").write_text(APP)
     (work / "machine.py").write_text("raise ValueError")  # for an editor; no part of any app
-    building._build.cache_clear()
+    building.forget()
 
     assert building.build("lock", frozenset()).files["apps/lock.mpy"] != shipped["apps/lock.mpy"]
     assert "apps/mine.mpy" in building.build("mine", frozenset()).files

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from host_tools import boards, building, micropython
+from host_tools.toolchain import linked_firmware
 from tests.interpreter.linked import MACHINE_CODES
 
 SCRIPT = """
@@ -32,7 +33,9 @@ HERE = [found for found in micropython.interpreters() if found.name in MACHINE_C
 @pytest.mark.parametrize("interpreter", HERE, ids=str)
 def test_compiled_it_tells_right_from_wrong(interpreter, tmp_path) -> None:
     (tmp_path / "raft").mkdir()
-    (tmp_path / "raft" / "native.mpy").write_bytes(building.native(MACHINE_CODES[interpreter.name]))
+    (tmp_path / "raft" / "native.mpy").write_bytes(
+        linked_firmware.native(MACHINE_CODES[interpreter.name])
+    )
 
     done = subprocess.run(
         [*interpreter.argv, "-c", SCRIPT], cwd=tmp_path, capture_output=True, text=True, timeout=60

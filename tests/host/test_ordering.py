@@ -5,9 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from host_tools import building, micropython
+from host_tools import micropython
 from host_tools.bytecode import SHORT, Module
 from host_tools.ordering import BLOCK, OWN
+from host_tools.toolchain import compiler, linked_firmware
 
 # More names than can come first; those of the last functions are used most.
 FUNCTIONS = 90
@@ -25,8 +26,8 @@ def blocks(module: Module) -> int:
 
 
 def test_functions_take_fewer_blocks_if_names_are_in_order() -> None:
-    plain = Module(building.compiled("a", SOURCE))
-    ordered = Module(building.compiled("a", building.ordered("a", SOURCE)))
+    plain = Module(compiler.compiled("a", SOURCE))
+    ordered = Module(compiler.compiled("a", linked_firmware.ordered("a", SOURCE)))
 
     assert len(plain.functions) == FUNCTIONS + 1 and not plain.functions[0].stays
     assert set(plain.names) <= set(ordered.names)
@@ -34,7 +35,7 @@ def test_functions_take_fewer_blocks_if_names_are_in_order() -> None:
 
 
 def test_names_that_stand_everywhere_come_first() -> None:
-    names = Module(building.compiled("a", building.ordered("a", SOURCE))).names
+    names = Module(compiler.compiled("a", linked_firmware.ordered("a", SOURCE))).names
 
     assert {f"m{i}" for i in range(9)} < set(names[OWN:SHORT])
     assert any(str(name).startswith("<") for name in names[SHORT:])
@@ -42,8 +43,8 @@ def test_names_that_stand_everywhere_come_first() -> None:
 
 @pytest.mark.parametrize("found", micropython.interpreters(), ids=str)
 def test_the_module_does_the_same(tmp_path: Path, found: micropython.Interpreter) -> None:
-    source = building.ordered("a", SOURCE + PRINTED)
-    (tmp_path / "a.mpy").write_bytes(building.compiled("a", source))
+    source = linked_firmware.ordered("a", SOURCE + PRINTED)
+    (tmp_path / "a.mpy").write_bytes(compiler.compiled("a", source))
 
     run = subprocess.run(
         [*found.argv, "-c", "import a"],

@@ -18,6 +18,7 @@ from host_tools.membership import Known, Membership
 from host_tools.rollout import Job, Rollout
 from host_tools.secret import Secrets, Wifi
 from host_tools.symbols import Symbols
+from host_tools.toolchain.budget import Budget
 from tests.clusters import KEYS
 from tests.host.fake import Reply, Request, fake_cluster, members_answer, silent
 
@@ -62,7 +63,7 @@ class Boards:
 
     def deploy(
         self, port: str, config: dict[str, Any], mac: str, mark: str, report: Report, folder: Path,
-        is_led: bool,
+        is_led: bool, force: bool,
     ) -> Deployed:  # fmt: skip
         node = config["id"]
         self.restarted.append((node, is_led))
@@ -142,7 +143,7 @@ def test_when_one_does_not_come_up_the_majority_is_kept(roll_out) -> None:  # ty
 def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     roll_out, monkeypatch: pytest.MonkeyPatch
 ) -> None:  # type: ignore[no-untyped-def]
-    built = Built({}, Symbols({}, []), 8, {})
+    built = Built({}, Symbols({}, []), Budget(0, {}))
     monkeypatch.setattr(deploying, "built", lambda config: built)
     for roles in ("leader", "follower", "follower"), (AT_REPL, AT_REPL, AT_REPL):
         boards = Boards(dict(enumerate(roles, 1)), failing=(1, 2, 3))

@@ -1,6 +1,5 @@
 """Files as people's tools save them: what can mean one thing is read, and all else is explained."""
 
-import ast
 import codecs
 import re
 import shutil
@@ -10,11 +9,13 @@ from typing import Any
 
 import pytest
 
-from host_tools import boards, building, cluster, folders, linker, secret
+from host_tools import boards, cluster, secret
 from host_tools.cluster import Member
 from host_tools.cluster_edits import add_node, remove_node, set_founders
 from host_tools.secret import Secrets, Wifi
 from host_tools.settings import FileError
+from host_tools.toolchain.app import compile_app
+from host_tools.toolchain.compiler import BuildError
 from tests.clusters import KEYS
 
 BOARD, TABLE = boards.BOARD_FILE, boards.PARTITIONS_FILE
@@ -128,24 +129,24 @@ def test_a_partition_table_may_come_from_a_spreadsheet(folder: Path) -> None:
         assert boards.load("mine", folder.parent).partitions == meant
 
 
-def test_a_program_for_boards_is_read_as_it_was_saved(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(folders, "work", tmp_path)
+def test_a_program_for_boards_is_read_as_it_was_saved(tmp_path: Path) -> None:
     file = tmp_path / "apps" / "mine.py"
     file.parent.mkdir()
-    file.write_text(f"print(1) # {NAME}\n", encoding="utf-8")
-    meant = ast.dump(building.program("mine"))
+    file.write_text(f"print('{NAME}')\n", encoding="utf-8")
+    meant = compile_app(file, False, "").files
     text = file.read_text(encoding="utf-8")
 
     for encoding, mark in MARKED.items():
         file.write_bytes(mark + text.encode(encoding))
-        assert ast.dump(building.program("mine")) == meant
+        assert compile_app(file, False, "").files == meant
 
     for wrong, said in ((text.encode("cp1252"), "save the file as UTF-8"), (b"(", "line 1")):
         file.write_bytes(wrong)
-        with pytest.raises(linker.LinkError, match=said):
-            building.program("mine")
+        with pytest.raises(BuildError, match=said):
+            compile_app(file, False, "")
+
+    file.write_bytes(text.rstrip().encode() + f" # {NAME}\r\n".encode("cp1252"))
+    assert compile_app(file, False, "").files == meant  # MicroPython doesn't read comments
 
 
 @pytest.mark.parametrize(

@@ -9,10 +9,11 @@ import tempfile
 from collections.abc import Collection
 from pathlib import Path
 
-from host_tools import building, linker, micropython
-from host_tools.building import EXPORTS, INTERPRETER, NODE, Public
+from host_tools import linker, micropython
 from host_tools.firmware import FIRMWARE
 from host_tools.linker import LinkError
+from host_tools.toolchain import linked_firmware
+from host_tools.toolchain.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
 from tests.host.board_folder import STAND_INS
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -32,7 +33,6 @@ class Kept(Public):
     """What keeps its name. tests: of test modules, "module:name"."""
 
     def __init__(self, tests: Collection[str]) -> None:
-        super().__init__(())
         self._tests = tests
 
     def __contains__(self, name: object) -> bool:
@@ -77,6 +77,6 @@ def folders(tests: frozenset[str], with_native: bool = False) -> str:
     if with_native:
         for interpreter in micropython.interpreters()[:1]:
             if interpreter.name in MACHINE_CODES:
-                native = building.native(MACHINE_CODES[interpreter.name])
+                native = linked_firmware.native(MACHINE_CODES[interpreter.name])
                 Path(written.name, "raft", "native.mpy").write_bytes(native)
     return f"{written.name}:{STAND_INS}:."

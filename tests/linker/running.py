@@ -53,7 +53,7 @@ def compare(folder: Path, sources: Mapping[str, str], **how: object) -> tuple[st
     write(as_written, sources)
     how = {"heads": {MAIN: [MAIN]}, "roots": ()} | how
     linked = linker.link([as_written], **how)  # type: ignore[arg-type]
-    write(as_linked, {**linked.sources, **linked.beside})
+    write(as_linked, linked.sources)
     said = ""
     for command in commands():
         said = printed(command, as_written)

@@ -269,23 +269,3 @@ def test_constants_stand_where_they_are_asked_for(tmp_path, same) -> None:
     gone = "FIRST", "SECOND", "ZERO", "ONE", "SHORT", "PAIR", "FORMAT", "SEVEN", "LONG"
     assert not any(name in linked for name in gone)
     assert linked.count("(5, 6)") == 1
-
-
-def test_what_is_often_asked_of_struct_is_imported_by_its_name(same) -> None:
-    linked = same(
-        "3 6",
-        main="""
-        import struct
-        def packed(*numbers):
-            found = struct.pack("<B", 1) + struct.pack("<B", 2) + struct.pack("<B", 3)
-            found += struct.pack("<B", 4) + struct.pack("<B", 5) + struct.pack("<B", 6)
-            return found
-        print(packed()[2], struct.unpack("<B", packed()[5:])[0])
-        """,
-    )
-    assert "struct.pack(" not in linked and "struct.unpack(" in linked
-
-
-def test_a_builtin_that_is_often_used_is_among_the_globals(same) -> None:
-    linked = same("40 2", main=f"both = [1, 2]\nprint({' + '.join(['len(both)'] * 20)}, max(both))")
-    assert "from builtins import len\n" in linked

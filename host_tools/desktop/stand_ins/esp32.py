@@ -3,7 +3,7 @@
 import json
 import os
 
-from host_tools.desktop import habits
+from host_tools.desktop import config, habits
 from host_tools.desktop.flash import BLOCK_BYTES, Flash
 from host_tools.desktop.system import sync
 
@@ -29,8 +29,8 @@ class Partition(Flash):
     TYPE_APP = 0
     TYPE_DATA = 1
 
-    def __init__(self, label, kind=(TYPE_DATA, 0x40), path=FLASH_FILE, start=0, size=None):
-        super().__init__(path, "flash" in habits.wanted(), start, size)
+    def __init__(self, label, kind=(TYPE_DATA, 0x40), path=None, start=0, size=None):
+        super().__init__(path or config.path(FLASH_FILE), "flash" in habits.wanted(), start, size)
         self.label = label
         self.kind = kind
 
@@ -105,15 +105,16 @@ class _File:
 
     def load(self):
         """The text that was saved. Raises OSError if there is none."""
-        with open(NVS_FILE) as f:
+        with open(config.path(NVS_FILE)) as f:
             return f.read()
 
     def save(self, text):
         """Keep it instead of what was there; durable on return. Raises OSError."""
-        with open(NVS_FILE + ".new", "w") as f:
+        path = config.path(NVS_FILE)
+        with open(path + ".new", "w") as f:
             f.write(text)
             sync(f)
-        os.rename(NVS_FILE + ".new", NVS_FILE)
+        os.rename(path + ".new", path)
 
     def wipe(self):
         """There is none any more."""

@@ -9,6 +9,7 @@ import gc
 import os
 import sys
 
+from host_tools.desktop import config
 from host_tools.desktop.system import kill_after, mac, replace_process
 
 PWRON_RESET = 1
@@ -89,7 +90,7 @@ class RTC:
 
     @staticmethod
     def keep():
-        with open(_MEMORY_FILE, "wb") as f:
+        with open(config.path(_MEMORY_FILE), "wb") as f:
             f.write(RTC.contents)
 
 

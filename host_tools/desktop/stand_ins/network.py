@@ -12,12 +12,11 @@ what stands in the file `wifi.address`, or RAFT_DESK_ADDRESS in the environment;
 any time.
 """
 
-import json
 import os
 import socket
 import time
 
-from host_tools.desktop import loopback
+from host_tools.desktop import config, loopback
 from host_tools.desktop.system import mac
 
 STA_IF = 0
@@ -185,9 +184,8 @@ def _move_sockets(before):
     """As a board's do, which are bound to all its addresses, those of its node go along."""
     from raft import interpreter  # the board's own, wherever that lies
 
-    with open("config.json") as f:
-        config = json.load(f)
-    entry = config["nodes"][str(config["id"])]
+    settings = config.read()
+    entry = settings["nodes"][str(settings["id"])]
     interpreter.MAX_EMPTY = 1
     sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     for port in (entry["port"], entry["client_port"]):

@@ -1,0 +1,34 @@
+"""Runs the node in the event loop of an app that has its own main coroutine (`node.serve()`).
+
+The node has a task of its own there, which the app can't cancel and which outlives the app's
+coroutine. Loaded only for such apps.
+"""
+
+import asyncio
+
+from board.tasks import STEP_MS
+from raft.interpreter import sleep_ms
+
+
+def start(board, node, serve):
+    """Start the node, once; return a coroutine that ends when the node has stopped."""
+    if not board.has_node:
+        board.has_node = True
+        task = asyncio.create_task(_serve(board, node, serve))
+        board.resume = lambda: asyncio.run(_until(task.done))
+    return _until(node.is_stopped)
+
+
+async def _serve(board, node, serve) -> None:
+    try:
+        await board.serve(node, serve, node.begin)
+    except KeyboardInterrupt as e:
+        board.failure = e  # in case the app catches it
+        raise
+    except Exception as e:
+        board.crash(e)  # at once: the app may never wait for the node
+
+
+async def _until(condition) -> None:
+    while not condition():  # to await the node's task would pass a cancellation on to it
+        await sleep_ms(STEP_MS)

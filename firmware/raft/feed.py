@@ -1,0 +1,78 @@
+"""The changes of a shared dict, as this node applies them: see `shared.Dict.changes`."""
+
+from raft.interpreter import sleep_ms
+from raft.messages import MAX_NUMBER
+from raft.shared import decoded
+
+LOOK_MS = 50  # between two looks for changes
+START_LOOKS = 60  # in which a starting node may catch up, before its stale copy is reported
+
+
+class Feed:
+    """An async iterator of (key, value); the value of a key that was deleted is None.
+
+    It reports all keys at first, and again whenever single changes aren't known: after a snapshot,
+    or when more have come at once than the node remembers (changes.py).
+    """
+
+    def __init__(self, node, prefix: bytes) -> None:
+        self._node = node
+        self._prefix = prefix
+        self._after = -1  # the index up to which all is reported
+        self._looks = 0
+        self._present = set()  # the keys that were last reported with a value
+        self._found = []
+        node.keep_changes()
+
+    def __aiter__(self):
+        return self
+
+    async def __anext__(self):
+        while True:
+            while self._found:
+                key, value = self._found.pop(0)
+                if value is None:
+                    self._present.discard(key)
+                else:
+                    self._present.add(key)
+                try:
+                    return key[len(self._prefix) :].decode(), _decoded(value)
+                except UnicodeError:
+                    pass  # another client's key: those of a dict are text
+            self._look()
+            if not self._found:
+                await sleep_ms(LOOK_MS)
+
+    async def call_each(self, call) -> None:
+        async for key, value in self:
+            result = call(key, value)
+            if hasattr(result, "send"):  # a coroutine
+                await result
+
+    def _look(self) -> None:
+        node = self._node
+        if not node.core or not node.compaction.restored:
+            return
+        if self._after >= node.changes.floor:
+            self._found = [change[1:] for change in node.changes.since(self._after, self._prefix)]
+        elif self._after >= 0 or node.age_ms() < MAX_NUMBER:
+            self._find_all()
+        else:
+            # The log of a node that has just started is history: skip to the present state.
+            self._looks += 1
+            if self._looks == START_LOOKS:
+                self._find_all()
+            return
+        self._after = node.applied
+
+    def _find_all(self) -> None:
+        values: dict = {key: None for key in self._present}
+        for record in self._node.sessions.machine.default.snapshot():  # see kv.py
+            key = record[1 : 1 + record[0]]
+            if key.startswith(self._prefix):
+                values[key] = memoryview(record)[1 + record[0] :]  # no copy of the whole store
+        self._found = [(key, values[key]) for key in sorted(values)]
+
+
+def _decoded(value):
+    return None if value is None else decoded(bytes(value))

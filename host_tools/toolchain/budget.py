@@ -1,0 +1,95 @@
+"""Estimates what the node and an app take of the heap of a board without PSRAM."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+from host_tools import linker
+from host_tools.bytecode import Module
+
+# In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
+HEAP = 112_000  # all of it, if the radio is to work
+FUNCTION = 32  # beside its code
+REST = 12_700  # of the node: neither code nor keys and values
+ASKING = 1_500  # more, if its app asks the cluster
+MODULE = 100  # of an app, beside its file and its functions
+NAME = 8  # of an app, beside its text: its place among globals or attributes
+# MicroPython adds a table when it has so many names outside its ROM (seen on real firmware).
+TABLES = {620: 5_000, 1270: 10_000}
+PASSING_NAMES = 100  # of the firmware's parts that are loaded for a moment; names are never freed
+RESERVE = 14_000  # for what many clients at once make the node remember, and for gaps
+LEAST_RESERVE = 10_240  # with less, garbage alone makes the heap grow (raft/interpreter.py)
+IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (firmware/README.md)
+LEAST_ROOM_KB, USUAL_ROOM_KB = 2, 8  # for keys and values
+
+WAYS_OUT = (
+    "import less, or smaller libraries; take a board with PSRAM and set `heap.kb` of its kind "
+    "(boards/README.md), or a MicroPython with ROMFS; or try it all the same with --force"
+)
+
+
+@dataclass(frozen=True)
+class Budget:
+    """In bytes. node: its code and its objects. modules: of the app, by their files."""
+
+    node: int
+    modules: Mapping[str, int]
+
+    @property
+    def free(self) -> int:
+        """For keys and values, and the reserve."""
+        return HEAP - self.node - sum(self.modules.values())
+
+    @property
+    def room_kb(self) -> int:
+        """For keys and values."""
+        return min(max(LEAST_ROOM_KB, (self.free - RESERVE) // 1024), USUAL_ROOM_KB)
+
+    @property
+    def reserve(self) -> int:
+        return self.free - 1024 * self.room_kb
+
+    @property
+    def missing(self) -> int:
+        """0 if it fits."""
+        return max(0, LEAST_RESERVE - self.reserve)
+
+    def rows(self) -> list[tuple[str, int]]:
+        """What takes how much, largest modules first. Beside `missing` it adds up to HEAP."""
+        modules = sorted(self.modules.items(), key=lambda item: -item[1])
+        keys = "keys and values", 1024 * self.room_kb
+        return [("node", self.node), *modules, keys, ("reserve", self.reserve + self.missing)]
+
+    def refusal(self) -> str:
+        """One line."""
+        figures = ", ".join(f"{name} {size:,}" for name, size in self.rows())
+        return (
+            f"the app is too large: {self.missing:,} bytes of memory are missing in a heap of "
+            f"{HEAP:,} ({figures}): {WAYS_OUT}"
+        )
+
+
+def estimate(firmware: Iterable[bytes], asks: bool, modules: Iterable[bytes]) -> Budget:
+    """firmware, modules: the files of the node and of the app that stay loaded.
+
+    asks: whether the app asks the cluster. What the app allocates when it runs isn't known here.
+    """
+    node, known = REST + asks * ASKING, set[str | int](linker.firmware_names())
+    for data in firmware:
+        module = Module(data)
+        node += len(data) + FUNCTION * len(module.functions)
+        known.update(module.names)
+    sizes = {}
+    for data in modules:
+        module = Module(data)
+        names = {name for name in module.names if isinstance(name, str)}
+        # A name is in the heap once, or in the ROM; each module that has it only refers to it.
+        shared = sum(len(name) for name in names & known)
+        code = len(data) - shared + FUNCTION * len(module.functions)
+        sizes[str(module.names[0])] = MODULE + code + NAME * len(names - known)
+        known |= names
+    in_heap = PASSING_NAMES + len(
+        {n for n in known if isinstance(n, str)} - linker.firmware_names()
+    )
+    if tables := sum(size for count, size in TABLES.items() if in_heap > count):
+        sizes["table of names"] = tables
+    return Budget(node, sizes)

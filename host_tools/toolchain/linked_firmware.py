@@ -1,0 +1,205 @@
+"""Links and compiles the firmware, for a kind of board and for what an app uses of it."""
+
+import ast
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from host_tools import linker, ordering
+from host_tools.boards import MACHINE_CODES
+from host_tools.bytecode import Module, apart
+from host_tools.folders import FIRMWARE
+from host_tools.linker.origins import Origin, definitions
+from host_tools.linker.program import BESIDE
+from host_tools.symbols import Symbols
+from host_tools.toolchain.compiler import BuildError, compiled, names_of
+from host_tools.toolchain.features import PARTS, Features
+
+MAIN = "main.py"
+START = "board.start"
+NODE = "raft.node"
+PROGRAM = "raft.program"
+INTERPRETER = "raft.interpreter"
+
+NODES = "nodes"  # of a program's node: all that the configuration tells of the others
+# What main.py, node.py by its name, and raftctl ask for
+ROOTS = (
+    f"{START}:main", f"{NODE}:Node", "raft.config:load", "raft.texts:text", "board.versions:enter",
+    "board.versions:now",
+)  # fmt: skip
+# Only a program ever asks anything of objects of these.
+FOR_PROGRAMS = (
+    "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
+    "raft.feed",
+)  # fmt: skip
+HOSTS = (PROGRAM, NODE, START, "board.hosted")  # which ask an app's node, beside these
+# Apps catch the errors of these, and people read them: they keep their texts.
+READABLE = (*FOR_PROGRAMS, PROGRAM, "raft.opening")
+FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
+FEED = "raft.feed", "raft.changes"
+# What runs for a board's whole life, or hardly ever
+SELDOM = (
+    START, "board.console", "board.safe_mode", "raft.admin", "raft.compaction", "raft.config",
+    "raft.members", "raft.recovery", "raft.store",
+)  # fmt: skip
+WITHOUT_PSRAM = {"SMALL_HEAP": True, "HAS_PSRAM": False}  # of raft/interpreter.py
+# Its texts go to clients, who can't know the numbers that a board has for them: so in the place of
+# firmware/raft/texts.py comes this.
+REFUSED = "raft.refusals:Refused"
+TEXTS = """
+TEXTS = {texts}
+
+def text(error):
+    text = str(error)
+    if text[:1] != "~":
+        return text
+    number, *values = text[1:-1].split("|")
+    text = TEXTS[int(number)]
+    for value in values:
+        at = text.index("%")
+        text = text[:at] + value + text[at + 2:]
+    return text
+"""
+EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
+NATIVE = "raft.native"  # compiled as machine code; no part of what is linked
+NUMBERED = "definition_%d"  # what a function is called where only that matters
+
+
+@dataclass(frozen=True)
+class Firmware:
+    """files: by their paths on a board. loaded: the paths of those that stay in its heap."""
+
+    files: Mapping[str, bytes]
+    loaded: tuple[str, ...]
+    symbols: Symbols
+
+
+class Public:
+    """The globals that keep their names: those asked for by texts, and classes that apps see."""
+
+    MODULES = (INTERPRETER, PROGRAM)
+    CLASSES = ("Client", "Counter", "Dict", "Events", "Feed", "Lock", "Machine", "Watch")
+
+    def __contains__(self, name: object) -> bool:
+        module, _, own = str(name).partition(":")
+        is_seen = module in (*FOR_PROGRAMS, "raft.events") and own in self.CLASSES
+        return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
+
+
+def parts() -> tuple[str, ...]:
+    """What a node is loaded in, as board/start.py has it."""
+    tree = ast.parse((FIRMWARE / "board" / "start.py").read_text(encoding="utf-8"))
+    for node in tree.body:
+        if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "PARTS":
+            return tuple(ast.literal_eval(node.value))
+    raise BuildError("board/start.py has no PARTS")
+
+
+def heads(features: Features | None, board: Collection[str]) -> dict[str, list[str]]:
+    """See `linker.link`. features: None without an app. board: the keys of its configuration."""
+    around = [START, "board.wifi", "board.console"]
+    around += ["board.led"] if "led" in board else []
+    around += ["board.usb"] if "usb" in board else []
+    around += ["board.watchdog"] if "watchdog_ms" in board else []
+    found = {INTERPRETER: [INTERPRETER], START: around} | {part: [part] for part in parts()}
+    if features:
+        modules = [PARTS[part].module for part in features.parts]
+        found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
+    return found
+
+
+def link(features: Features | None, board: Collection[str]) -> linker.Linked:
+    """The sources of the firmware's pieces. Raises LinkError."""
+    used = features or Features()
+    circle = (*FOR_PROGRAMS, BESIDE)
+    circles: dict[str, tuple[str, ...]]
+    circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
+    if "client" not in used.attributes:  # then only the other parts ask by it
+        circles["raft.client"] = FOR_PROGRAMS
+    for name in PARTS.keys() - {"client"} | {NODES}:
+        circles[f"{PROGRAM}:{name}"] = (BESIDE,)
+    imports = {module: names for module, names in used.imports if module != "raft"}
+    if features:
+        imports[PROGRAM] = (*imports.get(PROGRAM, ()), "Node")
+    outside = linker.Outside(
+        imports, frozenset(used.attributes), frozenset(used.keywords), frozenset(used.reserved)
+    )
+    known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
+    readable = (*READABLE, *["raft.machines"] * ("machine" in used.attributes))
+    linked = linker.link(
+        [FIRMWARE], heads(features, board), ROOTS, Public(), circles, readable, EXPORTS, known,
+        seldom=SELDOM, outside=outside,
+    )  # fmt: skip
+    refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
+    sources = {**linked.sources, "raft.texts": TEXTS.format(texts=refusals)}
+    if features:
+        # In place of raft/__init__.py, which would take heap
+        sources[PROGRAM] += "__import__('raft').Node = Node\n"
+        sources[PROGRAM] += "".join(f"__import__({name!r})\n" for name in used.as_attributes)
+    return replace(linked, sources=sources)
+
+
+def build(features: Features | None, board: Collection[str]) -> Firmware:
+    """See `heads` for the arguments. Raises BuildError."""
+    files, functions = {MAIN: (FIRMWARE / MAIN).read_bytes()}, {}
+    try:
+        linked = link(features, board)
+    except linker.LinkError as e:
+        raise BuildError(f"the firmware can't be linked for this app: {e}") from e
+    for name, source in linked.sources.items():
+        files[_file(name)], functions[name] = told_apart(name, source, linked.origins[name])
+    for machine_code in set(board) & set(MACHINE_CODES.values()):
+        files[_file(NATIVE)] = native(machine_code)
+    used = features or Features()
+    loaded = [*heads(features, board), *(module for module, _ in used.imports)]
+    loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
+    paths = tuple(path for path in dict.fromkeys(map(_file, loaded)) if path in files)
+    return Firmware(files, paths, Symbols(functions, linked.texts))
+
+
+def told_apart(
+    name: str, source: str, origins: Sequence[Origin]
+) -> tuple[bytes, dict[str, list[Origin]]]:
+    """The file of that piece, and where its functions come from, by their names there.
+
+    origins: see `linker.Linked`. Raises BuildError.
+    """
+    source = ordered(name, source)
+    tree = ast.parse(source)
+    numbered: dict[str | int, Origin] = {}
+    for definition, origin in zip(definitions(tree), origins, strict=True):
+        definition.name = NUMBERED % len(numbered)
+        numbered[definition.name] = origin
+    module = Module(compiled(name, source))
+    # With other names it has the same functions, in the same order.
+    twin = Module(compiled(name, ast.unparse(tree)))
+    names = names_of(module)
+    places = apart(module.functions, (i for i, text in enumerate(names) if text.isidentifier()))
+    found: list[Origin | None] = []
+    told = defaultdict(list)
+    for i, function in enumerate(module.functions):
+        number = twin.names[twin.functions[i].place]
+        own = numbered.get(number)
+        if not own and found and (around := found[function.around]):
+            own = Origin(around.file, f"{around.name}.{number}")  # such as <listcomp>
+        found.append(own)
+        if own:  # there is none of what a module does when it is loaded
+            told[names[places.get(i, function.place)]].append(own)
+    return module.renamed(places), dict(told)
+
+
+def ordered(name: str, source: str) -> str:
+    """The same module with its names in an order in which its functions take less heap."""
+    module = Module(compiled(name, source))
+    texts = names_of(module)
+    return ordering.with_first(source, [texts[at] for at in ordering.first(module) if texts[at]])
+
+
+def native(machine_code: str) -> bytes:
+    """The file of firmware/raft/native.py, as boards.MACHINE_CODES names it. Raises BuildError."""
+    source = FIRMWARE.joinpath(*NATIVE.split(".")).with_suffix(".py").read_text(encoding="utf-8")
+    return compiled(NATIVE, source, f"-march={machine_code}")
+
+
+def _file(name: str) -> str:
+    return name.replace(".", "/") + ".mpy"

@@ -1,0 +1,480 @@
+"""Small programs, one for each feature of the language and each idiom, and what they print.
+
+Each is the text of `mine.py`, followed by the other files of its folder, each under a line
+`--- PATH`. Those in LANGUAGE know nothing of a node, so MicroPython can run them as they are.
+"""
+
+LANGUAGE = {
+    "names": """
+        class Blind:
+            def do_raise(self):
+                return "up"
+            def never_called_by_name(self):
+                return 1
+        def water_the_plants(litres_per_plant): pass
+        print(getattr(Blind(), "do_" + "raise")(), type(Blind()).__name__, Blind.__name__)
+        print(water_the_plants.__name__, sorted(n for n in dir(Blind) if n[0] != "_"))
+        blind = Blind()
+        setattr(blind, "slat" + "_angle", 30)
+        print(blind.slat_angle, blind.__dict__, globals()["water_" + "the_plants"](1))
+        print(eval("blind.slat_angle + 1"))
+        exec("made_later = 5")
+        print(made_later)
+    """,
+    "arguments": """
+        def dim(room, percent=50, *rest, fade=False, **more):
+            return room, percent, rest, fade, sorted(more.items())
+        print(dim(**{"ro" + "om": "hall", "per" + "cent": 30}))
+        print(dim("attic", 1, 2, 3, fade=True, colour="red"), (lambda a, b=2: a * b)(b=3, a=4))
+    """,
+    "errors": """
+        class ProbeError(OSError):
+            pass
+        for error in ProbeError("the probe in the cellar gives no answer"), ValueError("~1|2~"):
+            try:
+                raise error
+            except (ProbeError, ValueError) as e:
+                print(type(e).__name__, e.args[0])
+            finally:
+                print("finally")
+        try:
+            assert 1 > 2, "the tank holds %d litres at most" % 80
+        except AssertionError as e:
+            print(e, __debug__)
+    """,
+    "main guard": """
+        import helper
+        if __name__ == "__main__":
+            print("main", helper.__name__)
+        --- helper.py
+        if __name__ == "__main__":
+            print("self test")
+    """,
+    "first line": """
+        try:
+            print(__name__)
+        finally:
+            pass
+    """,
+    "classes": """
+        class Base:
+            count = 0
+            def __init__(self, size):
+                self._size = size
+                Base.count += 1
+            @property
+            def size(self):
+                return self._size
+            @size.setter
+            def size(self, size):
+                self._size = max(0, size)
+            @classmethod
+            def small(cls):
+                return cls(1)
+            @staticmethod
+            def unit():
+                return "cm"
+            def __repr__(self):
+                return "%s(%d)" % (type(self).__name__, self._size)
+        class Mixin:
+            def __getattr__(self, name):
+                return name.upper()
+        class Box(Base, Mixin):
+            def __init__(self, size):
+                super().__init__(2 * size)
+            def __enter__(self):
+                return self
+            def __exit__(self, *error):
+                print("closed")
+        with Box.small() as box:
+            box.size -= 5
+            print(box, box.unit(), box.lid, Base.count)
+    """,
+    "scopes": """
+        total = 0
+        def counter():
+            count = 0
+            def step():
+                global total
+                nonlocal count
+                count += 1
+                total += count
+                return count
+            return step
+        def twice(function):
+            return lambda *a: (function(*a), function(*a))
+        print(twice(counter())(), total, [(n := i * i) for i in range(3)], n)
+        del total
+        print("total" in globals(), {k: v for k, v in [(1, 2)]}, sorted({c for c in "aab"}))
+        len = lambda thing: "own len"
+        print(len([]))
+    """,
+    "generators": """
+        def inner():
+            print((yield 1))
+            return 7
+        def outer():
+            print((yield from inner()))
+            yield 2
+        made = outer()
+        first, *rest = next(made), made.send("sent"), 3
+        for value in made:
+            break
+        else:
+            print(first, rest)
+    """,
+    "texts": """
+        from collections import namedtuple
+        Point = namedtuple("Point", "east north")
+        reading = 21.456
+        print(f"{reading:.1f} °C {reading > 3!r}", "{east}".format(east=Point(1, 2).east), 2**70)
+        print(b"\\x00\\xff", "Grüße 🙂", Point(north=1, east=2))
+    """,
+    "micropython": """
+        import micropython, time, utime, uasyncio
+        from micropython import const
+        _LIMIT = const(3)
+        began = time.ticks_ms()
+        utime.sleep_ms(1)
+        print(_LIMIT, time.ticks_diff(time.ticks_ms(), began) >= 0, hasattr(uasyncio, "sleep_ms"))
+    """,
+    "star import": """
+        from pins import *
+        from math import *
+        print(RELAY, floor(2.5), "_HIDDEN" in globals())
+        --- pins.py
+        RELAY = 5
+        _HIDDEN = 1
+    """,
+    "imports for other platforms": """
+        import sys
+        try:
+            import orjson_of_a_desk as json
+        except ImportError:
+            import json
+        if sys.platform == "win32":
+            import winreg
+        def on_a_computer():
+            import threading
+        print(json.dumps([1]))
+    """,
+    "packages": """
+        import parts.deep.down as down, plain.module
+        from parts import Mailbox
+        print(Mailbox.ROOM, down.DEPTH, down.later(), plain.module.__name__)
+        print(__import__("by_" + "name").WORD)
+        --- parts/__init__.py
+        def __getattr__(name):
+            if name != "Mailbox":
+                raise AttributeError(name)
+            return __import__("parts." + name.lower(), None, None, [name]).Mailbox
+        --- parts/mailbox.py
+        class Mailbox:
+            ROOM = 4
+        --- parts/deep/__init__.py
+        --- parts/deep/down.py
+        from ..mailbox import Mailbox
+        DEPTH = Mailbox.ROOM + 1
+        def later():
+            from . import other
+            return other.WORD
+        --- parts/deep/other.py
+        WORD = "later"
+        --- plain/module.py
+        --- by_name.py
+        WORD = "found"
+    """,
+    "order of modules": """
+        import gauge, both, secrets, random, queue
+        print(gauge.WHERE, both.WHERE, secrets.SSID, random.WHERE, queue.WHERE)
+        --- lib/gauge.py
+        WHERE = "lib"
+        --- lib/both.py
+        WHERE = "lib"
+        --- both.py
+        WHERE = "beside"
+        --- secrets.py
+        SSID = "home"
+        --- random.py
+        WHERE = "own"
+        --- lib/queue.py
+        WHERE = "own"
+    """,
+    "a package called like the app": """
+        from mine import pump
+        print(pump.LITRES, __name__)
+        --- mine/__init__.py
+        --- mine/pump.py
+        LITRES = 3
+    """,
+    "data files": """
+        import os, skin
+        for path in "www/index.html", "www/große Seite.txt", "mine/notes.txt", "empty":
+            with open(path, "rb") as file:
+                print(file.read().strip())
+        with open(skin.__file__.rsplit("/", 1)[0] + "/style.css") as file:
+            print(file.read().strip(), sorted(os.listdir("www"))[1])
+        --- www/index.html
+        <h1>Shed</h1>
+        --- www/große Seite.txt
+        groß
+        --- mine/notes.txt
+        notes
+        --- empty
+        --- skin/__init__.py
+        --- skin/style.css
+        h1 {}
+    """,
+    "own configuration": """
+        import json
+        try:
+            open("config.json")
+        except OSError:
+            print("none yet")
+        with open("config.json", "w") as file:
+            json.dump({"interval_s": 30}, file)
+        with open("config.json") as file:
+            print(json.load(file))
+    """,
+    "plugins": """
+        import os
+        for name in sorted(n for n in os.listdir("plugins") if n.endswith(".py")):
+            print(__import__("plugins." + name[:-3], None, None, ["WORD"]).WORD)
+        --- plugins/one.py
+        WORD = 1
+        --- plugins/two.py
+        WORD = 2
+    """,
+}
+
+# Each is (program, what it prints), and has a node called `node`.
+API = {
+    "errors of the API": (
+        """
+        from raft.requests import ClusterError, NotCommitted
+        import raft.lock
+        settings = node.dict(name="settings")
+        def attempt(call):
+            try:
+                call()
+            except Exception as e:
+                print(type(e).__name__, e)
+        def store():
+            settings["k"] = 1
+        attempt(store)
+        attempt(lambda: node.dict("a/b"))
+        attempt(lambda: node.lock("pump", ttl_s=1))
+        print(type(node).__name__, type(settings).__name__, settings.local(key="k", default=3))
+        print(issubclass(raft.lock.LockLost, ClusterError), NotCommitted.__name__)
+        print(raft.requests.Unknown.__name__)
+        print("done")
+        node.run()
+        """,
+        """
+        TypeError use await d.set(key, value) or await d.delete(key)
+        ValueError a name is not empty and has no '/': 'a/b'
+        ValueError a lock's ttl_s is 2 to 3600: 1
+        Node Dict 3
+        True NotCommitted
+        Unknown
+        """,
+    ),
+    "imports from the firmware": (
+        """
+        from raft import requests
+        from raft.client import Client, Gone, Unknown
+        from raft.interpreter import NAME, draw, free_heap, sleep_ms, ticks_diff, ticks_ms
+        from raft.kv import MAX_KEY, KeyValue
+        from raft.shared import *
+        @node.task
+        async def work():
+            client = node.client()
+            changes = client.watch(prefix=b"k")
+            await sleep_ms(draw(low=1, high=2))
+            await client.command(requests.put(b"k", encoded([MAX_KEY])))
+            print(await client.get(key=b"k"), (await changes.__anext__())[1:], Gone(3).index)
+            print(isinstance(client, Client), node.members()[0]["role"], node.cluster > "")
+            print("done")
+        node.run()
+        """,
+        """
+        b'[64]' (b'k', b'[64]') 3
+        True voter True
+        """,
+    ),
+    "methods by computed names": (
+        """
+        @node.task
+        async def work():
+            settings = getattr(node, "tcid"[3] + "ict")("settings")
+            await getattr(settings, "S".lower() + "et")("k", 1)
+            print(await getattr(settings, "D".lower() + "elete")("k"))
+            print("done")
+        node.run()
+        """,
+        "True",
+    ),
+    "async on_role": (
+        """
+        chief = node.dict("chief")
+        @node.on_role
+        async def changed(role):
+            if role == "leader":
+                await chief.set("id", node.id)
+                print(chief["id"])
+                print("done")
+        node.run()
+        """,
+        "1",
+    ),
+    "a main coroutine": (
+        """
+        import asyncio
+        hits = node.counter("hits")
+        async def main():
+            asyncio.create_task(node.serve())
+            print(await hits.add(delta=2))
+            try:
+                await asyncio.wait_for(node.serve(), 0.2)
+            except asyncio.TimeoutError:
+                print(await hits.add())
+            print("done")
+            await node.serve()
+        asyncio.run(main())
+        """,
+        "2 \n 3",
+    ),
+    "a main coroutine that ends": (
+        """
+        import asyncio
+        hits = node.counter("hits")
+        async def later():
+            await asyncio.sleep(0.5)
+            print(await hits.add())
+            print("done")
+        async def main():
+            asyncio.create_task(node.serve())
+            asyncio.create_task(later())
+        asyncio.run(main())
+        """,
+        "1",
+    ),
+    "tasks made before the loop runs": (
+        """
+        import asyncio
+        async def early():
+            await asyncio.sleep_ms(10)
+            print("done")
+        asyncio.create_task(early())
+        node.run()
+        """,
+        "",
+    ),
+    "changes": (
+        """
+        settings, other = node.dict("settings"), node.dict("other")
+        seen = []
+        settings.on_change(lambda key, value: seen.append(key))
+        @node.task
+        async def work():
+            await settings.set("a", 1)
+            changes = settings.changes()
+            print(await changes.__anext__())
+            while not seen:
+                await other.set("x", 0)
+            await settings.set("b", [2])
+            await settings.delete("a")
+            await settings.set("end", True)
+            async for key, value in changes:
+                print(key, value)
+                if key == "end":
+                    break
+            while "end" not in seen:
+                await other.set("x", 0)
+            print(seen)
+            print("done")
+        node.run()
+        """,
+        """
+        ('a', 1)
+        b [2]
+        a None
+        end True
+        ['a', 'b', 'a', 'end']
+        """,
+    ),
+    "a state machine, a class of nodes and modules of apps": (
+        """
+        from apps.helper import Votes
+        from .other import WORD
+        class Mine(Node):
+            def greeting(self):
+                self.pixels = self.freq = WORD
+                return "%s %d" % (self.pixels, self.core.term > 0)
+        node = Mine.from_config()
+        votes = node.machine("votes", Votes())
+        @node.task
+        async def work():
+            print(await votes.command(b"+"), await votes.query(payload=b"?"), node.greeting())
+            print("done")
+        node.run()
+        --- other.py
+        WORD = "hello"
+        --- helper.py
+        class Votes:
+            max_bytes = 64
+            count = 0
+            def apply(self, payload, now):
+                self.count += 1
+                return b"ok"
+            def is_valid(self, payload):
+                return True
+            room_for = is_valid
+            def query(self, payload):
+                return b"%d" % self.count
+            def snapshot(self):
+                return iter([b"%d" % self.count])
+            def reset(self):
+                self.count = 0
+            def restore(self, chunk):
+                self.count = int(chunk)
+        """,
+        "b'ok' b'1' hello 1",
+    ),
+    "settings": (
+        """
+        for key in "at", "day", "moment", "limits", "word":
+            print(node.settings[key])
+        print("done")
+        node.run()
+        """,
+        """
+        06:30:00
+        2026-03-01
+        2026-03-01T06:30:00+01:00
+        [{'most': inf}, -inf, nan, 1.5]
+        Grüße 🙂
+        """,
+    ),
+    "another directory": (
+        """
+        import os
+        os.chdir("www")
+        @node.task
+        async def work():
+            print(await node.counter("hits").add(), node.status()["node"])
+            print("done")
+        node.run()
+        --- www/index.html
+        """,
+        "1 1",
+    ),
+}
+
+SETTINGS = """
+at = 06:30:00
+day = 2026-03-01
+moment = 2026-03-01T06:30:00+01:00
+limits = [{most = inf}, -inf, nan, 1.5]
+word = "Grüße 🙂"
+"""

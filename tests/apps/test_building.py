@@ -1,0 +1,188 @@
+"""The firmware depends on what an app uses, is cached, and the two have to fit into the heap."""
+
+import json
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools import boards, building, folders
+from host_tools.cli import main
+from host_tools.firmware import FIRMWARE
+from host_tools.options import NOT_POSSIBLE
+from host_tools.serial_lines import Item
+from host_tools.toolchain import budget, cache, features, linked_firmware
+from host_tools.toolchain.compiler import BuildError
+from tests.apps import running
+from tests.apps.test_corpus import NODE
+from tests.boards import deployed
+
+BOARD = frozenset(boards.load(deployed.KIND).config())
+BLINK = "import machine\nsettings = node.dict('settings')\nprint(settings.local('ms'))\n"
+
+
+@pytest.fixture
+def build(tmp_path, monkeypatch):
+    monkeypatch.setattr(folders, "work", tmp_path)
+
+    def build_it(program):
+        running.write(tmp_path, program, before=NODE, after="\nnode.run()\n")
+        return building.build("mine", BOARD)
+
+    return build_it
+
+
+def check(folder, *arguments):
+    file = deployed.cluster(folder, 3, {}).path
+    file.write_text(file.read_text() + '[app]\nname = "mine"\n')
+    (folder / "secrets.toml").unlink()
+    return CliRunner().invoke(main, ["deploy", "--check", "--cluster", str(file), *arguments])
+
+
+def steps(count, more=""):
+    """A program of many small functions with long names, the last of which fails."""
+    step = "def take_the_step_number_{0}(litres_{0}):\n    return litres_{0} // ({0} % {1})\n"
+    text = "".join(step.format(i, count) for i in range(1, count + 1))
+    return f"{text}print(take_the_step_number_2(8))\n{more}\ntake_the_step_number_{count}(1)\n"
+
+
+def test_an_edit_of_the_app_changes_one_file_and_links_nothing(build, monkeypatch):
+    before = build(BLINK).files
+    monkeypatch.setattr(linked_firmware, "build", None)
+    more = "class Valve:\n    def turn(self):\n        self.state = machine.Pin(4).irq()\n"
+
+    after = build(BLINK.replace("ms", "pause_ms") + more + "Valve().turn()").files
+
+    assert [path for path in after if after[path] != before.get(path)] == ["apps/mine.mpy"]
+
+
+def test_what_is_not_used_takes_no_heap(build):
+    plain = build(BLINK).budget.node
+
+    assert build(BLINK + "settings.on_change(print)").budget.node > plain + 1000
+
+
+def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):
+    made = cache.firmware(None, BOARD)
+    links = []
+    monkeypatch.setattr(linked_firmware, "build", lambda *given: links.append(given) or made)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    assert cache.firmware(None, BOARD) == cache.firmware(None, BOARD) == made and len(links) == 1
+
+    (file,) = tmp_path.glob("raftctl/linked/*")
+    whole = file.read_bytes()
+    for damaged in b"", whole[:-100], whole[:9000] + bytes(50) + whole[9050:]:
+        file.write_bytes(damaged)
+        assert cache.firmware(None, BOARD) == made
+    monkeypatch.setenv("XDG_CACHE_HOME", str(file))
+
+    assert cache.firmware(None, BOARD) == made and len(links) == 5
+
+
+def test_the_table_of_the_api_has_every_public_method():
+    classes = {"dict": "Dict", "counter": "Counter", "machine": "Machine", "client": "Client"}
+    for name, kind in classes.items():
+        part = features.PARTS[name]
+        source = (FIRMWARE / f"{part.module.replace('.', '/')}.py").read_text()
+        body = source.partition(f"class {kind}:")[2].partition("\n\n\n")[0]
+        methods = re.findall(r"^    (?:async )?def ([a-z]\w*)\(self(.*)\):", body, re.M)
+        listed = {*part.attributes.split(), *part.asking.split(), "opened"}
+        assert methods and {method for method, _ in methods} <= listed
+        given = {name for _, listed in methods for name in re.findall(r", (\w+)", listed)}
+        assert given <= set(part.keywords.split())
+
+
+def test_a_name_that_the_firmware_does_not_have_is_refused(build):
+    with pytest.raises(BuildError, match=r"imports Lost from raft\.lock"):
+        build("from raft.lock import Lost")
+
+
+def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
+    build(BLINK + "import gauge\n--- lib/gauge.py\nimport on_the_board\n")
+
+    printed, (row,) = check(tmp_path), json.loads(check(tmp_path, "--json").stdout)
+
+    assert printed.exit_code == 0
+    figures = dict(re.findall(r"^(\S.*?) +([\d,]+) *$", printed.stdout, re.M))
+    assert figures.pop("heap") == "112,000"
+    assert set(figures) == {"node", *row["modules"], "keys and values", "reserve"}
+    assert sum(int(figure.replace(",", "")) for figure in figures.values()) == 112_000
+    assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8
+    assert "apps/lib/gauge.py imports on_the_board" in printed.stderr
+
+
+def test_check_says_what_is_missing(build, tmp_path):
+    missing = build(steps(600)).budget.missing
+
+    printed = check(tmp_path)
+
+    assert printed.exit_code == NOT_POSSIBLE and missing > 0
+    assert f"{missing:,} bytes of memory are missing" in printed.stderr
+    assert "--force" in printed.stderr and "PSRAM" in printed.stderr
+
+
+def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(build, tmp_path):
+    built = build(steps(170))
+
+    (note,) = built.notes
+    assert "shortened" in note and not built.budget.missing
+    assert b"take_the_step_number_100" not in built.files["apps/mine.mpy"]
+    with running.board(tmp_path / "apps") as board:
+        said = running.until_printed(board, "ZeroDivisionError")
+    assert "\n4\n" in said
+    traceback = said[said.index("Traceback") : said.index("ZeroDivisionError")].strip()
+    read = built.symbols.read(Item(0, "", 1, "traceback", traceback, raw=traceback.encode())).text
+    assert 'File "apps/mine.py", line 342, in take_the_step_number_170' in read
+
+
+@pytest.mark.parametrize(
+    "observer",
+    [
+        "globals()",
+        "print(take_the_step_number_1.__name__)",
+        "import on_the_board",
+        "hasattr(1, 'a')",
+    ],
+)
+def test_names_that_could_be_observed_stay(build, observer):
+    built = build(steps(170, observer))
+
+    assert b"take_the_step_number_100" in built.files["apps/mine.mpy"]
+    assert built.budget.reserve < budget.RESERVE
+
+
+def test_names_in_texts_keywords_and_tasks_stay(build):
+    more = (
+        "take_the_step_number_3(litres_3=1)\nprint('{0.take_the_step_number_4}')\n"
+        "async def water_the_garden(): pass"
+    )
+
+    code = build(steps(170, more)).files["apps/mine.mpy"]
+
+    assert b"take_the_step_number_100" not in code
+    assert code.count(b"take_the_step_number_4\0") == 1
+    assert b"litres_3\0" in code and b"water_the_garden" in code
+
+
+MEASURING = """
+import asyncio, gc
+@node.task
+async def measure():
+    await asyncio.sleep(5)
+    gc.collect()
+    print("used", gc.mem_alloc())
+"""
+
+
+def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, tmp_path):
+    def used(program):
+        estimated = build(program + MEASURING).budget
+        with running.board(tmp_path / "apps") as board:
+            measured = re.search(r"used (\d+)", running.until_printed(board, "used"))[1]
+        return budget.HEAP - estimated.free, int(measured)
+
+    small, large = used(""), used(steps(80).rpartition("take_the")[0])
+
+    # The estimate is that of a leader of five, and this node is alone.
+    assert all(0 <= estimated - measured < 5000 for estimated, measured in (small, large))
+    assert abs((large[0] - small[0]) / (large[1] - small[1]) - 1) < 0.1

@@ -1,0 +1,63 @@
+"""What each pass of the linker saves: the heap of a leader without it, against that with all.
+
+python -m tests.benchmarks.linker [PASS ...]
+"""
+
+import sys
+from contextlib import ExitStack
+from unittest.mock import patch
+
+from host_tools import building
+from host_tools.toolchain import linked_firmware
+from tests.boards import callers, fill
+from tests.boards.board import PSRAM_HEAP
+
+APP = "everything"
+
+
+def nothing(*arguments):
+    return None
+
+
+def unchanged(*arguments):
+    return arguments[-1]
+
+
+# What stands in for the functions of each pass when it is left out
+PASSES = {
+    "unused": {"linker.unused.drop": nothing},
+    "naming": {"linker.naming._free": lambda *_: (f"name_{i}" for i in range(10_000))},
+    "inlining": {"linker.inlining.inline": nothing},
+    "texts": {"linker.texts.take_out": lambda program: ([], [])},
+    "members": {"linker.members.tell_apart": nothing, "linker.members.share": nothing},
+    "layers": {"linker.layers.merge": nothing},
+    "shortening": {"linker.shortening.shorten": nothing},
+    "unrolling": {"linker.unrolling.unroll": nothing},
+    "receivers": {"linker.receivers.tell_apart": nothing},
+    "places": {"linker.places.share": nothing},
+    "ordering": {"toolchain.linked_firmware.ordered": unchanged},
+}
+
+
+def idle_bytes(stand_ins):
+    with ExitStack() as stack:
+        stack.callback(callers.give_back)
+        stack.enter_context(patch("host_tools.toolchain.cache.firmware", linked_firmware.build))
+        stack.enter_context(patch("tests.boards.fill.fill_up", nothing))
+        stack.enter_context(patch("tests.boards.fill.NODES", 3))
+        stack.enter_context(patch("tests.boards.watched.MOST_HEAP", 1 << 23))
+        for name, function in stand_ins.items():
+            stack.enter_context(patch(f"host_tools.{name}", function))
+        building.forget()
+        return fill.fill(APP, PSRAM_HEAP).idle
+
+
+def main():
+    whole = idle_bytes({})
+    print(f"{'all passes':>12} {whole:>7}")
+    for name in sys.argv[1:] or PASSES:
+        print(f"{name:>12} {idle_bytes(PASSES[name]) - whole:>+7}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
