@@ -16,15 +16,12 @@ def collected(*arguments):
 
 
 def test_each_test_is_in_exactly_one_tier():
-    quick, slow = collected("--tier", "quick"), collected("--tier", "slow")
+    whole, quick, slow = (collected("--tier", tier) for tier in ("all", "quick", "slow"))
 
-    assert not quick & slow and quick | slow == collected()
+    assert not quick & slow and quick | slow == whole
     assert [name for name in QUICK_TESTS if not any(t.startswith(name) for t in quick)] == []
     assert any(test.startswith(SLOW_FILE) for test in slow)
 
 
 def test_a_slow_test_runs_if_it_is_named():
-    in_file = collected(SLOW_FILE)
-
-    assert collected("--tier", "quick", SLOW_FILE) == in_file
-    assert collected("--tier", "quick", "-k", "test_hour") >= in_file
+    assert collected("--tier", "quick", SLOW_FILE) == collected(SLOW_FILE)

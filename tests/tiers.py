@@ -17,7 +17,7 @@ QUICK_TESTS = (
     "tests/messages/test_frames.py",
     "tests/messages/test_independently.py",
     "tests/messages/test_seal.py",
-    "tests/cluster/test_kill.py",
+    "tests/cluster/test_kill.py::test_no_acknowledged_write_is_lost_or_applied_twice[micropython",
     "tests/cluster/test_scripts.py",
     "tests/lab/test_elections.py",
     "tests/linker/test_modules.py",
@@ -27,9 +27,10 @@ QUICK_TESTS = (
     "tests/host/test_readmes.py",
     "tests/host/test_released.py",
     "tests/host/test_shared.py",
-    "tests/boards/test_deploy.py::test_a_change_of_the_configuration_is_all_that_is_written",
-    "tests/viewing/test_guards.py",
-    "tests/test_tiers.py",
+    "tests/apps/test_corpus.py::test_a_program_prints_what_it_does_without_a_node[packages]",
+    "tests/apps/test_folder.py",
+    "tests/boards/test_deploy.py::test_a_node_that_is_as_it_should_be_is_left_alone",
+    "tests/viewing/test_guards.py::test_only_its_own_page_may_speak",
 )
 
 
