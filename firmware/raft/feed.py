@@ -1,5 +1,7 @@
 """The changes of a shared dict, as this node applies them: see `shared.Dict.changes`."""
 
+from binascii import crc32
+
 from raft.interpreter import sleep_ms
 from raft.messages import MAX_NUMBER
 from raft.shared import decoded
@@ -11,8 +13,8 @@ START_LOOKS = 60  # in which a starting node may catch up, before its stale copy
 class Feed:
     """An async iterator of (key, value); the value of a key that was deleted is None.
 
-    It reports all keys at first, and again whenever single changes aren't known: after a snapshot,
-    or when more have come at once than the node remembers (changes.py).
+    It reports all keys at first and after a snapshot. When more has changed at once than the node
+    remembers (changes.py), it reports the keys whose values differ from those reported last.
     """
 
     def __init__(self, node, prefix: bytes) -> None:
@@ -20,7 +22,7 @@ class Feed:
         self._prefix = prefix
         self._after = -1  # the index up to which all is reported
         self._looks = 0
-        self._present = set()  # the keys that were last reported with a value
+        self._reported = {}  # key -> a checksum of the value that it was last reported with
         self._found = []
         node.keep_changes()
 
@@ -32,9 +34,9 @@ class Feed:
             while self._found:
                 key, value = self._found.pop(0)
                 if value is None:
-                    self._present.discard(key)
+                    self._reported.pop(key, None)
                 else:
-                    self._present.add(key)
+                    self._reported[key] = _checksum(value)
                 try:
                     return key[len(self._prefix) :].decode(), _decoded(value)
                 except UnicodeError:
@@ -56,22 +58,28 @@ class Feed:
         if self._after >= node.changes.floor:
             self._found = [change[1:] for change in node.changes.since(self._after, self._prefix)]
         elif self._after >= 0 or node.age_ms() < MAX_NUMBER:
-            self._find_all()
+            self._find_all(self._after < 0 or self._after < node.store.snapshot.index)
         else:
             # The log of a node that has just started is history: skip to the present state.
             self._looks += 1
             if self._looks == START_LOOKS:
-                self._find_all()
+                self._find_all(True)
             return
         self._after = node.applied
 
-    def _find_all(self) -> None:
-        values: dict = {key: None for key in self._present}
+    def _find_all(self, even_unchanged: bool) -> None:
+        values: dict = {key: None for key in self._reported}
         for record in self._node.sessions.machine.default.snapshot():  # see kv.py
             key = record[1 : 1 + record[0]]
             if key.startswith(self._prefix):
                 values[key] = memoryview(record)[1 + record[0] :]  # no copy of the whole store
+                if not even_unchanged and self._reported.get(key) == _checksum(values[key]):
+                    del values[key]
         self._found = [(key, values[key]) for key in sorted(values)]
+
+
+def _checksum(value) -> int:
+    return crc32(value) & MAX_NUMBER  # a small integer takes no heap
 
 
 def _decoded(value):

@@ -56,6 +56,7 @@ def board(apps, heap=HEAP):
     with patch.object(folders, "work", apps.parent):
         described = deployed.cluster(apps.parent, 1, {"name": "mine", **tomllib.loads(SETTINGS)})
         made = Board(World(1), 1, deployed.flash(described, 1), heap)
+    made.log.write_bytes(b"")  # of an earlier board in that folder
     made.power_on()
     try:
         yield made
@@ -89,6 +90,7 @@ def on_desk(apps, interpreter):
     process = Process([*command, "--app", str(apps / "mine.py")])
     try:
         process.until(lambda: END in process.lines or process.events("failure"))
+        process.until(lambda: process.events("leader"))
     finally:
         status = process.end()
     assert status == 0, "\n".join(process.lines)
