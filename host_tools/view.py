@@ -23,6 +23,7 @@ ROLE_STYLES = {
     OUT: "red",
 }
 NO_MEMBERS: dict[str, Any] = {"index": 0, "voters": [], "standby": [], "learners": [], "dead": []}
+NEARLY_FULL = 0.8
 UNTOLD = "-"
 GONE = "gone"  # for the role of a board whose port is
 MAX_NAME = 12  # characters of a port
@@ -185,6 +186,18 @@ def failures(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
         f"node {node}: {sentence}"
         for node, status in statuses.items()
         if (sentence := failed(status.get("restarts", 0), status.get("failures", 0)))
+    ]
+
+
+def shortages(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
+    """A sentence if the store of the node with the least room is nearly full."""
+    states = [status["state"] for status in statuses.values() if "state" in status]
+    used, most = min(states, key=lambda state: state[1] - state[0], default=(0, 1))
+    if used < NEARLY_FULL * most:
+        return []
+    return [
+        f"keys and values take {size(used)} of {size(most)}: a full store refuses new keys and "
+        "longer values; delete some (`raftctl keys`)"
     ]
 
 

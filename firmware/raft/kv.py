@@ -78,11 +78,25 @@ class KeyValue:
         return _value_at(payload) > 0
 
     def room_for(self, payload):
-        """Whether there is room to apply `payload`: bytes or memoryview."""
-        if payload[0] in (DELETE, UNLOCK):
+        """Whether there is room to apply `payload`: bytes or memoryview.
+
+        A full store takes whatever doesn't make it grow. It also lets a counter count and a lock's
+        owner renew it, which may take a digit more.
+        """
+        kind, end = payload[0], 2 + payload[1]
+        if kind == DELETE or kind == UNLOCK:
             return True
-        needed = KEY_RAM_BYTES + len(payload) + (NUMBERS_BYTES if payload[0] > CAS else 0)
-        return self.used + needed <= self.max_bytes
+        if self.used + KEY_RAM_BYTES + len(payload) + NUMBERS_BYTES <= self.max_bytes:
+            return True  # without the garbage of a look-up
+        old = self.get(bytes(payload[1:end]))
+        if kind > CAS:
+            needed = len(payload) - end + NUMBERS_BYTES
+            if old and (kind == ADD or b" " + bytes(payload[end + 1 : -2]) + b" " in old):
+                return True
+        else:
+            needed = len(payload) - _value_at(payload)
+        needed += KEY_RAM_BYTES + end if old is None else -len(old)
+        return needed <= 0 or self.used + needed <= self.max_bytes
 
     def apply(self, payload, now):
         """Apply one command at `now` (s); returns its result."""

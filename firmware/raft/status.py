@@ -63,6 +63,9 @@ def status(node):
             if peer in core.peers and core.peers[peer].silent >= node.dead_ms
         },
     }
+    machine = node.sessions.machine.default
+    if hasattr(machine, "used"):  # the key-value store
+        found["state"] = [machine.used, machine.max_bytes]
     for facts in [node.about] + node.facts:
         found.update(facts)
     return found

@@ -66,7 +66,7 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         view.console().print(table(cluster, statuses, view.UNREACHABLE))
         for sentences in (
             view.doubts, view.silences, view.strangers, view.failures, view.refusals,
-            view.key_changes, view.versions,
+            view.key_changes, view.versions, view.shortages,
         ):  # fmt: skip
             for sentence in sentences(statuses):
                 click.echo(sentence)

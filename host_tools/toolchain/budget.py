@@ -9,7 +9,7 @@ from host_tools.bytecode import Module
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = 112_000  # all of it, if the radio is to work
 FUNCTION = 32  # beside its code
-REST = 12_700  # of the node: neither code nor keys and values
+REST = 12_400  # of the node: neither code nor keys and values
 ASKING = 1_500  # more, if its app asks the cluster
 MODULE = 100  # of an app, beside its file and its functions
 NAME = 8  # of an app, beside its text: its place among globals or attributes

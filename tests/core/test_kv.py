@@ -213,7 +213,7 @@ def test_keys_with_the_same_hash_are_told_apart() -> None:
     assert {key: get(restored, key) for key in expected} == expected
 
 
-def test_a_full_machine_has_room_for_deletes_only_until_something_is_deleted() -> None:
+def test_a_full_machine_has_no_room_for_new_keys_until_something_is_deleted() -> None:
     machine = empty(1000)
     count = 0
     while machine.room_for(requests.put(b"%d" % count, bytes(40))):
@@ -227,6 +227,32 @@ def test_a_full_machine_has_room_for_deletes_only_until_something_is_deleted() -
     assert machine.room_for(requests.delete(b"0"))
     machine.apply(requests.delete(b"0"), NOW)
     assert machine.room_for(requests.put(b"x", bytes(40)))
+
+
+def test_a_full_machine_takes_what_does_not_make_it_grow() -> None:
+    machine = empty(1000)
+    renewal = requests.lock(b"pump", b"me", 10)
+    for command in (requests.put(b"k", bytes(40)), requests.add(b"hits", 9), renewal):
+        machine.apply(command, NOW)
+
+    for max_bytes in (machine.default.used, 0):  # full; and beyond that, as beside a larger app
+        machine.default.max_bytes = max_bytes
+        for command in (
+            requests.put(b"k", b"x" * 40),
+            requests.put(b"k", b""),
+            requests.cas(b"k", bytes(40), b"x" * 40),
+            requests.add(b"hits", 1),
+            renewal,
+        ):
+            assert machine.room_for(command) and machine.room_for(memoryview(command))
+        for command in (
+            requests.put(b"k", bytes(41)),
+            requests.cas(b"k", bytes(40), bytes(41)),
+            requests.put(b"new", b""),
+            requests.add(b"new", 1),
+            requests.lock(b"pump", b"another one", 10),
+        ):
+            assert not machine.room_for(command)
 
 
 def test_what_is_committed_is_applied_even_beyond_the_limit() -> None:
