@@ -17,6 +17,7 @@ from pathlib import Path
 from host_tools import app_description, boards, firmware_files, partition_table, romfs
 from host_tools.boards import APP, RAFT, REACHED_BYTES, VFS, Board, Partition
 
+MAX_FIRMWARE_BYTES = 32 << 20
 BAUD = 460_800
 # The first two blocks of littlefs are copies of its superblock (littlefs, SPEC.md): its name, and
 # the size and number of its blocks.
@@ -329,9 +330,12 @@ def _explained(port: str, said: str) -> str:
 
 def _read(firmware: Path) -> bytes:
     try:
-        data = firmware.read_bytes()
+        with firmware.open("rb") as file:
+            data = file.read(MAX_FIRMWARE_BYTES + 1)
     except OSError as e:
         raise FlashError(f"{firmware} can't be read ({e.strerror}): give another file") from e
+    if len(data) > MAX_FIRMWARE_BYTES:
+        raise FlashError(f"{firmware} is larger than any board's flash: give another file")
     problem = firmware_files.problem(data)
     if problem:
         raise FlashError(f"{firmware} {problem}")

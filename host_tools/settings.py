@@ -20,6 +20,7 @@ MARKS = {
 }
 # What two characters between double quotes make, \b \t \n \f \r and \e: nobody means that
 ESCAPED = re.compile("[\b\t\n\f\r\x1b]")
+LONG_KEY = re.compile(r"""^[ \t\[]*+(?:[\w"' \t-]++\.){200}""", re.M)
 USE_SINGLE = "between double quotes a backslash changes what follows: use single quotes, 'so'"
 # What a line has that isn't valid TOML -> what to do
 REMEDIES = {
@@ -28,6 +29,8 @@ REMEDIES = {
     r"\\": USE_SINGLE,
 }
 ROOT = "the file"
+MAX_BYTES = 512 * 1024
+MAX_DEPTH = 16  # of tables and arrays within each other; a board reads them recursively
 
 
 class FileError(Exception):
@@ -123,11 +126,25 @@ def read(path: Path, absent: str, error: type[FileError]) -> Table:
 
 def parse(path: Path, text: str, error: type[FileError]) -> Table:
     """The same for a text that is to be that file's. Raises `error`."""
+    too_deep = error(f"{path} has tables or arrays more than {MAX_DEPTH} deep: flatten them")
+    if LONG_KEY.search(text):  # which takes tomllib time and memory by its square
+        raise too_deep
     try:
         values = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as e:
+    except RecursionError:
+        raise too_deep from None
+    except ValueError as e:  # a TOMLDecodeError, or a number of thousands of digits
         raise error(f"{path} is not valid TOML: {e}{_remedy(text, str(e))}") from e
+    if _is_deeper(values, MAX_DEPTH):
+        raise too_deep
     return Table(path, ROOT, values, error, text)
+
+
+def _is_deeper(value: Any, depth: int) -> bool:
+    if not isinstance(value, dict | list):
+        return False
+    inner = value.values() if isinstance(value, dict) else value
+    return depth < 0 or any(_is_deeper(item, depth - 1) for item in inner)
 
 
 def read_text(path: Path, absent: str, error: type[FileError]) -> str:
@@ -136,11 +153,14 @@ def read_text(path: Path, absent: str, error: type[FileError]) -> str:
     absent: what to do if there is none. Raises `error`.
     """
     try:
-        data = path.read_bytes()
+        with path.open("rb") as file:
+            data = file.read(MAX_BYTES + 1)
     except FileNotFoundError:
         raise error(f"{path} does not exist: {absent}") from None
     except OSError as e:
         raise error(f"{path} can't be read ({e.strerror}): it must be a file, and yours") from e
+    if len(data) > MAX_BYTES:
+        raise error(f"{path} has more than {MAX_BYTES >> 10} KB: is it the right file?")
     encoding = next((name for mark, name in MARKS.items() if data.startswith(mark)), "")
     wrong_at = -1 if encoding else data.find(b"\0")  # as in UTF-16 without its mark
     try:

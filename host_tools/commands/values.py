@@ -14,6 +14,7 @@ import click
 from host_tools import completion
 from host_tools.client import Client, Gone
 from host_tools.cluster import MAX_NODE
+from host_tools.firmware import kv
 from host_tools.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -34,6 +35,8 @@ def connected(cluster_file: Path, timeout: float) -> Iterator[Client]:
     try:
         with Client(cluster_file, timeout) as client:
             yield client
+    except BrokenPipeError:
+        raise  # as when `head` has read enough: click ends quietly
     except (ValueError, OSError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
 
@@ -198,7 +201,10 @@ def value_bytes(text: str) -> bytes:
     if text == STDIN:
         if sys.stdin is None:
             raise Failure("there is no stdin to read the value from", NOT_POSSIBLE)
-        return sys.stdin.buffer.read()
+        value = sys.stdin.buffer.read(kv.MAX_VALUE + 1)
+        if len(value) > kv.MAX_VALUE:
+            raise Failure(f"a value has at most {kv.MAX_VALUE} bytes, and stdin more", NOT_POSSIBLE)
+        return value
     return os.fsencode(text)
 
 

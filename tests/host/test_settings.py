@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from host_tools import boards, cluster, secret
+from host_tools import boards, cluster, secret, settings
 from host_tools.cluster import Member
 from host_tools.cluster_edits import add_node, remove_node, set_founders
 from host_tools.secret import Secrets, Wifi
@@ -140,7 +140,7 @@ def test_a_program_for_boards_is_read_as_it_was_saved(tmp_path: Path) -> None:
         file.write_bytes(mark + text.encode(encoding))
         assert compile_app(file, False, "").files == meant
 
-    for wrong, said in ((text.encode("cp1252"), "save the file as UTF-8"), (b"(", "line 1")):
+    for wrong, said in ((text.encode("cp1252"), "save the file as UTF-8"), (b"1 +", "line 1")):
         file.write_bytes(wrong)
         with pytest.raises(BuildError, match=said):
             compile_app(file, False, "")
@@ -202,3 +202,30 @@ def test_an_error_names_the_line_of_its_key(tmp_path: Path) -> None:
             cluster.load(file)
 
         assert where in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ("# " + "x" * settings.MAX_BYTES, "more than 512 KB"),
+        ("a = " + "[" * 100_000, "more than 16 deep"),
+        ("a = " + "[" * 18 + "]" * 18, "more than 16 deep"),
+        ("a." * 200_000 + "a = 1", "more than 16 deep"),
+        ("[" + "a." * 200_000 + "a]", "more than 16 deep"),
+        ("a = " + "1" * 100_000, "not valid TOML"),
+    ],
+    ids=["large", "endless arrays", "deep arrays", "a long key", "a long title", "a long number"],
+)
+def test_a_file_beyond_the_bounds_is_refused_in_one_line(tmp_path, text, why):
+    file = tmp_path / "cluster.toml"
+    file.write_text(text)
+
+    with pytest.raises(cluster.ClusterFileError, match=why) as caught:
+        cluster.load(file)
+
+    assert "\n" not in str(caught.value)
+
+
+def test_a_file_without_an_end_is_refused():
+    with pytest.raises(cluster.ClusterFileError, match="more than 512 KB"):
+        cluster.load(Path("/dev/zero"))
