@@ -60,11 +60,21 @@ class AsyncClient(HasExchange):
         self, cluster: str | os.PathLike[str] = DEFAULT_FILE, timeout: float = 5.0
     ) -> None:
         super().__init__(Exchange(cluster_file.load(cluster), timeout, time.monotonic))
+        self._file = os.path.abspath(self.cluster.path)
+        self._start()
+
+    def _start(self) -> None:
         self._turns = Turns(self._asks)
         self._timer: asyncio.TimerHandle | None = None
         self._wakes_at = math.inf
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self._file, self.timeout)
+
     async def __aenter__(self) -> "AsyncClient":
+        if self._asks.pid != os.getpid():
+            self._asks.renew()
+            self._start()
         if self._asks.has_names():  # a name server may take its time
             await asyncio.to_thread(self._asks.look_names_up)
         self._loop = asyncio.get_running_loop()
@@ -82,8 +92,8 @@ class AsyncClient(HasExchange):
         self._asks.close()
         self._set_timer()
 
-    async def put(self, key: str | bytes, value: bytes) -> None:
-        await self._command(requests.put(as_bytes(key), calls.value(value)))
+    async def put(self, key: str | bytes, value: str | bytes) -> None:
+        await self._command(requests.put(as_bytes(key), as_bytes(value)))
 
     async def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         deadline = self._asks.now() + self.timeout
@@ -94,17 +104,19 @@ class AsyncClient(HasExchange):
     async def delete(self, key: str | bytes) -> bool:
         return await self._command(requests.delete(as_bytes(key))) == b"\1"
 
-    async def cas(self, key: str | bytes, expected: bytes | None, new: bytes) -> bool:
-        command = requests.cas(as_bytes(key), expected, calls.value(new))
+    async def cas(self, key: str | bytes, expected: str | bytes | None, new: str | bytes) -> bool:
+        command = calls.cas(key, expected, new)
         return await self._command(command) == b"\1"
 
     async def add(self, key: str | bytes, delta: int = 1) -> int:
-        result = await self._command(requests.add(as_bytes(key), delta))
+        result = await self._command(requests.add(as_bytes(key), calls.whole(delta)))
         sum_: int = requests.add_result(result)
         return sum_
 
     async def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
-        result = await self._command(requests.lock(as_bytes(key), as_bytes(owner), ttl_s))
+        result = await self._command(
+            requests.lock(as_bytes(key), as_bytes(owner), calls.whole(ttl_s))
+        )
         number, seconds = requests.lock_result(result)
         return number, seconds
 
@@ -150,6 +162,13 @@ class AsyncClient(HasExchange):
 
     async def _run(self, steps: Steps[T]) -> T:
         """Take the steps; what they return."""
+        if self._asks.is_open and (
+            self._asks.pid != os.getpid() or self._loop is not asyncio.get_running_loop()
+        ):
+            raise RuntimeError(
+                "this client was entered in another process or event loop: enter one here, with "
+                "`async with`"
+            )
         question = None
         try:
             while True:

@@ -4,6 +4,7 @@
 
 import os
 import socket
+import threading
 import time
 from typing import Self
 
@@ -11,20 +12,31 @@ from host_tools import cluster as cluster_file
 from host_tools.cluster import Cluster
 from host_tools.exchange import Exchange, HasExchange
 from host_tools.firmware import messages
-from host_tools.questions import Steps, T
+from host_tools.questions import NO_EFFECT, NotCommitted, Steps, T
 
 
 class Asking(HasExchange):
     """A socket to the nodes of a cluster, or of that of a file; a context manager.
 
+    Threads take turns. In a forked process it opens another socket, as another client.
     Raises ClusterFileError, SecretsError, and OSError if no host of the file can be found.
     """
 
     def __init__(self, cluster: str | os.PathLike[str] | Cluster, timeout: float) -> None:
         described = cluster if isinstance(cluster, Cluster) else cluster_file.load(cluster)
         super().__init__(Exchange(described, timeout, lambda: time.monotonic()))
+        # By process: a lock that a thread held at a fork is never released in the child.
+        self._locks: dict[int, threading.Lock] = {}
+        self._open()
+
+    def _open(self) -> None:
         self._asks.look_names_up()
         self._asks.open(connect())
+
+    def __del__(self) -> None:
+        # Nobody closes a copy in a pool's worker, or the watch of a loop that was left.
+        if hasattr(self, "_asks") and self._asks.is_open:
+            self._asks.socket.close()
 
     def __enter__(self) -> Self:
         return self
@@ -36,7 +48,22 @@ class Asking(HasExchange):
         self._asks.close()
 
     def _run(self, steps: Steps[T]) -> T:
-        """Take the steps; what they return."""
+        """Take the steps, when no other thread does; what they return."""
+        pid = os.getpid()
+        lock = self._locks.get(pid) or self._locks.setdefault(pid, threading.Lock())
+        if not lock.acquire(timeout=min(self.timeout, threading.TIMEOUT_MAX)):
+            raise NotCommitted(
+                f"other threads have used this client for all of {self.timeout:g} s; {NO_EFFECT}"
+            )
+        try:
+            if self._asks.pid != pid and self._asks.is_open:
+                self._asks.renew()
+                self._open()
+            return self._take(steps)
+        finally:
+            lock.release()
+
+    def _take(self, steps: Steps[T]) -> T:
         question = None
         try:
             while True:

@@ -40,11 +40,17 @@ class Copy:
     node: int
 
 
-def value(given: bytes) -> bytes:
-    """What is stored."""
-    if type(given) is bytes:
-        return given
-    return bytes(memoryview(given))  # unlike bytes(5), refuses what isn't bytes
+def cas(key: str | bytes, expected: str | bytes | None, new: str | bytes) -> bytes:
+    """The command."""
+    old = None if expected is None else as_bytes(expected)
+    command: bytes = requests.cas(as_bytes(key), old, as_bytes(new))
+    return command
+
+
+def whole(number: int) -> int:
+    if not hasattr(number, "__index__"):
+        raise TypeError(f"a whole number is needed, not {type(number).__name__}")
+    return number.__index__()
 
 
 def record(member: Member) -> bytes:

@@ -4,9 +4,10 @@
         client.put("color", b"blue")
         client.get("color")
 
-Keys are str (UTF-8) or bytes of at most 64 bytes, values bytes of at most 1,024; what is longer
-raises ValueError before anything is sent. A command takes effect once, however many copies of
-it are sent: each carries the client's session and its number in it (firmware/raft/sessions.py).
+Keys and values are str (UTF-8) or bytes, of at most 64 and 1,024 bytes; what is longer raises
+ValueError before anything is sent, and another type TypeError. A command takes effect once, however
+many copies of it are sent: each carries the client's session and its number in it
+(firmware/raft/sessions.py).
 """
 
 # mypy: allow-untyped-calls
@@ -37,7 +38,8 @@ Unknown = questions.Unknown
 class Client(Asking):
     """Talks to the cluster of the file `cluster`; each call takes at most `timeout` seconds.
 
-    A context manager; not for several threads at once. Every method but `statuses` raises
+    A context manager. Threads may share it, and take turns; a forked process, a copy and an
+    unpickled one are clients of their own. Every method but `statuses` raises
     NotCommitted or Unknown when the cluster can't answer. After Unknown the client may go
     on: copies of the old command that arrive later than its next one are ignored. Members that
     the file doesn't know are found by those that it knows; those whose host is "auto", wherever
@@ -50,10 +52,14 @@ class Client(Asking):
     ) -> None:
         super().__init__(cluster, timeout)
         self._session = Session()
+        self._file = os.path.abspath(self.cluster.path)
 
-    def put(self, key: str | bytes, value: bytes) -> None:
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self._file, self.timeout)
+
+    def put(self, key: str | bytes, value: str | bytes) -> None:
         """Store `value` under `key`."""
-        self._command(requests.put(as_bytes(key), calls.value(value)))
+        self._command(requests.put(as_bytes(key), as_bytes(value)))
 
     def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         """The value of `key`, None if there is none: the latest one, whoever wrote it.
@@ -66,19 +72,21 @@ class Client(Asking):
         """Remove `key`; whether it was there."""
         return self._command(requests.delete(as_bytes(key))) == b"\1"
 
-    def cas(self, key: str | bytes, expected: bytes | None, new: bytes) -> bool:
+    def cas(self, key: str | bytes, expected: str | bytes | None, new: str | bytes) -> bool:
         """Store `new` if the value of `key` is `expected` (None: there is no such key).
 
         Whether it was stored.
         """
-        return self._command(requests.cas(as_bytes(key), expected, calls.value(new))) == b"\1"
+        return self._command(calls.cas(key, expected, new)) == b"\1"
 
     def add(self, key: str | bytes, delta: int = 1) -> int:
         """Add `delta` to the number at `key` (decimal text; 0 if there is none); the sum.
 
         Raises ValueError if the value is no number, or the sum is beyond 64 bits.
         """
-        sum_: int = requests.add_result(self._command(requests.add(as_bytes(key), delta)))
+        sum_: int = requests.add_result(
+            self._command(requests.add(as_bytes(key), calls.whole(delta)))
+        )
         return sum_
 
     def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
@@ -88,7 +96,7 @@ class Client(Asking):
         `owner` (at most 32 bytes) should be no one else's, not even one's own before a restart.
         Raises ValueError if the value at `key` is no lock.
         """
-        result = self._command(requests.lock(as_bytes(key), as_bytes(owner), ttl_s))
+        result = self._command(requests.lock(as_bytes(key), as_bytes(owner), calls.whole(ttl_s)))
         number, seconds = requests.lock_result(result)
         return number, seconds
 

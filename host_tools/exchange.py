@@ -8,6 +8,7 @@ Whoever has it asks (`ask`), hands over each datagram that comes (`hear`), and c
 # mypy: allow-untyped-calls
 
 import math
+import os
 import socket
 from collections.abc import Callable, Collection
 from typing import Any
@@ -45,7 +46,8 @@ class Exchange:
 
     advice: what to see to where no node answers. usual_s: how long an answer takes, smoothed.
     busy: how often a leader had too much to do, or nodes knew too many sessions. now: the clock
-    (monotonic, s). names: of hosts. It asks once it has been opened. Raises SecretsError.
+    (monotonic, s). names: of hosts. pid: of the process that may use it. renewals: see `renew`.
+    It asks once it has been opened. Raises SecretsError.
     """
 
     def __init__(
@@ -54,6 +56,27 @@ class Exchange:
         self.cluster = cluster
         self.timeout = timeout
         self.now = now
+        self.renewals = 0
+        self._start()
+
+    def renew(self) -> None:
+        """Become another client, which has to be opened. Raises SecretsError.
+
+        After a fork two processes have the same channel and the same sessions. The nodes would take
+        the commands of one for copies of the other's, and acknowledge them without any effect.
+        """
+        if self._is_open:
+            self.socket.close()
+        self.renewals += 1
+        self._start()
+
+    @property
+    def is_open(self) -> bool:
+        return self._is_open
+
+    def _start(self) -> None:
+        cluster = self.cluster
+        self.pid = os.getpid()
         self.leader = 0
         self.usual_s = 0.0
         self.busy = 0

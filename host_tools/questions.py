@@ -251,5 +251,13 @@ def text(result: bytes) -> str:
     return result.decode("utf-8", "replace")
 
 
-def as_bytes(key: str | bytes) -> bytes:
-    return key.encode("utf-8", "surrogateescape") if isinstance(key, str) else key
+def as_bytes(given: str | bytes) -> bytes:
+    """A key or a value."""
+    if type(given) is bytes:
+        return given
+    if isinstance(given, str):
+        return given.encode("utf-8", "surrogateescape")
+    try:
+        return bytes(memoryview(given))  # unlike bytes(5), refuses what isn't bytes
+    except TypeError:
+        raise TypeError(f"keys and values are str or bytes, not {type(given).__name__}") from None

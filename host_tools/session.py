@@ -28,6 +28,10 @@ class Session:
     """
 
     def __init__(self) -> None:
+        self._start(0)
+
+    def _start(self, renewals: int) -> None:
+        self._renewals = renewals  # of the exchange that it belongs to
         self.id = 0
         self.life_s = 0
         self.in_doubt = False
@@ -37,6 +41,8 @@ class Session:
 
     def command(self, asks: Exchange, payload: bytes, deadline: float) -> Steps[bytes]:
         """The machine's result. Raises NotCommitted or Unknown."""
+        if self._renewals != asks.renewals:
+            self._start(asks.renewals)
         while True:
             began = asks.now()
             # Half its life: the cluster's time may run faster. But what is in doubt can have its

@@ -113,11 +113,6 @@ class Watch(Asking):
             self.close()
             raise
 
-    def __del__(self) -> None:
-        # Of a loop that was left nobody has the iterator.
-        if hasattr(self, "_asks"):
-            self.close()
-
     @property
     def after(self) -> int:
         """The index up to which all changes were told."""
