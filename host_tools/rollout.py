@@ -163,6 +163,11 @@ class Rollout:
         seen |= {job.member.id for job in at_once if job.has_vote}
         for job in sorted(rolling, key=lambda job: _is_leader(job, told)):
             self._each([job], lambda job: self._replace(job, seen))
+        if not told and any(job.is_stranger for job in jobs):
+            # Only the file was asked. The cluster may answer now, such as with a new key.
+            if told := running.members(self._cluster.path):
+                for job in jobs:
+                    job.is_stranger = job.member.id not in told.nodes
         return jobs
 
     def _in_turn(self, jobs: list[Job], is_known: bool) -> Iterator[list[Job]]:

@@ -160,7 +160,7 @@ def _roll_out(
         nodes += targets.nodes_at(places, found, described)
     except ports.PortError as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
-    nodes = nodes or sorted(described.nodes)
+    nodes = nodes or sorted(node for node, member in described.nodes.items() if member.mac)
     macs = [described.nodes[node].mac for node in nodes]
     found = overwriting.settle(found, macs, yes, backup, cluster_file)
     console = view.console()

@@ -426,3 +426,20 @@ def test_a_cluster_that_nobody_has_led_yet_has_no_members(tmp_path: Path) -> Non
 
     with fake_cluster(file, founder):
         assert running.members(file) is None
+
+
+def test_a_member_is_no_stranger_because_the_cluster_did_not_answer_before(roll_out, monkeypatch):
+    # given a node that was added, and a cluster that only answers once it has the new key
+    boards = Boards({1: "leader", 2: "follower", 3: "follower"}, new=(3,), term=2)
+    deploy = boards.deploy
+
+    def deploy_and_answer(*arguments):
+        boards.told = told(1, 0, 20, 20)
+        return deploy(*arguments)
+
+    monkeypatch.setattr(boards, "deploy", deploy_and_answer)
+
+    jobs = roll_out(boards, nodes=3, at_once=True)
+
+    assert boards.configs[3]["nodes"]["3"]["join"]
+    assert [job.is_stranger for job in jobs] == [False] * 3
