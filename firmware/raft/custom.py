@@ -6,11 +6,12 @@ from raft.interpreter import forget
 class Machine:
     """What it is asked, here and at the leader. Commands and queries are bytes of at most 1,100."""
 
-    def __init__(self, node, name, machine):
-        """machine: is added to the node by that name (bytes)."""
-        if node.supervisor:
-            raise RuntimeError("a state machine is added before node.run()")
-        node.sessions.machine.add(name, machine)
+    def __init__(self, node, name, machine=None):
+        """machine: is added to the node by that name (bytes); None if the node has it already."""
+        if machine is not None:
+            if node.supervisor:
+                raise RuntimeError("a state machine is added before node.run()")
+            node.sessions.machine.add(name, machine)
         self._node = node
         self._head = bytes((len(name),)) + name
         self._is_known = False  # to the leader, and so to all: see `command`

@@ -8,6 +8,7 @@ is awaited asks the leader, and may raise what `client.Client` does: NotCommitte
 import json
 
 from raft import requests
+from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
 
 JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
 

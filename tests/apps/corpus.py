@@ -372,6 +372,7 @@ API = {
     ),
     "changes": (
         """
+        import asyncio
         settings, other = node.dict("settings"), node.dict("other")
         seen = []
         settings.on_change(lambda key, value: seen.append(key))
@@ -381,7 +382,8 @@ API = {
             changes = settings.changes()
             print(await changes.__anext__())
             while not seen:
-                await other.set("x", 0)
+                await asyncio.sleep(0.01)
+            await other.set("x", 0)
             await settings.set("b", [2])
             await settings.delete("a")
             await settings.set("end", True)
@@ -390,8 +392,12 @@ API = {
                 if key == "end":
                     break
             while "end" not in seen:
-                await other.set("x", 0)
+                await asyncio.sleep(0.01)
             print(seen)
+            for number in range(100):  # more than the node remembers
+                await settings.set("c", number)
+            await settings.delete("end")
+            print(await changes.__anext__(), await changes.__anext__())
             print("done")
         node.run()
         """,
@@ -401,18 +407,21 @@ API = {
         a None
         end True
         ['a', 'b', 'a', 'end']
+        ('c', 99) ('end', None)
         """,
     ),
     "a state machine, a class of nodes and modules of apps": (
         """
         from apps.helper import Votes
         from .other import WORD
+        from raft.shared import Machine
         class Mine(Node):
             def greeting(self):
                 self.pixels = self.freq = WORD
                 return "%s %d" % (self.pixels, self.core.term > 0)
         node = Mine.from_config()
         votes = node.machine("votes", Votes())
+        assert isinstance(votes, Machine)
         @node.task
         async def work():
             print(await votes.command(b"+"), await votes.query(payload=b"?"), node.greeting())
