@@ -5,7 +5,7 @@ left halfway starts no node of mixed parts, and waits at its REPL to be deployed
 """
 
 import hashlib
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
 from host_tools import romfs
@@ -115,7 +115,8 @@ def synchronise(
     sizes = [len(wanted[path]) for path in differing if path != ROM]
     # The board copies data files to where the app reads them.
     sizes += [len(wanted[p]) for p in differing if p.startswith(APPS) and not p.endswith(".mpy")]
-    _check_room(repl.port, sizes, free)
+    folders = _folders(differing) | {APPS}
+    _check_room(repl.port, sizes + [2 * BLOCK_BYTES] * len(folders - _folders(held)), free)
 
     for path in [MAIN] * (is_code_new and MAIN in held) + stale:
         repl.run(f"os.remove({path!r})")
@@ -123,16 +124,19 @@ def synchronise(
         repl.run(f"drop({VERSIONS!r})")
     if stale or ROM in wanted:  # an empty folder would hide a module, or a package in ROMFS
         repl.run(f"for name in os.listdir():\n    name in {FOLDERS!r} and prune(name)")
-    folders = {str(folder) for path in differing for folder in PurePosixPath(path).parents}
     differing.sort(key=lambda path: (path == MAIN, path == CONFIG))  # these last
     try:
-        repl.run(f"for name in {sorted({APPS, *folders} - {'.', '/'})}:\n    make(name)")
+        repl.run(f"for name in {sorted(folders)}:\n    make(name)")
         _write(repl, {path: wanted[path] for path in differing}, report)
     except BoardFailed as e:
         raise (_full(repl.port) if e.is_full else e) from e
     if has_old_config:
         repl.run(f"os.remove({OLD_CONFIG!r})")
     return tuple(differing), (*stale, *[OLD_CONFIG] * has_old_config)
+
+
+def _folders(paths: Iterable[str]) -> set[str]:
+    return {str(folder) for path in paths for folder in PurePosixPath(path).parents} - {".", "/"}
 
 
 def _is_stale(path: str, wanted: Collection[str], data: Collection[str]) -> bool:

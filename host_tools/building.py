@@ -13,7 +13,7 @@ from host_tools.toolchain import budget, cache, features, short_names
 from host_tools.toolchain.app import App, compile_app
 from host_tools.toolchain.app_folder import APPS
 from host_tools.toolchain.budget import Budget
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.features import Features
 from host_tools.toolchain.imports import Importer
 

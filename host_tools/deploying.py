@@ -19,7 +19,7 @@ from host_tools.romfs import ROM
 from host_tools.secret import Secrets
 from host_tools.starting import DeployError, Heap, ProgramError
 from host_tools.toolchain import budget
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Need
 
 OLDEST = (1, 22)  # MicroPython

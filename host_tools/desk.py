@@ -14,8 +14,8 @@ from host_tools import app_settings, keys, micropython, secret
 from host_tools.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.names import Names
 from host_tools.toolchain import app_folder
-from host_tools.toolchain.app_folder import CODE, DATA_LIST, RESERVED
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.app_folder import CODE, DATA_LIST, FIXED, NODE_IMPORTS, RESERVED
+from host_tools.toolchain.errors import BuildError
 
 CPYTHON = "cpython"
 MICROPYTHON = "micropython"
@@ -72,6 +72,7 @@ def become_node(
         secret.write(state / CONFIG_FILE, json.dumps(config, ensure_ascii=False).encode())
         _remove_old_config(state / OLD_CONFIG_FILE)
         if app:
+            _warn_of_hidden(app.resolve().parent)
             _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
         if not (state / FLASH_FILE).exists():
             _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb)
@@ -96,6 +97,12 @@ def _remove_old_config(file: Path) -> None:
         text = opened.read(OLD_CONFIG_BYTES)
         if text.startswith(b'{"id": ') and b'"keys"' in text and b'"nodes"' in text:
             file.unlink()
+
+
+def _warn_of_hidden(folder: Path) -> None:
+    for name in (*FIXED, *NODE_IMPORTS):
+        if (file := folder / f"{name}.py").is_file():
+            print(f"warning: `import {name}` may not give {file}: rename it", file=sys.stderr)
 
 
 def _data_list(folder: Path, cluster: Cluster) -> bytes:

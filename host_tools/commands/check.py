@@ -15,7 +15,7 @@ from host_tools.options import NOT_POSSIBLE, Failure
 from host_tools.settings import FileError
 from host_tools.toolchain import budget
 from host_tools.toolchain.budget import Budget
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Need
 
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
 
 from host_tools import settings
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 
 APPS = "apps"
 LIB = "lib"
@@ -22,6 +22,19 @@ BLOCK_BYTES = 4096  # of a board's file system
 CLUTTER = ("__pycache__", "node_modules", "Thumbs.db", "desktop.ini")
 CLUTTER_ENDS = ("~", ".pyc", ".pyi", ".swp", ".dist-info", ".egg-info")
 NOT_OF_APPS = ("pyvenv.cfg", "raft.flash")  # mark a virtual environment, and a desk node's state
+
+PROJECT = ("raft", "board")
+# No file can take the place of these modules: they are built in, or the node has loaded them.
+FIXED = (
+    *PROJECT, APPS, "__main__", "_thread", "asyncio", "btree", "builtins", "cmath", "esp", "esp32",
+    "framebuf", "gc", "math", "micropython", "network", "sys", "uasyncio", "uctypes", "vfs",
+)  # fmt: skip
+# A file could, and the node would get it too. It may if it extends the built-in module, as those of
+# micropython-lib do: they import it by its name with a `u`.
+NODE_IMPORTS = (
+    "array", "binascii", "cryptolib", "errno", "hashlib", "json", "machine", "os", "select",
+    "socket", "struct", "time",
+)  # fmt: skip
 
 # firmware/board/launch.py
 DATA_LIST = "raft-app.txt"

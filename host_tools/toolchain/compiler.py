@@ -11,10 +11,7 @@ import mpy_cross
 
 from host_tools import linker
 from host_tools.bytecode import Module
-
-
-class BuildError(Exception):
-    """What is to go onto a board can't be made; the message says why."""
+from host_tools.toolchain.errors import BuildError
 
 
 def compiled(name: str, source: str, *options: str) -> bytes:

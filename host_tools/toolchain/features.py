@@ -13,8 +13,8 @@ from functools import cache
 from host_tools import linker
 from host_tools.folders import FIRMWARE
 from host_tools.linker import parsing
-from host_tools.toolchain.compiler import BuildError
-from host_tools.toolchain.imports import PROJECT
+from host_tools.toolchain.app_folder import PROJECT
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Usage
 
 

@@ -9,22 +9,10 @@ from host_tools.bytecode import Module
 from host_tools.folders import FIRMWARE
 from host_tools.libraries import BUILT_IN
 from host_tools.toolchain import app_folder, compiler, usage
-from host_tools.toolchain.app_folder import APPS, CODE, LIB
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.app_folder import APPS, CODE, FIXED, LIB, NODE_IMPORTS, PROJECT
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Import, Need, Usage
 
-PROJECT = ("raft", "board")
-# No file can take the place of these: MicroPython looks for none, or the node has loaded them.
-FIXED = (
-    *PROJECT, APPS, "__main__", "_thread", "asyncio", "btree", "builtins", "cmath", "esp", "esp32",
-    "framebuf", "gc", "math", "micropython", "network", "sys", "uasyncio", "uctypes", "vfs",
-)  # fmt: skip
-# A file could, and the node would get it too. It may if it extends the built-in module, as those of
-# micropython-lib do: they import it by its name with a `u`.
-NODE_IMPORTS = (
-    "array", "binascii", "cryptolib", "errno", "hashlib", "json", "machine", "os", "select",
-    "socket", "struct", "time",
-)  # fmt: skip
 PROCESSORS = {9: "xtensa", 10: "xtensawin", 11: "rv32imc"}  # by their numbers in a .mpy file
 
 

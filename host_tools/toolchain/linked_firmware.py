@@ -12,7 +12,8 @@ from host_tools.folders import FIRMWARE
 from host_tools.linker.origins import Origin, definitions
 from host_tools.linker.program import BESIDE
 from host_tools.symbols import Symbols
-from host_tools.toolchain.compiler import BuildError, compiled, names_of
+from host_tools.toolchain.compiler import compiled, names_of
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.features import PARTS, Features
 
 MAIN = "main.py"

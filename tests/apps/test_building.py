@@ -12,7 +12,7 @@ from host_tools.firmware import FIRMWARE
 from host_tools.options import NOT_POSSIBLE
 from host_tools.serial_lines import Item
 from host_tools.toolchain import budget, cache, features, linked_firmware
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from tests.apps import running
 from tests.apps.test_corpus import NODE
 from tests.boards import deployed

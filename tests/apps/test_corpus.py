@@ -78,3 +78,11 @@ def test_the_node_outlives_a_main_coroutine_that_fails(tmp_path):
 
     assert after.count("role=leader") >= 9
     assert "reset" not in before + after and not board.ends
+
+
+def test_a_desk_warns_of_a_module_that_the_nodes_own_hides(tmp_path):
+    apps = running.write(tmp_path, f"{DONE}{NODE}node.run()\n--- board.py\n")
+
+    (warning,) = running.on_desk(apps, CPYTHON)
+
+    assert warning == f"warning: `import board` may not give {apps / 'board.py'}: rename it"

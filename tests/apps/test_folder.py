@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.toolchain import app_folder, compiler
 from host_tools.toolchain.app import compile_app
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Need
 from tests.apps import running
 

@@ -231,8 +231,7 @@ def test_a_full_file_system_is_told_before_anything_is_written(tmp_path: Path) -
         problem = desk.refusal("deploy", "--yes")
 
         assert "is full" in problem and "fs rm" in problem
-        left = desk.told("exec", "import os; print(os.listdir('raft'), 'main.py' in os.listdir())")
-        assert left == "[] False\n"
+        assert desk.told("exec", "import os; print(os.listdir())") == "['big', 'boot.py']\n"
         desk.told("fs", "rm", ":big")
         assert "main.py" in desk.done("deploy")["written"]
 

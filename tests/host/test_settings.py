@@ -15,7 +15,7 @@ from host_tools.cluster_edits import add_node, remove_node, set_founders
 from host_tools.secret import Secrets, Wifi
 from host_tools.settings import FileError
 from host_tools.toolchain.app import compile_app
-from host_tools.toolchain.compiler import BuildError
+from host_tools.toolchain.errors import BuildError
 from tests.clusters import KEYS
 
 BOARD, TABLE = boards.BOARD_FILE, boards.PARTITIONS_FILE
