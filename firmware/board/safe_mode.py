@@ -16,6 +16,7 @@ from raft.interpreter import ticks_diff, ticks_ms
 
 CRASHES = 3
 WITHIN_MS = 60000
+SHORT_MS = WITHIN_MS // 2  # a life
 ALIVE_MS = 1000  # between two notes of how long a life lasts (Lives.EVERY)
 RESTART_S = 1  # a pause before a reset, so that a crash at start can be read and stopped
 
@@ -38,7 +39,8 @@ class Lives:
     """What is known of a board's lives since power came. A life lasts from a reset to the next.
 
     cause: how the last one has ended, one of CAUSES; None if all was well. crashes: how many have
-    ended badly, one after the other; quick: as many, if the last two were short. facts: since
+    ended badly, one after the other; quick: as many, if the last two were short; if only the last
+    was, at most CRASHES - 1, so that safe mode always follows a life without the app. facts: since
     power came, how many have ended badly (`restarts`), and how often a task beside the node has
     failed (`failures`). trial: of this life, if it is the first one of a version (board/trial.py).
     is_updating: the program is left out in this life, so that a new version has room.
@@ -57,7 +59,8 @@ class Lives:
         self.cause = CAUSES[end]
         self.crashes = crashes + 1 if end else 0
         self.facts = {"restarts": restarts + bool(self.cause), "failures": failures}
-        self.quick = self.crashes if before + last < WITHIN_MS else 0
+        most = self.crashes if before < SHORT_MS else CRASHES - 1
+        self.quick = min(self.crashes, most) if last < SHORT_MS else 0
         self._before = last
         self._life = 0
         self._begun = ticks_ms()

@@ -121,6 +121,19 @@ def test_a_long_life_between_them_parts_crashes() -> None:
     assert board.lives.crashes == 5
 
 
+def test_safe_mode_always_follows_a_life_without_the_app() -> None:
+    lengths = 0, 10 * SECOND_MS, 40 * SECOND_MS, LONG_MS
+    for number in range(len(lengths) ** 4):
+        board = Board()
+        for place in range(4):
+            was_left_out = board.lives.quick == safe_mode.CRASHES - 1
+            board.lives_on(lengths[number >> 2 * place & 3])
+            board.crashes()
+            if is_loop(board.lives):
+                assert was_left_out
+                break
+
+
 def test_a_watchdog_that_bites_counts_as_a_crash() -> None:
     board = Board()
     board.crashes()
