@@ -8,6 +8,8 @@ from host_tools import building
 from host_tools.bytecode import Module
 from host_tools.linker import places
 from host_tools.linker.binding import Function
+from host_tools.toolchain import compiler, features, linked_firmware
+from host_tools.toolchain.app import compile_app
 
 BOARD = frozenset(("led", "small_heap", "watchdog_ms"))
 HANDLER = 3  # places for whatever may catch an exception
@@ -40,17 +42,19 @@ def functions(source: str) -> tuple[list[Function], ast.Module]:
     tree = ast.parse(source)
     found = [node for node in ast.walk(tree) if isinstance(node, Function)]
     for number, function in enumerate(found):
-        function.name = building.NUMBERED % number
+        function.name = linked_firmware.NUMBERED % number
     return found, tree
 
 
 @pytest.mark.parametrize("app", ["traffic_light", "shared_settings"])
 def test_no_call_of_the_firmware_is_dearer_than_the_linker_believes(app) -> None:
     counted = 0
-    sources = building.link(app, BOARD).sources
-    for name in building.heads(app, BOARD):
+    compiled_app = compile_app(building.main_file(app), True, "")
+    used = features.of(compiled_app.usage, compiled_app.firmware, everything=False)
+    sources = linked_firmware.link(used, BOARD).sources
+    for name in linked_firmware.heads(used, BOARD):
         found, tree = functions(sources[name])
-        module = Places(building.compiled(name, ast.unparse(tree)))
+        module = Places(compiler.compiled(name, ast.unparse(tree)))
         needed = {module.names[f.place]: module.needed[i] for i, f in enumerate(module.functions)}
         for function in found:
             if needed[function.name] > places.PLACES:
