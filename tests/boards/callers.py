@@ -3,6 +3,7 @@
 Each caller is a thread, and the world stands still while one of them does something.
 """
 
+import os
 import random
 import socket
 import threading
@@ -127,7 +128,7 @@ OWN = [names[name] for names, name in TAKEN]
 
 def take_over(world: World) -> None:
     """The clients of this process live in that world, until `give_back`."""
-    chance: Any = SimpleNamespace(urandom=random.Random(world.seed).randbytes)
+    chance: Any = SimpleNamespace(urandom=random.Random(world.seed).randbytes, getpid=os.getpid)
     clock: Any = SimpleNamespace(
         monotonic=lambda: world.timeline.now / 1000, sleep=lambda s: sleep(round(1000 * s))
     )

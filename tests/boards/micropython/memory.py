@@ -37,6 +37,7 @@ class Memory:
         self._all = gc.mem_alloc() + gc.mem_free() - self._base
         if self._all >= PSRAM_LEAST:
             self.heap = self._all
+        self._tell()
 
     def look(self):
         """Let the heap grow if what lives has outgrown it."""

@@ -513,7 +513,10 @@ def main():
     elif reason not in (SOFT, SOFT_RAW):
         write(reason)
     know_names()
-    file = open(sys.argv[1] + ".memory", "w")  # noqa: SIM115
+    try:  # not emptied, for somebody may be reading it
+        file = open(sys.argv[1] + ".memory", "r+")  # noqa: SIM115
+    except OSError:
+        file = open(sys.argv[1] + ".memory", "w")  # noqa: SIM115
     mount()
     become_board()
     have_memory(file)
