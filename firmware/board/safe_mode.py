@@ -16,7 +16,6 @@ from raft.interpreter import ticks_diff, ticks_ms
 
 CRASHES = 3
 WITHIN_MS = 60000
-SHORT_MS = WITHIN_MS // 2  # a life
 ALIVE_MS = 1000  # between two notes of how long a life lasts (Lives.EVERY)
 RESTART_S = 1  # a pause before a reset, so that a crash at start can be read and stopped
 
@@ -59,8 +58,8 @@ class Lives:
         self.cause = CAUSES[end]
         self.crashes = crashes + 1 if end else 0
         self.facts = {"restarts": restarts + bool(self.cause), "failures": failures}
-        most = self.crashes if before < SHORT_MS else CRASHES - 1
-        self.quick = min(self.crashes, most) if last < SHORT_MS else 0
+        most = self.crashes if before < WITHIN_MS // 2 else CRASHES - 1
+        self.quick = min(self.crashes, most) if last < WITHIN_MS // 2 else 0
         self._before = last
         self._life = 0
         self._begun = ticks_ms()

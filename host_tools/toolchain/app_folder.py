@@ -99,9 +99,8 @@ def source(path: Path) -> bytes:
         return settings.read_text(path, "put it there", settings.FileError).encode()
     except settings.FileError as e:
         # MicroPython skips comments unread, so an old code page does no harm there.
-        if b"\0" in data or not all(
-            line.partition(b"#")[0].isascii() for line in data.split(b"\n")
-        ):
+        code = b"".join(line.partition(b"#")[0] for line in data.split(b"\n"))
+        if b"\0" in data or code.decode(errors="ignore").encode() != code:
             raise BuildError(str(e)) from e
         return data
 
