@@ -21,7 +21,7 @@ from collections.abc import AsyncIterator, Awaitable, Iterable
 from functools import partial
 from typing import Any
 
-from host_tools.client import connection, operations, pending
+from host_tools.client import connection, expiring, operations, pending
 from host_tools.client.limiter import Turns
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
@@ -101,8 +101,8 @@ class AsyncClient(HasExchange):
         if self._receiver:
             await asyncio.wait([self._receiver])
 
-    async def put(self, key: str | bytes, value: str | bytes) -> None:
-        await self._command(requests.put(as_bytes(key), as_bytes(value)))
+    async def put(self, key: str | bytes, value: str | bytes, ttl_s: int | None = None) -> None:
+        await self._command(operations.put(key, value, ttl_s))
 
     async def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         deadline = self._asks.now() + self.timeout
@@ -135,6 +135,10 @@ class AsyncClient(HasExchange):
     async def keys(self, prefix: str | bytes = "") -> list[Any]:
         deadline = self._asks.now() + self.timeout
         return await self._run(self._turns.read(operations.keys(self._asks, prefix), deadline))
+
+    async def ttls(self, prefix: str | bytes = "") -> dict[Any, int]:
+        deadline = self._asks.now() + self.timeout
+        return await self._run(self._turns.read(expiring.ttls(self._asks, prefix), deadline))
 
     async def local(self, key: str | bytes, node: int = 0) -> Copy:
         return await self._run(operations.local(self._asks, key, node))

@@ -8,8 +8,8 @@ sys.path.insert(0, str(FIRMWARE))
 
 from raft import kv, members, requests
 from raft.consensus.core import ROLES
-from raft.fsm import listing, sessions
-from raft.fsm.machines import Machines
+from raft.fsm import expiry, listing, sessions
+from raft.fsm.machines import EXPIRING, MAX_EXPIRY_S, Machines
 from raft.interpreter import draw
 from raft.server import admin, capacity, watchers
 from raft.storage.compaction import Compaction, sectors_needed
@@ -22,8 +22,10 @@ CLIENT = "client"  # the same of a client board
 
 __all__ = [
     "CLIENT",
+    "EXPIRING",
     "FIRMWARE",
     "LEARNER",
+    "MAX_EXPIRY_S",
     "OUT",
     "ROLES",
     "Compaction",
@@ -35,6 +37,7 @@ __all__ = [
     "capacity",
     "client_codec",
     "draw",
+    "expiry",
     "handshake",
     "kv",
     "listing",

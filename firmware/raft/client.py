@@ -25,6 +25,7 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
+from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
 from raft.wire import messages
 
@@ -35,6 +36,7 @@ OPENING_MS = 1500  # until a leader that opens no session as it is submitted is 
 OPENING_BYTES = 6144  # of heap that have to be free then: the code for that takes most of them
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
+NO_LEADER = "no leader has answered in time: do most of the boards reach each other?"
 
 
 class Client:
@@ -61,9 +63,9 @@ class Client:
         """The value (bytes) of `key` at some time during the call, or None."""
         return requests.get_answer(await self.query(requests.get_query(key)))
 
-    async def put(self, key, value):
-        """Store `value` under `key`."""
-        await self.command(requests.put(key, value))
+    async def put(self, key, value, ttl_s=None):
+        """Store `value` under `key`. ttl_s: delete it after so many seconds of cluster time."""
+        await self.command(requests.put(key, value, ttl_s))
 
     async def delete(self, key):
         """Remove `key`; whether it was there."""
@@ -131,9 +133,7 @@ class Client:
                 if status == messages.BAD:
                     raise NotCommitted("there is no answer to %r" % payload[:20])
                 is_asked = False
-        raise NotCommitted(
-            "no leader has answered in time: do most of the boards reach each other?"
-        )
+        raise NotCommitted(NO_LEADER)
 
     async def command(self, payload):
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
@@ -163,14 +163,18 @@ class Client:
         began = ticks_ms()
         passed_ms = due_ms = 0
         data = None  # of its log entry; not sent yet
+        why = NO_LEADER
         while passed_ms < self.timeout_ms:
             is_whole = node.compaction.restored  # the node's copy, by which all is judged
             # Not beside a long log that is being applied: to open a session takes 4 KB of heap for
             # a moment, and so may that.
             is_ready = is_whole and node.applied >= node.core.commit and node.core.leader
             if is_ready and passed_ms >= due_ms:
-                data = data or await self._begin(payload, began)
-                node.do(node.core.submit, data)
+                try:
+                    data = data or await self._begin(payload, began)
+                    node.do(node.core.submit, data)
+                except Refused as e:  # see expiry.py: members that have just started need a moment
+                    why = str(e)
                 due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
             if is_whole and data:
                 result = sessions.known_result(head_of(data))
@@ -184,7 +188,7 @@ class Client:
             passed_ms = ticks_diff(ticks_ms(), began)
         if data:
             raise Unknown("it may have an effect, or may yet: read the key before you go on")
-        raise NotCommitted("no leader was there in time: do most of the boards reach each other?")
+        raise NotCommitted(why)
 
     async def _begin(self, payload, began):
         """The next command of a session that lives, as its log entry has it."""

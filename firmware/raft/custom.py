@@ -11,7 +11,7 @@ class Machine:
         if machine is not None:
             if node.supervisor:
                 raise RuntimeError("add state machines before node.run()")
-            node.sessions.machine.add(name, machine)
+            node.sessions.machine.add_machine(name, machine)
         self._node = node
         self._head = bytes((len(name),)) + name
         self._is_known = False  # to the leader, and so to all: see `command`

@@ -61,13 +61,14 @@ class KeyValue:
 
     The leader refuses commands that would lead beyond (`room_for`); what is committed is
     applied on every node, whatever its own limit. on_change(head, record): called with what a
-    command changes; record: None if the key was removed.
+    command changes; record: None if the key was removed. expiry: None, or the deadlines of its
+    keys (expiry.py). outdated: 0, or a member that may not know those (capacity.py).
     """
 
     def __init__(self, max_bytes):
         self.max_bytes = max_bytes
-        self.used = 0
-        self.on_change = None
+        self.used = self.outdated = 0
+        self.on_change = self.expiry = None
         # A record is what a snapshot's chunk is, and never changed: one object takes less heap
         # than a key and a value. Its head is the key with its length, by whose hash it is found,
         # or behind others with that hash.
@@ -125,7 +126,9 @@ class KeyValue:
         head = bytes(payload[1:end])
         old = self.get(head)
         if kind > CAS:
-            new, result = _calculated(kind, old, bytes(payload[at:]), now)
+            from raft.fsm.counters import calculate  # here: only who uses them pays the heap
+
+            new, result = calculate(kind, old, bytes(payload[at:]), now)
             if new is None:
                 return result
             self._change(head, head + new)
@@ -161,6 +164,8 @@ class KeyValue:
             self._remove(place)
         else:
             self._store(place, record)
+        if self.expiry:
+            self.expiry.discard(head)
         if self.on_change:
             self.on_change(head, record)
 
@@ -226,16 +231,6 @@ def _head(record):
 
 def _key(record):
     return record[1 : 1 + record[0]]
-
-
-def _calculated(kind, old, operand, now):
-    """(new value, or None if it stays as it is, result)"""
-    # Here: who has no counters and locks does without its heap.
-    from raft.fsm.counters import add, lock, unlock
-
-    if kind == ADD:
-        return add(old, operand)
-    return lock(old, operand, now) if kind == LOCK else unlock(old, operand)
 
 
 def _value_at(payload):

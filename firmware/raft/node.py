@@ -295,6 +295,10 @@ class Node:
             else:
                 await sleep_ms(pause_ms)
             if self._begin_step():
+                if self.own_kv.expiry:
+                    from raft.server.reaper import reap
+
+                    reap(self)
                 self._pass_tick()
                 self._is_amid = False
 

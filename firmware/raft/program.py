@@ -61,8 +61,7 @@ class Node(Driver):
         """Run node and program, until the node is stopped, or fails: then it raises why."""
         if not hosts:
             raise RuntimeError(
-                "node.run() must run under main.py: reset the board, or on a desk start the app "
-                "with `raftctl node --id N --app FILE.py`"
+                "node.run() must run under main.py: reset the board, or use `raftctl node --app`"
             )
         hosts[0][0].run_node(self, super().serve, self.begin)
 

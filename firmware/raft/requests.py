@@ -48,9 +48,17 @@ class Gone(ClusterError):
         self.index = index
 
 
-def put(key, value):
-    """The command that stores `value` under `key` (bytes). Raises ValueError if too long."""
-    return _command(PUT, key) + _checked_value(value)
+def put(key, value, ttl_s=None):
+    """The command that stores `value` under `key` (bytes), for `ttl_s` seconds if that is given.
+
+    Raises ValueError if one of them is too long.
+    """
+    command = _command(PUT, key) + _checked_value(value)
+    if ttl_s is None:
+        return command
+    from raft.fsm.ttl import expiring  # here: only who uses it pays the heap
+
+    return expiring(command, ttl_s)
 
 
 def delete(key):

@@ -84,9 +84,9 @@ class Dict:
         value = await self._get(key)
         return default if value is None else decoded(value)
 
-    async def set(self, key, value):
-        """Store what JSON can say under `key`."""
-        await self._node.client().command(requests.put(self._key(key), encoded(value)))
+    async def set(self, key, value, ttl_s=None):
+        """Store what JSON can say under `key`. ttl_s: delete it after so many seconds."""
+        await self._node.client().command(requests.put(self._key(key), encoded(value), ttl_s))
 
     async def delete(self, key):
         """Remove `key`; whether it was there."""

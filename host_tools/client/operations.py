@@ -40,6 +40,13 @@ class Copy:
     node: int
 
 
+def put(key: str | bytes, value: str | bytes, ttl_s: int | None) -> bytes:
+    """The command."""
+    seconds = None if ttl_s is None else whole(ttl_s)
+    command: bytes = requests.put(as_bytes(key), as_bytes(value), seconds)
+    return command
+
+
 def cas(key: str | bytes, expected: str | bytes | None, new: str | bytes) -> bytes:
     """The command."""
     old = None if expected is None else as_bytes(expected)

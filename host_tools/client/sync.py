@@ -16,7 +16,7 @@ import os
 from collections.abc import Iterable
 from typing import Any
 
-from host_tools.client import operations, pending
+from host_tools.client import expiring, operations, pending
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
@@ -57,9 +57,13 @@ class Client(Asking):
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (self._file, self.timeout)
 
-    def put(self, key: str | bytes, value: str | bytes) -> None:
-        """Store `value` under `key`."""
-        self._command(requests.put(as_bytes(key), as_bytes(value)))
+    def put(self, key: str | bytes, value: str | bytes, ttl_s: int | None = None) -> None:
+        """Store `value` under `key`.
+
+        ttl_s: delete it after so many seconds of the cluster's time, unless it is written again.
+        Raises Refused then if a member runs an earlier version.
+        """
+        self._command(operations.put(key, value, ttl_s))
 
     def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         """The value of `key`, None if there is none: the latest one, whoever wrote it.
@@ -112,6 +116,10 @@ class Client(Asking):
         Each page of some dozen keys is one read: what changes meanwhile may be seen or not.
         """
         return self._run(operations.keys(self._asks, prefix))
+
+    def ttls(self, prefix: str | bytes = "") -> dict[Any, int]:
+        """Of the same keys, those that expire, each with the `ttl_s` that it was last put with."""
+        return self._run(expiring.ttls(self._asks, prefix))
 
     def local(self, key: str | bytes, node: int = 0) -> Copy:
         """The value of `key` in the node's own copy (0: whichever answers first): maybe an old one.

@@ -35,7 +35,7 @@ class Part:
 PARTS = {
     "dict": Part(
         "raft.shared", "keys values items local changes on_change", "get set delete cas update",
-        "name key value default expected new function call",
+        "name key value ttl_s default expected new function call",
     ),
     "counter": Part("raft.shared", "value", "get add", "name delta"),
     "lock": Part("raft.lock", "number", "", "name ttl_s"),

@@ -2,6 +2,7 @@
 
 import raft.node
 from raft.node import Node
+from raft.server.reaper import reap
 from raft.storage.ring import StoreError
 from raft.wire.handshake import Greeter
 from raft.wire.messages import APPEND_REPLY, Message
@@ -210,6 +211,8 @@ class SimNode(Node):
         world = self.board.world
         if not world.outsider.permille:  # he may hold back for as long as he likes what was lost
             self.board.life.tells_its_age(world.plan.late_us[1])  # type: ignore[union-attr]
+        if self.sessions.machine.default.expiry:
+            reap(self)
         self._take_in()
         self.core.tick()
         self._drive()

@@ -7,7 +7,15 @@ of one index and term that agree, and whose predecessors' terms agree, carry Log
 
 from raft.consensus.core import LEADER
 from raft.fsm.machines import Machines
-from raft.fsm.sessions import EXPIRED, HEADER_BYTES, OPEN, STAMP_BYTES, Sessions, is_distinct
+from raft.fsm.sessions import (
+    BY_LEADER,
+    EXPIRED,
+    HEADER_BYTES,
+    OPEN,
+    STAMP_BYTES,
+    Sessions,
+    is_distinct,
+)
 from raft.kv import KeyValue
 from raft.members import DEAD, ROLES, STANDBY, Members
 from raft.storage.compaction import Compaction
@@ -283,7 +291,7 @@ class Watch:
         if header in self.results:
             if len(self.machine.executed) != executed:
                 raise Violation("the command at %d takes effect a second time" % index)
-        elif is_distinct(data):
+        elif is_distinct(data) and header != BY_LEADER:
             self.results[header] = result
             self.positions[header] = index
 
@@ -306,7 +314,9 @@ def command_of(data: bytes) -> bytes:
 
 def known_by(sessions: Sessions) -> object:
     """All that it knows beside its machine's state, to compare."""
-    return sessions.time, sessions._life, dict(sessions._sessions)
+    expiry = sessions.machine.default.expiry
+    deadlines = dict(expiry.deadlines) if expiry else {}
+    return sessions.time, sessions._life, dict(sessions._sessions), deadlines
 
 
 class Life:
@@ -616,6 +626,8 @@ class Life:
         records, sessions, executed = self.watch.states[index]
         if set(self.machine.snapshot()) != records or known_by(self.node.sessions) != sessions:
             raise Violation("node %d has restored another state" % self.core.node)
+        if sessions[-1]:
+            self.watch.count("deadlines restored")
         self.machine.executed = self.watch.machine.executed[:executed]
 
     def has_written(self) -> None:

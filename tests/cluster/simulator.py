@@ -9,7 +9,7 @@ service; simulated are only time, sockets, flash and clients. In the safety phas
 lost, doubled, garbled, delayed and reordered, links and nodes cut off, nodes stalled and robbed
 of their power in the middle of a program, and `invariants.py` looks at every step. Then all
 faults end, and within HEAL_MS the cluster must be whole again, and every request answered.
-With --churn its members change meanwhile: see `churn.py`.
+With --churn its members change meanwhile: see `churn.py`. For --expiry, see `expiring.py`.
 """
 
 from binascii import crc32
@@ -90,6 +90,7 @@ class World:
 
     PLAN = Plan
     CLIENT = Client
+    WATCH = Watch
     OPTION = ""  # of the command line
     NAME = "simulated"
     FAULTS = (
@@ -119,7 +120,7 @@ class World:
         self.chance = chance or Chance()
         self.chance.begin(self)
         self.decides = self.chance.decides
-        self.watch = Watch()
+        self.watch = self.WATCH()
         self.outsider = Outsider(self)
         boards = max(self.plan.boards, len(self.plan.voters))
         self.boards = [Board(self, number) for number in range(1, boards + 1)]
@@ -595,11 +596,14 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=5000, help="before the healing")
     parser.add_argument("--trace", action="store_true", help="print all that happens")
     parser.add_argument("--churn", action="store_true", help="members change meanwhile")
+    parser.add_argument("--expiry", action="store_true", help="clients put keys that expire")
     parser.add_argument("--view", type=Path, metavar="FILE.html", help=HELP)
     options = parser.parse_args()
     kind: type[World] = World
     if options.churn:
         from tests.cluster.churn import ChurnWorld as kind
+    elif options.expiry:
+        from tests.cluster.expiring import ExpiringWorld as kind
     happened: dict[str, int] = {}
     steps = 0
     for seed in options.seeds or [options.seed]:

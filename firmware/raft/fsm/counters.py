@@ -12,12 +12,19 @@ Each function returns the new value, or None if it stays as it is, and the comma
 import struct
 
 from raft.fsm.machines import BROKEN
+from raft.kv import ADD, LOCK
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
 _LIMIT = 1 << 63
 _NO = b"\0"
 _YES = b"\1"
+
+
+def calculate(kind: int, old, operand: bytes, now: int) -> tuple:
+    if kind == ADD:
+        return add(old, operand)
+    return lock(old, operand, now) if kind == LOCK else unlock(old, operand)
 
 
 def add(old, operand):

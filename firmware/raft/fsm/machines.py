@@ -13,6 +13,9 @@ A chunk may thus take 20 bytes beside the machine's part, its own length (compac
 BROKEN = b"\xff"  # the result of a command that no machine understands
 MAX_NAME = 16  # bytes
 NO_NAME = 0  # length of the name of the key-value store
+EXPIRY = b"\xffttl"  # the name of the machine in expiry.py: it isn't UTF-8, so no app has it
+EXPIRING = b"\4\xffttl"  # how its commands and queries begin
+MAX_EXPIRY_S = 365 * 24 * 3600
 
 
 class NoMachine(Exception):
@@ -26,7 +29,7 @@ class Machines:
         self.default = default
         self._named = {b"": default}
 
-    def add(self, name, machine):
+    def add_machine(self, name, machine):
         """Add one by its name (bytes). Before the first command, and on all nodes alike.
 
         Raises ValueError.
@@ -48,25 +51,32 @@ class Machines:
 
     def is_valid(self, payload):
         """Whether `payload` is a well-formed command."""
-        machine = self._machine(payload)
+        machine = self._find(payload)
         return machine is not None and machine.is_valid(_part(payload))
 
     def room_for(self, payload):
         """Whether there is room to apply the well-formed command `payload`."""
-        return self._machine(payload).room_for(_part(payload))
+        return self._find(payload).room_for(_part(payload))
 
     def query(self, payload):
         """Answer one query, or None if it is malformed."""
-        machine = self._machine(payload)
+        machine = self._find(payload, False)
         return machine.query(_part(payload)) if machine else None
 
-    def _machine(self, payload):
+    def _find(self, payload, may_load=True):
         if not _has_name(payload):
             return None
-        return self._named.get(_name(payload)) if payload[0] else self.default
+        if not payload[0]:
+            return self.default
+        name = _name(payload)
+        if may_load and name == EXPIRY and name not in self._named:
+            from raft.fsm.expiry import Expiry
+
+            Expiry(self.default, self._named)
+        return self._named.get(name)
 
     def _known(self, payload):
-        machine = self._machine(payload)
+        machine = self._find(payload)
         if machine is None:
             raise NoMachine(
                 "the cluster has a state machine that this node lacks, %r: run the same app on "

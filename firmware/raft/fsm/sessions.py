@@ -60,6 +60,9 @@ def command(session, number, payload):
 
 
 OPEN = command(0, 0, b"")
+# The head of a leader's own command, which has no session and may be applied twice (reaper.py). No
+# log reaches that index, and no leader takes the number 0 from a client.
+BY_LEADER = b"\xff\xff\xff\x3f\0\0\0\0"
 
 
 def entry(stamp, command, session_s=SESSION_S, credential=0):
@@ -128,6 +131,8 @@ class Sessions:
             return self._open(index, data)
         known = self._sessions.get(session)
         if known is None or self._is_over(known):
+            if head_of(data) == BY_LEADER:
+                self.machine.apply(data[_PAYLOAD:], self.time)
             return _EXPIRED
         return self._apply_once(session, known, data)
 

@@ -40,8 +40,9 @@ class Client:
             found += page
         return found
 
-    def put(self, key, value) -> None:
-        self.command(requests.put(_bytes(key), _bytes(value)))
+    def put(self, key, value, ttl_s=None) -> None:
+        """ttl_s: delete the key after so many seconds of cluster time."""
+        self.command(requests.put(_bytes(key), _bytes(value), ttl_s))
 
     def delete(self, key) -> bool:
         """Whether the key existed."""

@@ -5,7 +5,8 @@ A node with a small heap does without this module: its own bounds are the lowest
 
 from raft.consensus.progress import SMALL_WINDOW_BYTES, WINDOW_BYTES
 from raft.consensus.state import SMALL_UNCOMMITTED_BYTES, UNCOMMITTED_BYTES
-from raft.fsm.machines import NO_NAME
+from raft.fsm.expiry import growth
+from raft.fsm.machines import EXPIRING, NO_NAME
 from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, SMALL_SESSIONS, STAMP_BYTES
 from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES
 from raft.refusals import Busy
@@ -93,6 +94,8 @@ class Admission:
 
 def _growth(kv, data: bytes) -> int:
     """By how many bytes an entry's command would make the store grow, at most."""
+    if data.startswith(EXPIRING, _PAYLOAD):
+        return growth(kv, data[_PAYLOAD + len(EXPIRING) :])
     if len(data) <= _PAYLOAD or data[_PAYLOAD] != NO_NAME:
         return 0
     return kv.growth(data[_PAYLOAD + 1 :])

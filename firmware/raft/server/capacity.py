@@ -5,7 +5,7 @@ Earlier versions replicate that, and skip it. Behind the stamp (sessions.py), li
 
     offset  size  what
     0       2     nonce: a leader drops a command that is among its newest entries already
-    2       1     flags: SMALL, OVERFULL
+    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY
     3       1     255: no session has such a number
     4       1     the member's id
     5       3     its room for keys and values, in KB
@@ -26,6 +26,8 @@ from raft.wire.messages import COMMAND, RESCUE
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
+KNOWS_EXPIRY = 4  # it can apply keys that expire (fsm/expiry.py)
+OWN_FLAGS = KNOWS_EXPIRY | SMALL * SMALL_HEAP
 
 RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
@@ -35,8 +37,6 @@ HEAD = b"\0"  # the empty key
 # and counters grow in a full store.
 SLACK_BYTES = 3072
 STEP_BYTES = 512  # beyond that: the growth between two checks whether it still fits
-# Nodes on a desk with this much announce nothing until another node has: their logs stay plain.
-USUAL_BYTES = 256 * 1024
 
 # Ticks until the next review. With EACH_TICK this module stays loaded.
 EACH_TICK, SOON, LATER = 1, 2, 20
@@ -51,7 +51,7 @@ def announcement(nonce: int, flags: int, member: int, room: int) -> bytes:
 
 def announce(node, flags: int) -> None:
     """Hand the node's own announcement to whoever leads."""
-    flags |= SMALL if SMALL_HEAP else 0
+    flags |= OWN_FLAGS
     core = node.core
     entries = [
         (core.term, COMMAND, announcement(node.draw(0, 65535), flags, node.id, node.own_max_bytes))
@@ -113,16 +113,16 @@ def _review(node, data) -> int:
 
 def _set_limit(node, rooms: dict) -> None:
     kv = node.own_kv
-    kv.max_bytes, node.smallest = node.own_max_bytes, node.id
+    kv.max_bytes, node.smallest, kv.outdated = node.own_max_bytes, node.id, 0
     for member in node.core.members.ids:
+        if member != node.id and not (member in rooms and rooms[member][0] & KNOWS_EXPIRY):
+            kv.outdated = member
         if member in rooms and member != node.id and rooms[member][1] < kv.max_bytes:
             kv.max_bytes, node.smallest = rooms[member][1], member
 
 
 def _announce_own(node, rooms: dict, is_tick: bool) -> int:
-    if rooms.get(node.id) == (SMALL if SMALL_HEAP else 0, node.own_max_bytes >> 10 << 10):
-        return 0
-    if not rooms and node.own_max_bytes == USUAL_BYTES:
+    if rooms.get(node.id) == (OWN_FLAGS, node.own_max_bytes >> 10 << 10):
         return 0
     if not is_tick:
         return SOON

@@ -239,13 +239,13 @@ class Service:
         result = self._machine.known_result(data)
         if result is not None:
             return self.reply(client, messages.OK, result)
-        if not self._machine.room_for(data):
-            return self.reply(client, messages.STATE_FULL)
-        now = self._core.leading.stamp()
-        life = self._machine.life(now, self.session_s) if data == OPEN else 1
-        if len(self.writes) >= MAX_WAITING or not life:
-            return self.reply(client, messages.BUSY)
         try:
+            if not self._machine.room_for(data):
+                return self.reply(client, messages.STATE_FULL)
+            now = self._core.leading.stamp()
+            life = self._machine.life(now, self.session_s) if data == OPEN else 1
+            if len(self.writes) >= MAX_WAITING or not life:
+                return self.reply(client, messages.BUSY)
             stamped = entry(now, data, life, number)
             self._has_begun = True
             index = self._core.propose(messages.COMMAND, stamped)

@@ -46,7 +46,7 @@ class Tally:
 
 def both() -> tuple[Machines, Tally]:
     machines, tally = Machines(KeyValue(ROOM)), Tally()
-    machines.add(b"votes", tally)
+    machines.add_machine(b"votes", tally)
     return machines, tally
 
 
@@ -129,7 +129,7 @@ def test_a_payload_that_names_nothing_changes_nothing() -> None:
     assert machines.apply(b"", NOW) == BROKEN
     assert not machines.is_valid(b"")
     assert machines.query(b"") is None
-    machines.add(b"vote", Tally())
+    machines.add_machine(b"vote", Tally())
     assert not machines.is_valid(b"\5vote")
 
 
@@ -138,4 +138,4 @@ def test_a_name_is_short_and_given_once() -> None:
 
     for name in (b"", b"votes", b"n" * (MAX_NAME + 1)):
         raises(ValueError, machines.add, name, tally)
-    machines.add(b"n" * MAX_NAME, tally)
+    machines.add_machine(b"n" * MAX_NAME, tally)

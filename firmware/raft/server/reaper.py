@@ -1,0 +1,56 @@
+"""The leader's part in keys that expire (fsm/expiry.py): it logs the deletion of each one.
+
+So a key ends at the same index on all nodes, and a watch still sees one change per index. The entry
+checks the deadline again when it is applied: a renewal may have been logged before it.
+"""
+
+import struct
+
+from raft.fsm.machines import EXPIRING
+from raft.fsm.sessions import BY_LEADER
+from raft.interpreter import SMALL_HEAP, unload
+from raft.kv import DELETE
+from raft.refusals import Refused
+from raft.wire.messages import COMMAND
+
+BATCH = 4 if SMALL_HEAP else 64  # deletions that are proposed at a time
+# A new leader goes on from the last time in the log. Without an entry now and then, a quiet cluster
+# with frequent elections would never reach a deadline.
+CHECKPOINT_S = 60
+IDLE_TICKS = 300  # without a deadline; then a small heap gets its memory back
+
+_REMOVAL = BY_LEADER + EXPIRING + bytes((0, 0, 0, 0, DELETE))
+
+
+def reap(node) -> None:
+    """Call at each tick while the store has an `expiry`."""
+    expiry, core = node.sessions.machine.default.expiry, node.core
+    if not expiry.deadlines:
+        expiry.idle_ticks += 1
+        if SMALL_HEAP and expiry.idle_ticks >= IDLE_TICKS:
+            expiry.close()
+            unload("raft.fsm", "expiry")
+            unload("raft.server", "reaper")
+        return
+    expiry.idle_ticks = 0
+    leading = core.leading
+    # Its clock is set once its term's first entry is applied.
+    if leading and node.applied >= max(leading.own_term_from, min(expiry.proposed, core.log.last)):
+        now = leading.stamp()
+        if now != expiry.checked_at:
+            _propose(core, expiry, now, now >= node.sessions.time + CHECKPOINT_S)
+
+
+def _propose(core, expiry, now: int, is_checkpoint: bool) -> None:
+    left = BATCH
+    for head in expiry.deadlines:
+        if is_checkpoint or expiry.is_due(head, now):  # of a key that isn't due, only time counts
+            try:
+                expiry.proposed = core.propose(COMMAND, struct.pack("<I", now) + _REMOVAL + head)
+            except Refused:
+                return  # again at the next tick
+            is_checkpoint = False
+            left -= 1
+            if not left:
+                return
+    expiry.checked_at = now
