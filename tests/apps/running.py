@@ -122,6 +122,3 @@ with open("starts", "w") as file:
 with open("config.json", "w") as file:
     file.write("changed by the app")
 """
-
-
-RELEASE = "9130dab"

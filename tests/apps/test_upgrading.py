@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from host_tools import folders
-from host_tools.local.supervisor import PROJECT
 from tests.apps import running
-from tests.apps.running import NODE, RELEASE, SHOWING
+from tests.apps.running import NODE, SHOWING
 from tests.boards import callers, deployed
 from tests.boards.greenhouse import Greenhouse
+from tests.support.release import checked_out
 
 BUILD = """
 import json
@@ -26,11 +26,7 @@ print(json.dumps({path: data.hex() for path, data in built.files.items()}))
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
     """The files that the release deploys."""
-    archive = subprocess.run(["git", "archive", RELEASE], cwd=PROJECT, capture_output=True)
-    if archive.returncode:
-        pytest.skip(f"this checkout has no commit {RELEASE}")
-    folder = tmp_path_factory.mktemp("release")
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+    folder = checked_out(tmp_path_factory.mktemp("release"))
     environment = os.environ | {"PYTHONPATH": str(folder)}
     printed = subprocess.check_output([sys.executable, "-c", BUILD], cwd=folder, env=environment)
     return {path: bytes.fromhex(text) for path, text in json.loads(printed).items()}

@@ -1,7 +1,6 @@
 """Boards and a computer in one cluster: the boards' limits hold, and raftctl knows both."""
 
 import json
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -11,9 +10,8 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.client import Client, ClusterError
 from host_tools.config import cluster
 from host_tools.config.cluster import on_free_ports
-from host_tools.local.supervisor import PROJECT
-from tests.apps.running import RELEASE
 from tests.boards.mixed import COMPUTER, PATIENCE_S, Mixed, running
+from tests.support.release import checked_out
 from tests.support.waiting import until
 
 ROOM = 8 * 1024
@@ -29,13 +27,7 @@ def mixed(tmp_path):
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
     """A checkout of the last release, whose leaders know no limit but their own."""
-    archive = subprocess.run(["git", "archive", RELEASE], cwd=PROJECT, capture_output=True)
-    if archive.returncode:
-        pytest.skip(f"this checkout has no commit {RELEASE}")
-    folder = tmp_path / "release"
-    folder.mkdir()
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
-    return folder
+    return checked_out(tmp_path / "release")
 
 
 def fill(file: Path, name: int) -> None:
