@@ -15,6 +15,7 @@ A record is a list: a letter, when (ms), and then
 from struct import unpack_from
 
 from raft.consensus.state import LEADER
+from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES as SESSION_BYTES
 from raft.fsm.sessions import STAMP_BYTES
 from raft.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
@@ -80,13 +81,19 @@ def text_of(entry):
         return "a client begins", 0
     if not part:  # firmware/raft/server/capacity.py
         return "room of node %d" % data[8], 0
+    life = []
+    if part.startswith(EXPIRING):  # firmware/raft/fsm/expiry.py
+        seconds = unpack_from("<I", part, len(EXPIRING))[0]
+        part, life = b"\0" + part[len(EXPIRING) + 4 :], ["for %d s" % seconds]
+        if not seconds:
+            return "expire %s if due" % _shown(part[3:]), 0
     if part[:1] != b"\0" or len(part) < 3:
         return "a command", session  # of a program's own state machine
     end = 3 + part[2]
     words = [WORDS.get(part[1], "?"), _shown(part[3:end])]
     if part[1] == PUT:
         words.append(_shown(part[end:]))
-    return " ".join(words), session
+    return " ".join(words + life), session
 
 
 def _shown(data):
