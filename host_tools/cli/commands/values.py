@@ -15,16 +15,18 @@ from host_tools.cli import completion
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
+    UNKNOWN,
     Failure,
     TakesValues,
     cluster_option,
     json_option,
     timeout_option,
 )
-from host_tools.client import Client, Gone
+from host_tools.client import Client, ClusterError, Gone, snapshot
+from host_tools.client.pending import NO_EFFECT, OPEN_OUTCOME
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
-from host_tools.raftlib import kv
+from host_tools.raftlib import MAX_EXPIRY_S, kv
 
 STDIN = "-"
 
@@ -44,12 +46,18 @@ def connected(cluster_file: Path, timeout: float) -> Iterator[Client]:
 @click.command(cls=TakesValues)
 @click.argument("key")
 @click.argument("value")
+@click.option(
+    "--ttl",
+    type=click.IntRange(1, MAX_EXPIRY_S),
+    metavar="SECONDS",
+    help="Delete the key after this time, unless it is written again.",
+)
 @cluster_option
 @timeout_option
-def put(key: str, value: str, cluster_file: Path, timeout: float) -> None:
+def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: float) -> None:
     """Store VALUE under KEY; `-` reads the value from stdin."""
     with connected(cluster_file, timeout) as client:
-        client.put(key, value_bytes(value))
+        client.put(key, value_bytes(value), ttl)
 
 
 @click.command(cls=TakesValues)
@@ -65,16 +73,33 @@ def put(key: str, value: str, cluster_file: Path, timeout: float) -> None:
     shell_complete=completion.nodes,
     help="The node to read with --stale.  [default: the first that answers]",
 )
+@click.option("--raw", is_flag=True, help="Print the value's bytes alone, without a newline.")
+@click.option(
+    "--prefix", is_flag=True, help="Print all keys that begin with KEY, and their values."
+)
 def get(
-    key: str, cluster_file: Path, timeout: float, as_json: bool, stale: bool, node: int | None
+    key: str,
+    cluster_file: Path,
+    timeout: float,
+    as_json: bool,
+    stale: bool,
+    node: int | None,
+    raw: bool,
+    prefix: bool,
 ) -> None:
     """Print the value of KEY, and a newline.
 
-    With --stale, no majority is needed, and the copy's maximum age goes to stderr. The exit status
-    is 1 if there is no such key.
+    With --stale, no majority is needed, and the copy's maximum age goes to stderr. With
+    --prefix, all values are from one moment. The exit status is 1 if there is no such key.
     """
     if node is not None and not stale:
         raise click.UsageError("--node is for --stale: every other answer is the latest one")
+    if raw and (as_json or prefix):
+        raise click.UsageError("--raw prints one value alone: omit --json and --prefix")
+    if prefix and stale:
+        raise click.UsageError("--prefix reads the latest state: omit --stale")
+    if prefix:
+        return get_all(key, cluster_file, timeout, as_json)
     age = {}
     with connected(cluster_file, timeout) as client:
         if stale:
@@ -88,9 +113,23 @@ def get(
     if as_json:
         click.echo(json.dumps({"key": key, **value_as_json(value), **age}))
     elif value is not None:
-        click.echo(value)
+        click.echo(value, nl=not raw)
     if value is None:
         answer_no(None if as_json else f"no such key: {key}")
+
+
+def get_all(prefix: str, cluster_file: Path, timeout: float, as_json: bool) -> None:
+    with connected(cluster_file, timeout) as client:
+        values = snapshot.read(client, os.fsencode(prefix)).values
+    if as_json:
+        names = (key.decode("utf-8", "surrogateescape") for key in values)
+        rows = zip(names, values.values(), strict=True)
+        click.echo(json.dumps([{"key": key, **value_as_json(value)} for key, value in rows]))
+    else:
+        for key, value in values.items():
+            click.echo(b"%s %s" % (key, value))
+    if not values:
+        answer_no(None if as_json else f"no key begins with {prefix}")
 
 
 def age_as_text(age_s: float | None) -> str:
@@ -149,17 +188,49 @@ def tell_gone(index: int, as_json: bool) -> None:
 
 @click.command(cls=TakesValues)
 @click.argument("key")
+@click.option("--prefix", is_flag=True, help="Remove all keys that begin with KEY, and list them.")
 @cluster_option
 @timeout_option
-def delete(key: str, cluster_file: Path, timeout: float) -> None:
+def delete(key: str, prefix: bool, cluster_file: Path, timeout: float) -> None:
     """Remove KEY.
 
-    The exit status is 1 if there is no such key.
+    With --prefix, keys are removed one at a time, and KEY must not be empty. The exit status is 1
+    if there is no such key.
     """
+    if prefix:
+        return delete_all(key, cluster_file, timeout)
     with connected(cluster_file, timeout) as client:
         existed = client.delete(key)
     if not existed:
         answer_no(f"no such key: {key}")
+
+
+def delete_all(prefix: str, cluster_file: Path, timeout: float) -> None:
+    if not prefix:  # as from a variable that a script has not set
+        raise click.UsageError("an empty prefix would remove every key: give a longer one")
+    with connected(cluster_file, timeout) as client:
+        matching = client.keys(os.fsencode(prefix))
+        for done, key in enumerate(matching):
+            with resumable(done, len(matching)):
+                client.delete(key)
+            click.echo(key)
+    if not matching:
+        answer_no(f"no key begins with {prefix}")
+
+
+@contextmanager
+def resumable(done: int, total: int) -> Iterator[None]:
+    """For one of several writes: after the first, a failure no longer means "no effect"."""
+    try:
+        yield
+    except ClusterError as e:
+        if not done:
+            raise
+        cause = str(e).removesuffix(f"; {NO_EFFECT}").removesuffix(f"; {OPEN_OUTCOME}")
+        raise Failure(
+            f"stopped after {done} of {total} changes: {cause}. Run the command again to finish",
+            UNKNOWN,
+        ) from e
 
 
 @click.command(cls=TakesValues)
