@@ -165,6 +165,11 @@ def read_text(path: Path, absent: str, error: type[FileError]) -> str:
         raise error(f"{path} can't be read ({e.strerror}): it must be a file, and yours") from e
     if len(data) > MAX_BYTES:
         raise error(f"{path} has more than {MAX_BYTES >> 10} KB: is it the right file?")
+    return decode(path, data, error)
+
+
+def decode(path: Path | str, data: bytes, error: type[FileError]) -> str:
+    """The same for the bytes of a file. Raises `error`."""
     encoding = next((name for mark, name in MARKS.items() if data.startswith(mark)), "")
     wrong_at = -1 if encoding else data.find(b"\0")  # as in UTF-16 without its mark
     try:

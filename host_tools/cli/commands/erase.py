@@ -16,7 +16,8 @@ from host_tools.terminal import is_somebody_there
 LOST = (
     "MicroPython, all files, the raft log and its identity will be gone. If this board is a "
     "voter, it forgets its votes and can't detect the loss: before it joins again, give it a new "
-    "id in cluster.toml and deploy all. To keep a copy of its files: --backup FOLDER."
+    "id in cluster.toml and deploy all. To keep a copy of its files: --backup FOLDER. To keep the "
+    "cluster's keys and values: `raftctl export`, while a majority still runs."
 )
 
 
@@ -33,6 +34,8 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
     An erased voter forgets its votes and can't detect the loss, so with its old id it may undo
     committed writes. Give it a new id in cluster.toml, and deploy to all boards. To empty only the
     log, which is safe and keeps the id, use `raftctl flash --wipe`.
+
+    Before you erase a cluster's boards, save its keys and values with `raftctl export`.
     """
     try:
         port = usb.pin(chosen_port(port))

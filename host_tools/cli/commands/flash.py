@@ -23,7 +23,8 @@ from host_tools.ui.progress import reporting
 
 WIPED = (
     "The raft log was erased. If this board was a voter it can't vote until the leader has heard "
-    "from all other nodes: until then wipe no other board of its cluster."
+    "from all other nodes: until then wipe no other board of its cluster. While a majority runs, "
+    "`raftctl export` saves the cluster's keys and values."
 )
 
 
@@ -68,7 +69,8 @@ def flash(
     raft log and the board's identity are kept, so a node resumes where it stopped.
 
     --wipe erases the log, and nothing else. A wiped voter may have forgotten a vote, so it can't
-    vote until the leader has heard from all other nodes. Wipe one board of a cluster at a time.
+    vote until the leader has heard from all other nodes. Wipe one board of a cluster at a time,
+    and save the keys and values first with `raftctl export`.
 
     A board that holds other software is refused without --wipe, because its contents and files
     would be lost.

@@ -42,7 +42,8 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
     erase them before they run again, or they might form a cluster of their own.
 
     The cluster gets a new key, so that lost nodes can't disturb it if they return. Give that key to
-    all survivors at once.
+    all survivors at once. Lost keys can then be restored with `raftctl import`, from a file that
+    `raftctl export` wrote earlier.
     """
     keys.of(cluster_file)  # or another one can't be made later
     with connected(cluster_file, timeout) as client:
@@ -57,6 +58,10 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         tables.console().print(_table(statuses, survivors, best))
         click.echo(f"Node {best} has the longest log, and the new cluster starts from it.")
         click.echo("Acknowledged writes that are in none of these logs are LOST.")
+        click.echo("Locks may then issue fencing numbers again. If you have a file from")
+        click.echo(
+            "`raftctl export`, `raftctl import FILE --dry-run` shows afterwards what differs."
+        )
         click.echo(f"Left out for ever: {listed(gone)}. Erase each of these before it runs again.")
         if not yes:
             _ask(survivors)

@@ -1,0 +1,171 @@
+"""`raftctl export` and `import`"""
+
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import click
+
+from host_tools import compat
+from host_tools.cli.commands.values import STDIN, connected, resumable
+from host_tools.cli.options import (
+    NOT_POSSIBLE,
+    Failure,
+    TakesValues,
+    cluster_option,
+    timeout_option,
+)
+from host_tools.client import snapshot
+from host_tools.config import export_file
+from host_tools.config.export_file import Contents, Entry
+from host_tools.ops import fencing
+from host_tools.ops.restore import Import, Step, named, shown
+
+STDOUT = "-"
+
+
+@click.command(cls=TakesValues)
+@click.argument("prefix", default="")
+@click.option(
+    "-o",
+    "--output",
+    default=STDOUT,
+    type=click.Path(dir_okay=False, allow_dash=True),
+    metavar="FILE",
+    help="Replace this file once the export is complete.  [default: stdout]",
+)
+@cluster_option
+@timeout_option
+def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None:
+    """Save all keys, or those that begin with PREFIX, as JSON.
+
+    The result is the state at one moment, even while writes go on. If no such state can be read,
+    nothing is written, and the exit status is 3.
+
+    Client sessions, apps' own state machines and the list of members aren't exported.
+    """
+    start = os.fsencode(prefix)
+    with connected(cluster_file, timeout) as client:
+        state = snapshot.read(client, start, with_ttls=True)
+    entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
+    data = export_file.dumps(Contents(entries, start))
+    if output == STDOUT:
+        click.echo(data, nl=False)
+    else:
+        try:
+            _write(Path(output), data)
+        except OSError as e:
+            raise Failure(f"{output} can't be written: {e.strerror}", NOT_POSSIBLE) from e
+    click.echo(
+        f"Keys exported: {len(entries)}. Sessions and apps' own state machines aren't included.",
+        err=True,
+    )
+
+
+def _write(path: Path, data: bytes) -> None:
+    """Write all of it, or leave an earlier file as it is."""
+    if path.exists() and not path.is_file():  # a pipe or a device
+        path.write_bytes(data)
+        return
+    path = path.resolve()
+    new = path.with_name(f"{path.name}.{os.getpid()}.new")
+    try:
+        with new.open("wb") as file:
+            if path.exists():
+                shutil.copymode(path, new)
+            file.write(data)
+            file.flush()
+            os.fsync(file.fileno())
+        compat.replace(new, path)
+    finally:
+        new.unlink(missing_ok=True)
+
+
+@click.command("import")
+@click.argument("file", type=click.Path(dir_okay=False, allow_dash=True))
+@click.option("--dry-run", is_flag=True, help="Check, and list the changes, but write nothing.")
+@click.option(
+    "--prune", is_flag=True, help="Delete keys that the file lacks, within the exported prefix."
+)
+@click.option(
+    "--lock",
+    "locks",
+    multiple=True,
+    metavar="KEY",
+    help="This key is a lock: raise its fencing number, and never delete it. Repeatable.",
+)
+@click.option("--force", is_flag=True, help="Write other keys even if they look like locks.")
+@cluster_option
+@timeout_option
+def import_(
+    file: str,
+    dry_run: bool,
+    prune: bool,
+    locks: tuple[str, ...],
+    force: bool,
+    cluster_file: Path,
+    timeout: float,
+) -> None:
+    """Store the keys of FILE; `-` reads stdin.
+
+    FILE is an export, or a plain JSON object of keys and values. The whole file and the cluster's
+    room are checked first. Then the keys that differ are written and listed, one at a time. After
+    an interruption, run the same command again.
+
+    A free lock looks like any number. So a number is lowered or deleted only with --force.
+    """
+    contents = _load(file)
+    with connected(cluster_file, timeout) as client:
+        plan = Import(client, contents, prune, map(os.fsencode, locks), force)
+        if not plan.is_room_checked:
+            click.echo("The room can't be checked: the leader runs an earlier version.", err=True)
+        for done, step in enumerate(plan.steps):
+            if not dry_run:
+                with resumable(done, len(plan.steps)):
+                    plan.apply(step)
+            click.echo(_line(step, step.key in plan.locks))
+    click.echo(_summary(plan, dry_run))
+    if contents.is_export and (numbers := plan.possible_locks()):
+        click.echo(
+            f"If one of these keys is a lock, it may issue fencing numbers again that it issued "
+            f"after the export: {named(numbers)}. Import again with --lock KEY to prevent that.",
+            err=True,
+        )
+    if contents.retyped:
+        click.echo(
+            f'An app\'s dict reads these strings as JSON, so "12" as a number: '
+            f'{named(contents.retyped)}. To keep one a string, write "\\"12\\"".',
+            err=True,
+        )
+
+
+def _load(file: str) -> Contents:
+    if file == STDIN and sys.stdin is None:
+        raise Failure("there is no stdin to read", NOT_POSSIBLE)
+    try:
+        with click.open_file(file, "rb") as opened:
+            data = opened.read(export_file.MAX_BYTES + 1)
+    except OSError as e:
+        raise Failure(f"{file} can't be read: {e.strerror}", NOT_POSSIBLE) from e
+    return export_file.loads("stdin" if file == STDIN else file, data)
+
+
+def _verb(step: Step) -> str:
+    return "delete" if step.new is None else "add" if step.old is None else "change"
+
+
+def _line(step: Step, is_lock: bool) -> str:
+    line = f"{_verb(step):6} {shown(step.key)}"
+    if is_lock and step.new:
+        return f"{line} (a lock: its fencing number is raised to {fencing.number(step.new.value)})"
+    return line
+
+
+def _summary(plan: Import, dry_run: bool) -> str:
+    verbs = [_verb(step) for step in plan.steps]
+    counts = (
+        f"{verbs.count('add')} added, {verbs.count('change')} changed, "
+        f"{verbs.count('delete')} deleted, {plan.unchanged} unchanged"
+    )
+    return f"Dry run, nothing was written: {counts}." if dry_run else f"Imported: {counts}."

@@ -1,0 +1,68 @@
+"""Export and import on deployed boards without PSRAM, whose heap can't grow."""
+
+from pathlib import Path
+
+from host_tools.client import Client
+from host_tools.toolchain import building
+from tests.boards import callers
+from tests.boards.callers import Caller
+from tests.boards.greenhouse import Greenhouse
+from tests.boards.world import SCARCE_HEAP
+from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
+
+FILLING = {b"fill/%02d" % i: b"." * 20 for i in range(30)}
+PAUSE_MS = 20  # between two writes
+
+
+def export_under_writes(house: Greenhouse, file: Path) -> None:
+    cluster, sequence = house.described.path, Sequence(20)
+
+    def write() -> None:
+        with Client(cluster) as client:
+            while not house.is_over:
+                sequence.write(client)
+                callers.sleep(PAUSE_MS)
+
+    def export() -> None:
+        with Client(cluster) as client:
+            for key, value in (AWKWARD | FILLING).items():
+                client.put(key, value)
+            client.put("alive", "up", ttl_s=600)
+            Caller(house.world, write)
+            callers.sleep(2000)
+            assert not sequence.has_been(values_of(client))  # so this test can see a torn read
+        before = len(sequence.states)
+        raftctl(cluster, "export", "--output", file)
+        house.is_over = True
+        assert len(sequence.states) - before > 30  # twice what a board remembers
+        assert sequence.has_been(values_in(file.read_bytes()), before)
+        callers.sleep(1000)
+
+    house.do(export)
+
+
+def import_again(house: Greenhouse, file: Path) -> None:
+    def restore() -> None:
+        with Client(house.described.path) as client:
+            assert client.keys() == []
+            raftctl(house.described.path, "import", file)
+            restored = values_of(client)
+            assert client.ttls() == {"alive": 600}
+        assert restored == values_in(file.read_bytes())
+        assert (AWKWARD | FILLING).items() <= restored.items()
+
+    house.do(restore)
+
+
+def test_export_under_writes_and_import_into_erased_boards_give_the_same_keys(tmp_path) -> None:
+    for step in (export_under_writes, import_again):
+        folder = tmp_path / step.__name__
+        folder.mkdir()
+        house = Greenhouse(folder, 3, {}, SCARCE_HEAP)
+        try:
+            step(house, tmp_path / "keys.json")
+            assert not any(board.ends for board in house.boards), house.said()
+            assert "MemoryError" not in house.said()
+        finally:
+            house.end()
+    building.forget()

@@ -1,0 +1,109 @@
+"""The files of `raftctl export` and `import`."""
+
+import json
+import random
+
+import pytest
+
+from host_tools.config import export_file
+from host_tools.config.export_file import Contents, Entry, ExportFileError, dumps, loads
+from raft.shared import decoded
+from tests.support.backups import AWKWARD, values_in
+
+# As format 1 is written. Files like this one must always import.
+FORMAT_1 = """\
+{
+  "raftctl_export": 1,
+  "prefix": "",
+  "keys": {
+    "alive/3": {"value": "K\u00fcche", "ttl_s": 30},
+    "lamp": "on",
+    "photo": {"base64": "AP8="}
+  },
+  "base64_keys": {
+    "/w==": "7"
+  }
+}
+""".encode()
+PLAIN = {"s/text": "K\u00fcche", "s/ms": 100, "s/on": True, "s/no": None, "s/at": {"a": [1, 2.5]}}
+
+
+def export(keys: str) -> str:
+    return f'{{"raftctl_export": 1,\n"keys": {{\n{keys}}}}}'
+
+
+def test_format_1_is_read_and_written_as_released() -> None:
+    entries = {
+        b"\xff": Entry(b"7"),
+        b"photo": Entry(b"\0\xff"),
+        b"lamp": Entry(b"on"),
+        b"alive/3": Entry("K\u00fcche".encode(), 30),
+    }
+    assert loads("f", FORMAT_1) == Contents(entries)
+    assert dumps(Contents(entries)) == FORMAT_1
+
+
+def test_any_bytes_survive_even_if_a_tool_rewrites_the_json() -> None:
+    rng = random.Random(1)
+    values = AWKWARD | {rng.randbytes(rng.randint(1, 3)): rng.randbytes(i % 4) for i in range(3000)}
+    contents = Contents({key: Entry(value) for key, value in values.items()}, b"\xc3")
+    data = dumps(contents)
+    assert loads("f", data) == contents
+    assert loads("f", json.dumps(json.loads(data), indent=1, sort_keys=True).encode()) == contents
+    assert loads("f", dumps(Contents({}))) == Contents({})
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
+@pytest.mark.parametrize("line_end", ["\n", "\r\n", "\r"])
+def test_an_app_reads_what_a_plain_object_says(encoding: str, line_end: str) -> None:
+    text = json.dumps(PLAIN, indent="\t", ensure_ascii=False).replace("\n", line_end)
+    values = values_in(text.encode(encoding))
+    assert {key.decode(): decoded(value) for key, value in values.items()} == PLAIN
+    assert values[b"s/text"] == "K\u00fcche".encode()
+
+
+def test_numbers_keep_their_digits_and_strings_that_look_like_json_are_named() -> None:
+    contents = loads("f", rb'{"v": 1.10, "pin": "12", "safe": "\"12\"", "word": "NaN"}')
+    assert [entry.value for entry in contents.entries.values()] == [b"1.10", b"12", b'"12"', b"NaN"]
+    assert contents.retyped == [b"pin"]
+
+
+BAD = {
+    " \n": "f is empty",
+    "\n[1]": "line 2: expected an object",
+    '{"a": 1,\n}': "line 1: .* remove the last comma",
+    '{"a": 1,\n// b\n"b": 1}': "line 2: .* no comments",
+    '{\n"a": \u201con\u201d}': "line 2: .* straight double quotes",
+    '{\n"a": "C:\\dir"}': "line 2: .* backslash twice",
+    '{"a": 1,\n"b": "cut': "line 2: .*Unterminated string",
+    '{"a": 1,\n"b": 2,\n"a": 3}': 'line 3: "a": is also in line 1',
+    '{\n"a": {"b": 1, "b": 2}}': 'line 2: "a": its value has "b" twice',
+    '{\n"a": NaN}': 'line 2: "a": its value has NaN',
+    '{\n"": 1}': "line 2: .* 1 to 64 bytes, this one 0",
+    '{\n"%s": 1}' % ("\u00fc" * 33): "line 2: .* this one 66",
+    '{\n"a": "%s"}' % ("x" * 1025): "line 2: .* at most 1024 bytes, this one 1025",
+    '{\n"a": "\\ud800"}': "line 2: .* surrogate",
+    '{"a": %s}' % ("[" * 100_000): "nested too deeply",
+    '{"a": %s}' % ("1" * 5000): "thousands of digits",
+    '{"raftctl_export": 2, "new": 1}': "line 1: .* needs a later raftctl",
+    '{"raftctl_export": 1}': '"keys" is missing',
+    '{"raftctl_export": 1,\n"lamp": "on"}': 'line 2: "lamp": is not one of',
+    '{"raftctl_export": 1,\n"keys": []}': 'line 2: "keys": must be an object',
+    export('"a": {"base64": "A*=="}'): 'line 3: "a": not valid base64',
+    export('"a": {"ttl_s": 5}'): 'line 3: "a": needs either',
+    export('"a": {"value": "", "ttl": 5}'): 'line 3: "ttl": is not one of',
+    export('"a": {"value": "", "ttl_s": 0}'): 'line 3: "ttl_s": must be a whole number',
+    export('"a": ""}, "base64_keys": {\n"YQ==": ""'): "line 4: .* the same key",
+    " " * (export_file.MAX_BYTES + 1): "more than 8 MB",
+}
+
+
+@pytest.mark.parametrize("text", BAD, ids=BAD.values())
+def test_a_bad_file_gets_its_line_and_cause(text: str) -> None:
+    with pytest.raises(ExportFileError, match=BAD[text]):
+        loads("f", text.encode())
+
+
+def test_an_old_code_page_is_refused() -> None:
+    with pytest.raises(ExportFileError, match="line 2: this is not UTF-8"):
+        loads("f", '{\n"a": "K\u00fcche"}'.encode("cp1252"))
