@@ -1,6 +1,7 @@
 """The command `raftctl`."""
 
 import errno
+import keyword
 from importlib import import_module
 from typing import Any
 
@@ -33,6 +34,8 @@ SECTIONS = {
         "cas": "values",
         "keys": "values",
         "watch": "values",
+        "export": "backup",
+        "import": "backup",
     },
     "Keys": {"key": "key", "credential": "credential"},
     "Boards": {
@@ -102,7 +105,7 @@ def _tell_version(ctx: click.Context, param: click.Parameter, is_asked: bool) ->
 
 def _command(name: str) -> click.Command:
     module = import_module(f"host_tools.cli.commands.{COMMANDS[name]}")
-    command: click.Command = getattr(module, name)
+    command: click.Command = getattr(module, f"{name}_" if keyword.iskeyword(name) else name)
     command.epilog = epilog(name)
     return command
 

@@ -27,6 +27,7 @@ QUICK_TESTS = (
     "tests/host_tools/linker/test_modules.py",
     "tests/host_tools/client/test_client.py",
     "tests/host_tools/config/test_cluster.py",
+    "tests/host_tools/config/test_export_file.py",
     "tests/project/test_make.py",
     "tests/project/test_readmes.py",
     "tests/project/test_released.py",
