@@ -42,6 +42,7 @@ KEYS = 2
 MAX_KEY = 64  # bytes
 MAX_VALUE = 1024  # bytes
 MAX_OWNER = 32  # bytes
+MAX_EXPIRY_S = 365 * 24 * 3600  # of a key that expires
 INLINE = 32  # longest expected value that is sent whole; as long as a SHA-256
 ABSENT = 0
 VALUE = 1
@@ -210,18 +211,27 @@ class KeyValue:
         return None
 
     def _keys(self, prefix, after):
-        # The records themselves: in a small heap there may be no room for all keys beside them.
-        found = [record for record in self._records.values() if _key(record) > after]
-        answer = bytearray(1)
-        for record in sorted(found, key=_key):
+        # One pass that keeps a page in order: to sort thousands of keys would cost an election.
+        # It holds the records themselves, since a small heap has no room for keys beside them.
+        page, size, beyond = [], 1, b""
+        for record in self._records.values():
             key = _key(record)
-            if not key.startswith(prefix):
-                continue
-            if len(answer) + 1 + len(key) > MAX_ANSWER:
-                answer[0] = 1
-                break
-            answer.append(len(key))
-            answer.extend(key)
+            if key > after and key.startswith(prefix) and not (beyond and key > beyond):
+                low, high = 0, len(page)
+                while low < high:
+                    middle = (low + high) >> 1
+                    if _key(page[middle]) < key:
+                        low = middle + 1
+                    else:
+                        high = middle
+                page.insert(low, record)
+                size += 1 + len(key)
+                while size > MAX_ANSWER:
+                    beyond = _key(page.pop())
+                    size -= 1 + len(beyond)
+        answer = bytearray(_YES if beyond else _NO)
+        for record in page:
+            answer.extend(_head(record))
         return bytes(answer)
 
 

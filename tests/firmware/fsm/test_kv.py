@@ -399,3 +399,20 @@ def test_no_payload_raises_and_all_replicas_agree() -> None:
 
     assert keys(one) == keys(other)
     assert one.default.used == other.default.used
+
+
+def test_pages_of_keys_of_any_length_are_complete_and_in_order():
+    dice = Dice(1)
+    machine = Machines(KeyValue(1 << 20))
+    keys = sorted({dice.bytes(dice.pick((1, 2, 9, 64))) for _ in range(300)})
+    for key in keys:
+        machine.apply(requests.put(key, b""), 0)
+
+    found, has_more = [], True
+    while has_more:
+        answer = machine.query(listing.keys_query(b"", found[-1] if found else b""))
+        page, has_more = listing.keys_answer(answer)
+        assert has_more * (kv.MAX_ANSWER - 65) < len(answer) <= kv.MAX_ANSWER
+        found += page
+
+    assert found == keys
