@@ -9,7 +9,7 @@ sys.path.insert(0, str(FIRMWARE))
 from raft import kv, members, requests
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, listing, sessions
-from raft.fsm.machines import EXPIRING, MAX_EXPIRY_S, Machines
+from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
 from raft.server import admin, capacity, watchers
 from raft.storage.compaction import Compaction, sectors_needed
@@ -25,7 +25,6 @@ __all__ = [
     "EXPIRING",
     "FIRMWARE",
     "LEARNER",
-    "MAX_EXPIRY_S",
     "OUT",
     "ROLES",
     "Compaction",

@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 
 from host_tools.config import tomlfile
 from host_tools.config.tomlfile import FileError
-from host_tools.raftlib import MAX_EXPIRY_S, kv
+from host_tools.raftlib import kv
 
 FORMAT = 1
 MARK = "raftctl_export"  # the member that holds the format number; a plain object has none
@@ -215,8 +215,8 @@ class _Parser:
         else:
             value = self._from_base64(member, fields["base64"].value)
         ttl_s = member.value.get("ttl_s")
-        if ttl_s is not None and (type(ttl_s) is not int or not 1 <= ttl_s <= MAX_EXPIRY_S):
-            self._fail(fields["ttl_s"], f"must be a whole number from 1 to {MAX_EXPIRY_S}")
+        if ttl_s is not None and (type(ttl_s) is not int or not 1 <= ttl_s <= kv.MAX_EXPIRY_S):
+            self._fail(fields["ttl_s"], f"must be a whole number from 1 to {kv.MAX_EXPIRY_S}")
         return Entry(value, ttl_s)
 
     def _check_names(self, members: dict[str, _Member], *known: str) -> None:

@@ -11,7 +11,7 @@ from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
 
 SETTLE_MS = 20_000  # the status code is unloaded by then
-PRESENCE = '''
+PRESENCE = """
 # "app": {"name": "mine"}
 import asyncio
 from raft import Node
@@ -27,7 +27,7 @@ async def announce():
         await asyncio.sleep(3)
 
 node.run()
-'''
+"""
 
 
 @pytest.fixture

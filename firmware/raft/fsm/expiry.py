@@ -17,8 +17,7 @@ Any other change of the key removes its deadline. Below, a head is a key with it
 
 import struct
 
-from raft.fsm.machines import BROKEN, EXPIRY, MAX_EXPIRY_S
-from raft.kv import DELETE, KEY_RAM_BYTES, MAX_ANSWER, PUT, KeyValue
+from raft.kv import BROKEN, DELETE, KEY_RAM_BYTES, MAX_ANSWER, MAX_EXPIRY_S, PUT, KeyValue
 from raft.refusals import Refused
 
 # Counted as contents of the store, so that they fit on the smallest member:
@@ -30,24 +29,25 @@ RECORD_BYTES = 8  # of a chunk, behind its head
 
 
 class Expiry:
-    """Enters itself in the store `kv`, and in `machines`, a dict by name, until it is closed.
+    """Enters itself in the store `kv`, and in `machines` under `name`, until it is closed.
 
     deadlines: by head, the rest of its chunk. The other attributes are for reaper.py.
     """
 
     max_bytes = 0  # the store has counted it
 
-    def __init__(self, kv, machines: dict) -> None:
+    def __init__(self, kv, machines: dict, name: bytes) -> None:
         self.deadlines = {}
         self.idle_ticks = self.checked_at = self.proposed = 0
         self._kv = kv
         self._machines = machines
+        self._name = name
         if isinstance(kv, KeyValue):  # else an app has put its own machine in the store's place
-            kv.expiry = machines[EXPIRY] = self
+            kv.expiry = machines[name] = self
 
     def close(self) -> None:
         self._kv.expiry = None
-        del self._machines[EXPIRY]
+        del self._machines[self._name]
 
     def is_valid(self, payload) -> bool:
         command = payload[SECONDS_BYTES:]

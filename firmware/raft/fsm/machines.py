@@ -15,7 +15,6 @@ MAX_NAME = 16  # bytes
 NO_NAME = 0  # length of the name of the key-value store
 EXPIRY = b"\xffttl"  # the name of the machine in expiry.py: it isn't UTF-8, so no app has it
 EXPIRING = b"\4\xffttl"  # how its commands and queries begin
-MAX_EXPIRY_S = 365 * 24 * 3600
 
 
 class NoMachine(Exception):
@@ -72,7 +71,7 @@ class Machines:
         if may_load and name == EXPIRY and name not in self._named:
             from raft.fsm.expiry import Expiry
 
-            Expiry(self.default, self._named)
+            Expiry(self.default, self._named, name)
         return self._named.get(name)
 
     def _known(self, payload):

@@ -2,7 +2,8 @@
 
 import struct
 
-from raft.fsm.machines import EXPIRING, MAX_EXPIRY_S
+from raft.fsm.machines import EXPIRING
+from raft.kv import MAX_EXPIRY_S
 
 
 def expiring(put: bytes, ttl_s: int) -> bytes:

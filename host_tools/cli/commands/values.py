@@ -26,7 +26,7 @@ from host_tools.client import Client, ClusterError, Gone, snapshot
 from host_tools.client.pending import NO_EFFECT, OPEN_OUTCOME
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
-from host_tools.raftlib import MAX_EXPIRY_S, kv
+from host_tools.raftlib import kv
 
 STDIN = "-"
 
@@ -48,7 +48,7 @@ def connected(cluster_file: Path, timeout: float) -> Iterator[Client]:
 @click.argument("value")
 @click.option(
     "--ttl",
-    type=click.IntRange(1, MAX_EXPIRY_S),
+    type=click.IntRange(1, kv.MAX_EXPIRY_S),
     metavar="SECONDS",
     help="Delete the key after this time, unless it is written again.",
 )

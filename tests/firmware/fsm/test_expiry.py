@@ -5,9 +5,9 @@ import struct
 from raft import requests
 from raft.fsm import sessions
 from raft.fsm.expiry import CODE_BYTES, DEADLINE_RAM_BYTES, growth
-from raft.fsm.machines import BROKEN, EXPIRING, MAX_EXPIRY_S, Machines
+from raft.fsm.machines import BROKEN, EXPIRING, Machines
 from raft.fsm.sessions import BY_LEADER, Sessions
-from raft.kv import KeyValue
+from raft.kv import MAX_EXPIRY_S, KeyValue
 from raft.refusals import Refused
 from tests.support.asserts import raises
 
