@@ -137,5 +137,5 @@ def test_a_name_is_short_and_given_once() -> None:
     machines, tally = both()
 
     for name in (b"", b"votes", b"n" * (MAX_NAME + 1)):
-        raises(ValueError, machines.add, name, tally)
+        raises(ValueError, machines.add_machine, name, tally)
     machines.add_machine(b"n" * MAX_NAME, tally)
