@@ -15,7 +15,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
-from host_tools.config import board_settings, tomlfile
+from host_tools.config import board_settings, bridge_settings, tomlfile
 from host_tools.config.model import (
     AUTO,
     BROADCAST,
@@ -155,7 +155,7 @@ def parse(path: Path, text: str) -> Cluster:
 
 
 def _cluster(path: Path, root: Table) -> Cluster:
-    root.known("cluster", "desk", "app", "dead", "node", "client")
+    root.known("cluster", "desk", "app", "dead", "node", "client", "mqtt", "entity")
     cluster = root.table("cluster")
     cluster.known(
         "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
@@ -188,6 +188,8 @@ def _cluster(path: Path, root: Table) -> Cluster:
         clients,
         settings=board_settings.read(cluster),
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
+        mqtt=bridge_settings.mqtt(root, cluster.text("name")),
+        entities=bridge_settings.entities(root),
     )
 
 

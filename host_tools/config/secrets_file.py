@@ -1,6 +1,7 @@
 """What only its owner may read, in `secrets.toml` beside `cluster.toml`.
 
 The cluster's keys and its Wi-Fi; or, where clients of it run, the credential of these (keys.py).
+Either may have the login at an MQTT broker, too.
 """
 
 import errno
@@ -20,7 +21,7 @@ from host_tools.config.tomlfile import FileError, Table
 from host_tools.raftlib import access
 
 FILE = "secrets.toml"
-CLUSTER, WIFI, CREDENTIAL = "cluster", "wifi", "credential"  # the sections
+CLUSTER, WIFI, CREDENTIAL, MQTT = SECTIONS = "cluster", "wifi", "credential", "mqtt"
 OTHERS = stat.S_IRWXG | stat.S_IRWXO
 MAX_SSID = 32  # bytes, as IEEE 802.11 has it
 PASSWORD = range(8, 64)  # characters of a WPA2 password; none at all is an open network
@@ -60,12 +61,21 @@ class Issued:
 
 
 @dataclass(frozen=True)
+class Login:
+    """At the MQTT broker. Users write it; `save` leaves it as it is."""
+
+    username: str
+    password: str = field(repr=False)
+
+
+@dataclass(frozen=True)
 class Secrets:
     """keys: of the cluster, hexadecimal, the newest first."""
 
     keys: tuple[str, ...] = field(default=(), repr=False)
     wifi: Wifi | None = None
     credential: Issued | None = None
+    mqtt: Login | None = None
 
 
 def path_beside(cluster_file: Path) -> Path:
@@ -77,14 +87,15 @@ def load(file: Path, *needed: str) -> Secrets:
     root = tomlfile.read(file, ABSENT, SecretsError)
     if is_open(file) and has_permissions(file):
         raise SecretsError(f"{file} can be read by others: `chmod 600 {file}`")
-    root.known(CLUSTER, WIFI, CREDENTIAL)
+    root.known(*SECTIONS)
     for section in needed:
         _check_needed(root, section)
-    found = {name: root.table(name) for name in (CLUSTER, WIFI, CREDENTIAL) if name in root.values}
+    found = {name: root.table(name) for name in SECTIONS if name in root.values}
     return Secrets(
         _keys(found[CLUSTER]) if CLUSTER in found else (),
         _wifi(found[WIFI]) if WIFI in found else None,
         _credential(found[CREDENTIAL]) if CREDENTIAL in found else None,
+        _login(found[MQTT]) if MQTT in found else None,
     )
 
 
@@ -189,6 +200,15 @@ def _credential(table: Table) -> Issued:
         table.fail("key", "must be 64 hexadecimal digits (0-9, a-f)")
     numbers = table.number("key_number", 0, MAX_U16), table.number("number", 0, MAX_U16)
     return Issued(*numbers, role, key)
+
+
+def _login(table: Table) -> Login:
+    table.known("username", "password")
+    table.check_escapes("password")
+    password = table.values.get("password", "")
+    if not isinstance(password, str):
+        table.fail("password", "must be a string: put it between quotes")
+    return Login(table.text("username"), password)
 
 
 def wrong_ssid(ssid: str) -> str:

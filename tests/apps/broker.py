@@ -1,5 +1,6 @@
 """A real Mosquitto on loopback."""
 
+import getpass
 import os
 import shutil
 import socket
@@ -13,14 +14,23 @@ MOSQUITTO = shutil.which("mosquitto", path=os.environ["PATH"] + ":/usr/sbin")
 IS_INSTALLED = bool(MOSQUITTO and shutil.which("mosquitto_sub"))
 
 
-class Broker:
-    """messages: (topic, payload) of all that was published since it was last switched on."""
+def free_port():
+    with socket.create_server((HOST, 0)) as free:
+        return free.getsockname()[1]
 
-    def __init__(self, folder):
-        with socket.create_server((HOST, 0)) as free:
-            self.port = free.getsockname()[1]
+
+class Broker:
+    """messages: (topic, payload) of all that was published since it was last switched on.
+
+    more: lines for its configuration, such as another listener.
+    """
+
+    def __init__(self, folder, more=""):
+        self.port = free_port()
         self._file = folder / "mosquitto.conf"
-        self._file.write_text(f"listener {self.port} {HOST}\nallow_anonymous true\n")
+        # Started by root, it would become a user that can't read the folder.
+        head = f"user {getpass.getuser()}\nper_listener_settings true\n"
+        self._file.write_text(f"{head}listener {self.port} {HOST}\nallow_anonymous true\n{more}")
         self._address = ["-h", HOST, "-p", str(self.port)]
         self._processes = []
         self.messages = []
@@ -32,7 +42,8 @@ class Broker:
             assert time.monotonic() < end, "Mosquitto doesn't start"
         self.messages = []
         words = [*self._address, "-t", "#", "-F", "%t\t%p"]
-        listener = self._start("mosquitto_sub", *words, stdout=subprocess.PIPE, encoding="utf-8")
+        text = {"encoding": "utf-8", "errors": "replace"}
+        listener = self._start("mosquitto_sub", *words, stdout=subprocess.PIPE, **text)
         assert listener.stdout.readline() == "ready\t1\n"
         threading.Thread(target=self._listen, args=(listener.stdout, self.messages)).start()
 

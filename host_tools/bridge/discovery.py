@@ -1,0 +1,125 @@
+"""Describes a cluster and its nodes to Home Assistant, by MQTT device discovery.
+
+No description has a template, so Home Assistant evaluates no key, name or value.
+"""
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from host_tools.bridge import values
+from host_tools.bridge.topics import Topics, escaped
+from host_tools.config.bridge_settings import NUMBER, SELECT, SENSOR, TEXT, Entity
+from host_tools.config.cluster import Cluster, Member
+from host_tools.version import version
+
+Config = dict[str, Any]
+
+
+def _measured(name: str, device_class: str, unit: str) -> Config:
+    return {
+        "name": name, "device_class": device_class, "unit_of_measurement": unit,
+        "state_class": "measurement", "entity_category": "diagnostic",
+    }  # fmt: skip
+
+
+NODE_SENSORS: dict[str, Config] = {
+    "role": {"name": "Role"},
+    "heap_free": _measured("Free heap", "data_size", "B"),
+    "uptime": _measured("Uptime", "duration", "s"),
+}
+BOARD_SENSORS: dict[str, Config] = NODE_SENSORS | {
+    "signal": _measured("Signal", "signal_strength", "dBm"),
+    "failures": {"name": "App failures", "entity_category": "diagnostic"},
+    "restarts": {"name": "Restarts", "entity_category": "diagnostic"},
+}
+
+
+def configs(cluster: Cluster, topics: Topics, presence: str) -> dict[str, bytes]:
+    """Topic -> description, of all devices. presence: the topic of this bridge's availability."""
+    own: dict[str, Config] = {
+        "leader": {"p": "sensor", "name": "Leader", "state_topic": topics.leader},
+        "majority": {"p": "binary_sensor", "name": "Majority", "state_topic": topics.majority},
+    }
+    for entity in cluster.entities:
+        own[f"{entity.type}--{escaped(entity.key)}"] = _component(entity, topics, presence)
+    devices = {topics.device: ({"name": cluster.name, "model": "Raft cluster"}, own)}
+    for member in cluster.nodes.values():
+        device = {
+            "name": f"{cluster.name} node {member.id}",
+            "model": member.board or "computer",
+            "via_device": topics.device,
+        }
+        sensors = {
+            name: {"p": "sensor", "state_topic": topics.node(member.id, name), **config}
+            for name, config in _sensors(member).items()
+        }
+        devices[f"{topics.device}--node{member.id}"] = device, sensors
+    origin = {"name": "raftctl", "sw_version": version()}
+    return {
+        topics.config(id_): json.dumps(
+            {
+                "dev": {"identifiers": [id_], **device},
+                "o": origin,
+                "availability": [{"topic": presence}],
+                "cmps": {name: {"unique_id": f"{id_}--{name}", **c} for name, c in parts.items()},
+            }
+        ).encode()
+        for id_, (device, parts) in devices.items()
+    }
+
+
+def with_removals(old: bytes, new: bytes) -> bytes | None:
+    """The description to send between these two; None if `new` has all components of `old`.
+
+    Home Assistant keeps a component that is merely left out. One with only a platform is removed.
+    """
+    config = json.loads(new)
+    try:
+        components = json.loads(old)["cmps"].items()
+        removed = {name: {"p": c["p"]} for name, c in components if name not in config["cmps"]}
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        return None  # no bridge wrote it
+    config["cmps"] |= removed
+    return json.dumps(config).encode() if removed else None
+
+
+def node_states(member: Member, status: Mapping[str, Any] | None) -> dict[str, bytes]:
+    """Sensor -> payload. status: None if the node doesn't reply."""
+    found: dict[str, Any] = {"role": "offline"}
+    if status:
+        found = {**status, "uptime": status["uptime_ms"] // 1000}
+        found["signal"] = status.get("rssi") or None  # 0 until a board has joined a network
+    return {
+        name: values.UNKNOWN if found.get(name) is None else str(found[name]).encode()
+        for name in _sensors(member)
+    }
+
+
+def _sensors(member: Member) -> dict[str, Config]:
+    return BOARD_SENSORS if member.mac else NODE_SENSORS
+
+
+def _component(entity: Entity, topics: Topics, presence: str) -> Config:
+    config: Config = {
+        "p": entity.type,
+        "name": entity.name,
+        "state_topic": topics.state(entity),
+        "availability": [{"topic": presence}, {"topic": topics.keys}],
+        "availability_mode": "all",
+    }
+    if entity.type != SENSOR:
+        config |= {"command_topic": topics.command(entity), "optimistic": False}
+    elif entity.unit:
+        config["state_class"] = "measurement"
+    if entity.unit:
+        config["unit_of_measurement"] = entity.unit
+    if entity.device_class:
+        config["device_class"] = entity.device_class
+    if entity.type == NUMBER:
+        config |= {"min": entity.min, "max": entity.max, "step": entity.step}
+    elif entity.type == SELECT:
+        config["options"] = entity.options
+    elif entity.type == TEXT:
+        config["max"] = max(entity.max, len(values.UNKNOWN_TEXT))
+    return config

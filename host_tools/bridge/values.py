@@ -1,0 +1,92 @@
+"""Converts between values in the store, as apps' dicts have them, and Home Assistant's payloads."""
+
+# mypy: allow-untyped-calls
+
+import json
+import sys
+from decimal import Decimal
+
+from host_tools.config.bridge_settings import NUMBER, SELECT, SWITCH, TEXT, Entity
+from host_tools.raftlib import kv
+from raft.shared import decoded  # raftlib has put it on the path
+
+ON, OFF = b"ON", b"OFF"
+UNKNOWN = b"None"
+# A text entity would show UNKNOWN as text. This is Home Assistant's own state for it.
+UNKNOWN_TEXT = b"unknown"
+STEP_TOLERANCE = Decimal("1e-6")  # in steps: a slider sends 0.30000000000000004
+
+
+def unknown(entity: Entity) -> bytes:
+    return UNKNOWN_TEXT if entity.type == TEXT else UNKNOWN
+
+
+def to_state(entity: Entity, stored: bytes | None) -> bytes:
+    """The payload that shows a stored value. Raises ValueError if the entity can't show it."""
+    value = None if stored is None else decoded(stored)
+    if stored is None or value is None:
+        return unknown(entity)
+    if entity.type == SWITCH:
+        if value not in (True, False):
+            raise ValueError("it must be true or false")
+        return ON if value else OFF
+    if entity.type == NUMBER or entity.unit:
+        if type(value) not in (int, float) or not abs(value) <= sys.float_info.max:
+            raise ValueError("it must be a number")
+        if entity.type == NUMBER:
+            _check_range(entity, value)
+        return str(value).encode()
+    text = _text(value.encode(errors="replace") if isinstance(value, str) else stored)
+    _check_text(entity, text)
+    return text.encode()
+
+
+def to_stored(entity: Entity, command: bytes) -> bytes:
+    """The value that a command writes. Raises ValueError if the entity doesn't allow it."""
+    if entity.type == SWITCH:
+        if command not in (ON, OFF):
+            raise ValueError("it must be ON or OFF")
+        return b"true" if command == ON else b"false"
+    text = _text(command)
+    if entity.type == NUMBER:
+        return str(_number(entity, text)).encode()
+    _check_text(entity, text)
+    # Not escaped: MicroPython's json doesn't join surrogate pairs.
+    stored = json.dumps(text, ensure_ascii=False).encode()
+    if len(stored) > kv.MAX_VALUE:
+        raise ValueError(f"it must have at most {kv.MAX_VALUE} bytes as JSON")
+    return stored
+
+
+def _text(data: bytes) -> str:
+    try:
+        return data.decode()
+    except UnicodeError:
+        raise ValueError("it must be UTF-8") from None
+
+
+def _check_text(entity: Entity, text: str) -> None:
+    if entity.type == SELECT and text not in entity.options:
+        raise ValueError(f"it must be one of {', '.join(entity.options)}")
+    if len(text) > entity.max:
+        raise ValueError(f"it must have at most {entity.max} characters")
+
+
+def _check_range(entity: Entity, number: float) -> None:
+    if not entity.min <= number <= entity.max:
+        raise ValueError(f"it must be from {entity.min} to {entity.max}")
+
+
+def _number(entity: Entity, text: str) -> float:
+    """An int if it is whole, since apps pass such settings to `range` and `sleep_ms`."""
+    try:
+        given = float(text)
+    except ValueError:
+        raise ValueError("it must be a number") from None
+    _check_range(entity, given)
+    low, step = Decimal(str(entity.min)), Decimal(str(entity.step))
+    steps = (Decimal(str(given)) - low) / step
+    if abs(steps - round(steps)) > STEP_TOLERANCE:
+        raise ValueError(f"it must be {entity.min} plus a multiple of {entity.step}")
+    number = float(low + round(steps) * step)
+    return int(number) if number.is_integer() else number

@@ -1,0 +1,163 @@
+"""The sections `[mqtt]` and `[[entity]]` of cluster.toml. Only `raftctl bridge` uses them."""
+
+import ipaddress
+import math
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from host_tools.config.tomlfile import Table
+from host_tools.raftlib import kv
+
+SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
+# Type -> its keys, beside `key`, `type` and `name`
+TYPES = {
+    SWITCH: (),
+    NUMBER: ("min", "max", "step", "unit", "device_class"),
+    SELECT: ("options",),
+    TEXT: ("max",),
+    SENSOR: ("unit", "device_class"),
+}
+LOCK_KEY = "raftctl/bridge"
+PORT, TLS_PORT = 1883, 8883
+STATUS_S = 60
+LOCK_S = 60
+MAX_TEXT = 255  # characters of a state in Home Assistant
+MIN_STEP = 0.001  # Home Assistant takes no smaller one
+MAX_NUMBER = 1e15  # Home Assistant's numbers are floats, which are exact up to here
+
+
+@dataclass(frozen=True)
+class Mqtt:
+    """The broker, and how the bridge uses it."""
+
+    host: str
+    port: int
+    tls: bool
+    ca_file: Path | None  # None: the system's certificates
+    id: str  # of the cluster at the broker
+    discovery_prefix: str
+    status_s: int
+    lock_s: int
+
+
+@dataclass(frozen=True)
+class Entity:
+    """A key of the store as Home Assistant shows it. A text's `max` is its length."""
+
+    key: str
+    type: str
+    name: str
+    unit: str = ""
+    device_class: str = ""
+    min: float = 0
+    max: float = MAX_TEXT
+    step: float = 1
+    options: tuple[str, ...] = ()
+
+
+def mqtt(root: Table, cluster_name: str) -> Mqtt | None:
+    if "mqtt" not in root.values:
+        return None
+    table = root.table("mqtt")
+    for key in ("username", "password"):
+        if key in table.values:
+            table.fail(key, "doesn't belong in this file: move it to [mqtt] in secrets.toml")
+    table.known("host", "port", "tls", "ca_file", "id", "discovery_prefix", "status_s", "lock_s")
+    ca_file = _optional(table, "ca_file")
+    tls = table.flag("tls", bool(ca_file))
+    if ca_file and not tls:
+        table.fail("ca_file", "has no effect with `tls = false`: remove one of them")
+    prefix = _optional(table, "discovery_prefix") or "homeassistant"
+    if not re.fullmatch(r"[\w.-]+(/[\w.-]+)*", prefix):
+        table.fail(
+            "discovery_prefix", f'is {prefix!r}, and must be a topic such as "homeassistant"'
+        )
+    return Mqtt(
+        _host(table),
+        table.number("port", 1, 65535, TLS_PORT if tls else PORT),
+        tls,
+        table.path.parent / ca_file if ca_file else None,
+        _optional(table, "id") or cluster_name,
+        prefix,
+        table.number("status_s", 5, 86_400, STATUS_S),
+        table.number("lock_s", 5, 3600, LOCK_S),
+    )
+
+
+def entities(root: Table) -> tuple[Entity, ...]:
+    if isinstance(root.values.get("entity"), dict):
+        root.fail("entity", "needs two pairs of brackets: write [[entity]]")
+    found: dict[tuple[str, str], Entity] = {}
+    for table in root.entries("entity") if "entity" in root.values else ():
+        entity = _entity(table)
+        if found.setdefault((entity.type, entity.key), entity) is not entity:
+            table.fail("key", f"is {entity.key!r} like that of another {entity.type}: remove one")
+    return tuple(found.values())
+
+
+def _host(table: Table) -> str:
+    host = table.text("host", ', such as "homeassistant.local"')
+    try:
+        if not re.fullmatch(r"[\w.-]+", host.encode("idna").decode()):
+            ipaddress.IPv6Address(host)
+    except ValueError:  # The value isn't shown: a URL may contain a password.
+        table.fail("host", "must be a name or an address alone: use `port` and `tls` for the rest")
+    return host
+
+
+def _entity(table: Table) -> Entity:
+    type_ = table.text("type", f", one of {', '.join(TYPES)}")
+    if type_ not in TYPES:
+        table.fail("type", f"is {type_!r}, and must be one of {', '.join(TYPES)}")
+    table.known("key", "type", "name", *TYPES[type_])
+    key = table.text("key", ', such as "settings/pump"')
+    if len(key.encode()) > kv.MAX_KEY:
+        table.fail("key", f"has {len(key.encode())} bytes: shorten it to {kv.MAX_KEY}")
+    if key == LOCK_KEY:
+        table.fail("key", "is the bridge's own lock: choose another one")
+    name = _optional(table, "name") or key
+    common = key, type_, name, _optional(table, "unit"), _optional(table, "device_class")
+    if type_ == NUMBER:
+        return Entity(*common, *_range(table))
+    if type_ == SELECT:
+        return Entity(*common, options=_options(table))
+    return Entity(*common, max=table.number("max", 1, MAX_TEXT, MAX_TEXT))
+
+
+def _optional(table: Table, key: str) -> str:
+    return table.text(key) if key in table.values else ""
+
+
+def _range(table: Table) -> tuple[float, float, float]:
+    low, high, step = _real(table, "min"), _real(table, "max"), _real(table, "step", 1)
+    if high <= low:
+        table.fail("max", f"is {high}, and must be above min, which is {low}")
+    if step < MIN_STEP:
+        table.fail("step", f"is {step}, and must be at least {MIN_STEP}")
+    if step > high - low and not math.isclose(step, high - low):
+        table.fail("step", f"is {step}, more than from min to max: set a smaller one")
+    return low, high, step
+
+
+def _real(table: Table, key: str, default: float | None = None) -> float:
+    value = table.values.get(key, default)
+    if value is None:
+        table.fail(key, "is missing: a number needs its range, such as min = 0 and max = 100")
+    if isinstance(value, bool) or not isinstance(value, int | float) or not abs(value) < MAX_NUMBER:
+        table.fail(key, f"is {value!r}, and must be a number of up to 15 digits, such as 21.5")
+    return value
+
+
+def _options(table: Table) -> tuple[str, ...]:
+    options = table.values.get("options")
+    if not isinstance(options, list) or not options:
+        table.fail("options", 'must be a list of strings, such as ["eco", "comfort"]')
+    for option in options:
+        if not isinstance(option, str) or not option.strip() or len(option) > MAX_TEXT:
+            table.fail("options", f"has {option!r}: give strings of 1 to {MAX_TEXT} characters")
+        if option.lower() == "none":
+            table.fail("options", f"has {option!r}, which Home Assistant can't show: rename it")
+    if len(set(options)) < len(options):
+        table.fail("options", "has an option twice: remove one")
+    return tuple(options)
