@@ -106,6 +106,7 @@ class Connection:
             closed.cancel()
         else:
             self._client.disconnect()
+        del self._client  # paho closes its last sockets only when nothing refers to it
 
     async def _reply(self) -> ReasonCode:
         if isinstance(reply := await self._replies.get(), BrokerError):

@@ -14,6 +14,7 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version
 
 Config = dict[str, Any]
+TOTALS = "energy", "gas", "monetary", "volume", "water"  # device classes that are no measurements
 
 
 def _measured(name: str, device_class: str, unit: str) -> Config:
@@ -110,7 +111,7 @@ def _component(entity: Entity, topics: Topics, presence: str) -> Config:
     }
     if entity.type != SENSOR:
         config |= {"command_topic": topics.command(entity), "optimistic": False}
-    elif entity.unit:
+    elif entity.unit and entity.device_class not in TOTALS:
         config["state_class"] = "measurement"
     if entity.unit:
         config["unit_of_measurement"] = entity.unit

@@ -3,7 +3,6 @@
 # mypy: allow-untyped-calls
 
 import asyncio
-import time
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -36,6 +35,7 @@ class Election:
     def __init__(self, client: LeaderClient, name: str, ttl_s: int) -> None:
         self.number = 0  # the lock's fencing number while this bridge holds it
         self._client = client
+        self._now = asyncio.get_running_loop().time
         self._name = name
         self._ttl_s = ttl_s
         self._lock: bytes | None = None  # as last read: "NUMBER OWNER UNTIL", or "NUMBER" if free
@@ -50,8 +50,10 @@ class Election:
     async def read(self) -> bool:
         """Whether this bridge has the lock. Raises ClusterError."""
         lock = await self._client.get_from_leader(LOCK_KEY)
-        if lock != self._lock:
-            self._lock, self._expires_at = lock, time.monotonic() + self._ttl_s
+        # A lock that is seen for the first time may have expired long ago.
+        if self._lock and lock != self._lock:
+            self._expires_at = self._now() + self._ttl_s
+        self._lock = lock
         return self.owner == self._name
 
     async def campaign(self, ended: Collection[str]) -> None:
@@ -61,7 +63,7 @@ class Election:
         command, and never come back under that name, so their lock needn't expire first.
         Raises ClusterError, and ValueError if the key holds no lock.
         """
-        now, owner = time.monotonic(), self.owner
+        now, owner = self._now(), self.owner
         if owner == self._name:
             if self.number and now < self._renew_at:
                 return

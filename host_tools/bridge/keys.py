@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 
@@ -12,6 +11,7 @@ from host_tools.bridge.election import Election, LeaderClient
 from host_tools.config.bridge_settings import Entity
 
 REREAD_S = 1.0  # at least, between two reads of all keys
+WRITE_PAUSE_S = 0.05  # an automation in a loop must leave the boards time for others
 SHOWN_BYTES = 40  # of a value in a message
 
 
@@ -41,8 +41,9 @@ class Keys:
             return on_current()
         # One watch for all, since a board serves few. Keys are no paths: any byte may end it.
         prefix = os.path.commonprefix(list(self._entities))  # noqa: RUF071
+        now = asyncio.get_running_loop().time
         while True:
-            started = time.monotonic()
+            started = now()
             try:
                 async with self._client.watch(prefix) as changes:
                     for key in self._entities:
@@ -51,7 +52,7 @@ class Keys:
                     async for change in changes:
                         self._changed(change.key, change.value)
             except (Gone, ClusterError):  # a board keeps few changes
-                await asyncio.sleep(started + REREAD_S - time.monotonic())
+                await asyncio.sleep(started + REREAD_S - now())
 
     def command(self, entity: Entity, payload: bytes) -> None:
         """Queue a write, in place of an earlier one to that key."""
@@ -75,6 +76,7 @@ class Keys:
                 self._report(f"{key}: the command {_shown(value)} failed: {e}")
             if not self._commands:
                 self._has_commands.clear()
+            await asyncio.sleep(WRITE_PAUSE_S)
 
     def _changed(self, key: bytes, stored: bytes | None) -> None:
         for entity in self._entities.get(key, ()):

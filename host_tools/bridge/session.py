@@ -8,7 +8,6 @@ they publish and OFFLINE, their will, when the connection is over.
 
 import asyncio
 import random
-import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -27,6 +26,7 @@ POLL_S = 1.5, 2.5
 # ONLINE is repeated with each poll. An older one is from a bridge that died with its broker.
 PRESENCE_S = 15.0
 GRACE_S = 3.0  # for the lock's holder to appear at the broker
+YIELD_S = 5.0  # for other bridges to stop publishing
 STAGGER_S = 0.5  # between statuses: each keeps its board busy
 MIN_STATUS_S = 5.0  # between two rounds of statuses, however often the leader changes
 
@@ -45,6 +45,7 @@ class Session:
     ) -> None:
         cluster = client.cluster
         self._client = client
+        self._now = asyncio.get_running_loop().time
         self._status_s = mqtt.status_s
         self._connection = connection
         self._ended = ended
@@ -63,6 +64,7 @@ class Session:
                 self._states[topics.node(member.id, sensor)] = None
         self._leader = 0
         self._tenure = 0  # the lock's number, while the cluster confirms it
+        self._tenure_since = 0.0
         self._following: asyncio.Task[None] | None = None
         self._is_current = False  # the keys' states
         self._is_publishing = False
@@ -107,7 +109,7 @@ class Session:
     def _note_bridge(self, message: Message) -> None:
         self._rivals.pop(message.topic, None)
         if message.payload == ONLINE:
-            self._rivals[message.topic] = time.monotonic()
+            self._rivals[message.topic] = self._now()
             if not self._tenure:
                 self._stop_publishing()
         elif message.payload == OFFLINE:
@@ -142,7 +144,7 @@ class Session:
         """Each tenure reads the keys anew: the cluster may have been wiped in between."""
         if tenure == self._tenure:
             return
-        self._tenure, self._is_current = tenure, False
+        self._tenure, self._tenure_since, self._is_current = tenure, self._now(), False
         if self._following:
             self._following.cancel()
         if tenure:
@@ -171,7 +173,7 @@ class Session:
     # To the broker
 
     def _choose_publisher(self) -> None:
-        now = time.monotonic()
+        now = self._now()
         self._rivals = {topic: at for topic, at in self._rivals.items() if now - at < PRESENCE_S}
         if self._rivals and not self._tenure:
             return self._stop_publishing()
@@ -214,6 +216,11 @@ class Session:
     def _report_situation(self, problem: str) -> None:
         if not self._leader:
             situation = "No majority"
+        elif self._tenure and any(
+            at > self._tenure_since + YIELD_S for at in self._rivals.values()
+        ):
+            situation = "Another cluster's bridge uses the same topics"
+            problem = "give one of them another id in [mqtt]"
         elif self._tenure:
             situation, problem = f"Active; node {self._leader} leads", ""
         elif problem:

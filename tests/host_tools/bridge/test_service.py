@@ -2,6 +2,7 @@
 
 import json
 import signal
+import socket
 import subprocess
 import sys
 
@@ -11,7 +12,7 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.config.bridge_settings import LOCK_KEY
 from tests.apps.broker import HOST, free_port
-from tests.support.bridged import ENTITIES, UNAVAILABLE, need_mosquitto, rigged
+from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
 
 PASSWORD = "correct hörse"
 
@@ -196,7 +197,7 @@ def test_one_of_two_bridges_is_active_and_the_other_takes_over_at_once(rig):
     turn(rig, "OFF")
 
 
-def test_a_late_will_does_not_mark_the_successor_offline(rig):
+def test_a_bridge_that_hung_and_its_late_will_do_not_disturb_the_successor(rig):
     rig.configure(mqtt="lock_s = 5")
     dashboard = rig.dashboard
     first = active(rig)
@@ -205,12 +206,57 @@ def test_a_late_will_does_not_mark_the_successor_offline(rig):
     rig.start_bridge()
     rig.until(lambda: presence not in dashboard.entities()["Pump"]["availability"])
     rig.until_shown("Pump", "None")
+    turn(rig, "ON")
+    rig.client.put("settings/pump", "false")
 
+    stood_by = sum("Standing by" in line for line in rig.lines)
+    first.send(signal.SIGCONT)  # it finds that command, and must not repeat it
+    rig.until_said("Standing by", stood_by + 1)
+    rig.until_shown("Pump", "OFF")
     first.end(signal.SIGKILL)
     rig.until(lambda: "offline" in dashboard.sent(presence["topic"]))
-    assert dashboard.state("Pump") == "None"
+    assert dashboard.state("Pump") == "OFF"
+    assert rig.client.get("settings/pump") == b"false"
     turn(rig, "ON")
     rig.until(lambda: presence["topic"] not in dashboard.latest)
+
+
+def test_a_second_cluster_of_the_same_name_is_reported(rig):
+    active(rig)
+
+    def is_reported():
+        rig.dashboard.publish("raft/demo/bridge/0123abcd", "online", retain=True)
+        return any("another id in [mqtt]" in line for line in rig.lines)
+
+    rig.until(is_reported)
+
+
+def test_an_expired_lock_is_taken_and_a_foreign_value_is_reported(rig):
+    rig.configure(mqtt="lock_s = 3600")
+    rig.start_nodes()
+    rig.client.put(LOCK_KEY, "7 0123abcd 0")
+    active(rig)
+
+    rig.client.put(LOCK_KEY, "mine")
+    rig.until_said(f"`raftctl delete {LOCK_KEY}`")
+    rig.until_shown("Pump", UNAVAILABLE)
+    assert rig.dashboard.state("Majority") == "ON"
+    rig.client.delete(LOCK_KEY)
+    rig.until_shown("Pump", "None")
+
+
+@pytest.mark.parametrize(
+    "reply", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n", b" \2\0\1", b" \3\0\7\0"]
+)
+def test_a_server_that_is_no_mqtt_5_broker_is_reported(rig, reply):
+    with socket.create_server((HOST, 0)) as server:
+        rig.configure(port=server.getsockname()[1])
+        rig.start_bridge()
+        server.settimeout(PATIENCE_S)
+        with server.accept()[0] as bridge:
+            bridge.recv(1000)
+            bridge.sendall(reply)
+        rig.until_said("MQTT 5")
 
 
 def test_it_runs_on_a_credential_with_a_password_and_tls(tmp_path):
