@@ -25,6 +25,7 @@ EXAMPLES = {
     "watch": ("raftctl watch lamp", "raftctl watch settings/ --after 0"),
     "export": ("raftctl export --output keys.json", "raftctl export settings/"),
     "import": ("raftctl import keys.json", "raftctl import keys.json --prune --dry-run"),
+    "bridge": ("raftctl bridge", "raftctl bridge --cluster credentials/bridge/cluster.toml"),
     "key": ("raftctl key show", "raftctl key rotate"),
     "credential": ("raftctl credential dashboard --role read",),
     "boards": ("raftctl boards",),

@@ -37,6 +37,7 @@ SECTIONS = {
         "export": "backup",
         "import": "backup",
     },
+    "Home Assistant": {"bridge": "bridge"},
     "Keys": {"key": "key", "credential": "credential"},
     "Boards": {
         "boards": "boards",

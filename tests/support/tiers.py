@@ -25,6 +25,8 @@ QUICK_TESTS = (
     "tests/cluster/test_scripts.py",
     "tests/lab/test_elections.py",
     "tests/host_tools/linker/test_modules.py",
+    "tests/host_tools/bridge/test_service.py::test_commands_are_checked",
+    "tests/host_tools/bridge/test_values.py",
     "tests/host_tools/client/test_client.py",
     "tests/host_tools/config/test_cluster.py",
     "tests/host_tools/config/test_export_file.py",
