@@ -18,9 +18,12 @@ IS_WINDOWS = sys.platform == "win32"
 MAX_WAIT_S = _system.MAX_WAIT_S
 PYTHON_OPTIONS = _system.PYTHON_OPTIONS
 
+Guarded = _system.Guarded
 Process = _system.Process
 become = _system.become
+clock = _system.clock
 create_private = _system.create_private
+exit_like = _system.exit_like
 file_name = _system.file_name
 lock_folder = _system.lock_folder
 on_stop_signals = _system.on_stop_signals

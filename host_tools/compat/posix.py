@@ -13,14 +13,20 @@ import signal
 import socket
 import subprocess
 import termios
+import time
 import tty
 from collections.abc import Callable, Mapping
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NoReturn, Self, TextIO
+
+from host_tools.compat import posix_guard
 
 MAX_WAIT_S = math.inf  # the longest that a blocking call may take, for Ctrl-C to be noticed
 PYTHON_OPTIONS: tuple[str, ...] = ()  # of a CPython that runs a node
 KEYS_BYTES = 4096  # read at a time
+
+clock = posix_guard.clock
 
 
 class Process(subprocess.Popen[str]):
@@ -47,6 +53,91 @@ class Process(subprocess.Popen[str]):
 
     def resume(self) -> None:
         self.send_signal(signal.SIGCONT)
+
+
+class Guarded:
+    """A command that uses this process's streams and terminal, and can't outlive a deadline.
+
+    It and its descendants get SIGTERM at `term_at` and SIGKILL at `kill_at`, both by `clock`,
+    whatever this process does meanwhile. They are ended early if this process dies or is told to
+    stop; Ctrl-C is left to the command. Descendants don't outlive the command.
+
+    A context manager, for the main thread. is_overdue: the deadline has ended it.
+    """
+
+    def __init__(
+        self, command: list[str], environment: Mapping[str, str], term_at: float, kill_at: float
+    ) -> None:
+        self.is_overdue = False
+        self._socket, other = socket.socketpair()
+        with other, ExitStack() as stack:
+            stack.enter_context(self._socket)
+            for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM):
+                if signal.getsignal(number) != signal.SIG_IGN:
+                    stack.callback(signal.signal, number, signal.signal(number, self._on_signal))
+            posix_guard.adopt_orphans()
+            other.set_inheritable(True)
+            words = map(str, (posix_guard.__file__, other.fileno(), term_at, kill_at))
+            self._guard = subprocess.Popen(
+                [sys.executable, "-I", "-S", *words, *command], env=environment, close_fds=False
+            )
+            self._resources = stack.pop_all()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exc_info: object) -> None:
+        with self._resources:
+            self._stop()
+            self._guard.wait()
+
+    def set_deadline(self, term_at: float, kill_at: float) -> None:
+        """Has no effect once the command is being ended."""
+        with suppress(OSError):
+            self._socket.send(posix_guard.DEADLINES.pack(term_at, kill_at), socket.MSG_DONTWAIT)
+
+    def wait(self, seconds: float) -> int | None:
+        """Its status once all have ended, or None. Raises OSError if it couldn't be started."""
+        if not select.select([self._socket], [], [], seconds)[0]:
+            return None
+        report = b""
+        with suppress(ConnectionError):
+            report = self._socket.recv(posix_guard.REPORT.size)
+        status: int = self._guard.wait()
+        if not report:  # the guard was killed, and its orphans are this process's children now
+            while posix_guard.signal_descendants(signal.SIGKILL):
+                time.sleep(posix_guard.POLL_S)
+                posix_guard.reap()
+            return status
+        status, self.is_overdue, error = posix_guard.REPORT.unpack(report)
+        if error:
+            raise OSError(error, os.strerror(error))
+        return status
+
+    def _on_signal(self, number: int, frame: object) -> None:
+        # A terminal sends these two to the command as well, which may have a use for them.
+        if number not in (signal.SIGINT, signal.SIGQUIT) or not _is_in_foreground():
+            self._stop()
+
+    def _stop(self) -> None:
+        with suppress(OSError):
+            self._socket.shutdown(socket.SHUT_WR)
+
+
+def _is_in_foreground() -> bool:
+    try:
+        with open("/dev/tty", "rb", buffering=0) as terminal:
+            return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()
+    except OSError:
+        return False
+
+
+def exit_like(status: int) -> NoReturn:
+    """End this process as a child has ended: a negative status is a signal."""
+    if status == -signal.SIGINT:  # a shell leaves its loop or script only if the child died of it
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGINT)
+    sys.exit(status if status >= 0 else 128 - status)
 
 
 def become(command: list[str], folder: Path) -> NoReturn:

@@ -16,6 +16,7 @@ import msvcrt
 import os
 import re
 import secrets
+import shutil
 import signal
 import socket
 import subprocess
@@ -26,7 +27,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from ctypes import byref, create_string_buffer, sizeof
 from ctypes.wintypes import BOOL, DWORD, HANDLE, LPVOID, LPWSTR
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any, NoReturn, Self
 
 from host_tools.compat import win32
 
@@ -42,6 +43,9 @@ REPLACE_S, REPLACE_PAUSE_S = 3.0, 0.02
 FORBIDDEN = re.compile(r'[\x00-\x1f<>:"/\\|?*]|[. ]$')  # in the name of a file
 DEVICE = re.compile(r"(?i)(CON|PRN|AUX|NUL|COM\d+|LPT\d) *(\.|$)")
 RECEIVE_BYTES = 256 * 1024  # about what Linux gives a socket; the default holds only 64 KB
+GUARD_POLL_S = 0.02
+
+clock = time.monotonic
 
 
 class _Job(subprocess.Popen[str]):
@@ -50,7 +54,13 @@ class _Job(subprocess.Popen[str]):
     A child is rarely one process: a virtual environment's python.exe starts the real one.
     """
 
-    def __init__(self, command: list[str], environment: Mapping[str, str], **options: Any) -> None:
+    def __init__(
+        self,
+        command: list[str],
+        environment: Mapping[str, str],
+        flags: int = subprocess.CREATE_NEW_PROCESS_GROUP,  # which Ctrl-C doesn't reach
+        **options: Any,
+    ) -> None:
         name = f"raftctl-stop-{secrets.token_hex(16)}"
         with ExitStack() as handles:
             self._stop = win32.CreateEvent(None, True, False, name)
@@ -63,7 +73,7 @@ class _Job(subprocess.Popen[str]):
                 self._job, win32.JOB_EXTENDED_LIMITS, byref(limits), sizeof(limits)
             )
             # Suspended until it is in the job, or its first child might not be.
-            flags = subprocess.CREATE_NEW_PROCESS_GROUP | win32.CREATE_SUSPENDED
+            flags |= win32.CREATE_SUSPENDED
             super().__init__(
                 command, env={**environment, STOP_EVENT: name}, creationflags=flags, **options
             )
@@ -134,6 +144,56 @@ class Process(_Job):
             encoding="utf-8",
             errors="replace",
         )
+
+
+class Guarded:
+    """A thread keeps the deadline, and the job ends with this process. There is no SIGTERM."""
+
+    def __init__(
+        self, command: list[str], environment: Mapping[str, str], term_at: float, kill_at: float
+    ) -> None:
+        self.is_overdue = False
+        self._kill_at = kill_at
+        self._has_ended = threading.Event()
+        program = shutil.which(command[0]) or command[0]  # Windows alone would find no .cmd
+        with ExitStack() as stack:
+            for number in (signal.SIGINT, signal.SIGBREAK):  # the command gets them too
+                stack.callback(signal.signal, number, signal.signal(number, lambda *_: None))
+            self._job = _Job([program, *command[1:]], environment, flags=0, close_fds=False)
+            self._resources = stack.pop_all()
+        threading.Thread(target=self._guard, daemon=True).start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exc_info: object) -> None:
+        with self._resources:
+            self._kill_at = 0.0
+            self._has_ended.wait()
+
+    def set_deadline(self, term_at: float, kill_at: float) -> None:
+        self._kill_at = kill_at
+
+    def wait(self, seconds: float) -> int | None:
+        return self._job.returncode if self._has_ended.wait(seconds) else None
+
+    def _guard(self) -> None:
+        try:
+            while self._job.returncode is None:
+                if clock() >= self._kill_at:
+                    self.is_overdue = True
+                    self._job.kill()
+                with suppress(subprocess.TimeoutExpired):
+                    self._job.wait(GUARD_POLL_S)
+        finally:
+            self._has_ended.set()
+
+
+def exit_like(status: int) -> NoReturn:
+    """A status has 32 bits, which `sys.exit` takes only with a sign."""
+    if status == -signal.SIGINT:
+        status = win32.STATUS_CONTROL_C_EXIT
+    sys.exit(status - (1 << 32) if status >= 1 << 31 else status)
 
 
 @contextmanager

@@ -11,6 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 from websockets.sync.client import ClientConnection
 
+from host_tools.cli.commands.lock import LOST
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.client import Client
 from tests.host_tools.web.viewed import heard, refusal, speaking
@@ -31,6 +32,7 @@ from tests.windows.wine import (
 )
 
 KEY, VALUE = "światło", "* ~ %PATH% 日本"
+HOLDING = "import time; print('holds'); time.sleep(3600)"
 
 
 def init(folder: Path, nodes: int) -> Path:
@@ -68,7 +70,7 @@ def test_the_demo_loses_no_write(folder: Path) -> None:
 def test_three_nodes_serve_commands_and_clients_and_outlive_a_killed_one(
     folder: Path, stack: ExitStack
 ) -> None:
-    def start(*words: str) -> Program:
+    def start(*words: str | Path) -> Program:
         return stack.enter_context(Program(RAFTCTL, *words, folder=folder))
 
     # given three nodes, and a watch
@@ -104,6 +106,16 @@ def test_three_nodes_serve_commands_and_clients_and_outlive_a_killed_one(
     again.until_printed(" boot ")
     again.until(lambda: client.local("lamp", leader).value == b"*")
     assert not any("Traceback" in node.out + node.err for node in (again, *nodes.values()))
+
+    # and a command runs under a lock, until the cluster is gone
+    lock = "lock", "pump", *PATIENT, "--"
+    script = "cmd", "/c", "echo %RAFTCTL_FENCING_NUMBER%& exit 7"
+    assert run(RAFTCTL, *lock, *script, folder=folder, status=7) == "1\n"
+    holder = start(*lock[:2], "--timeout", "15", "--", PYTHON_EXE, "-uc", HOLDING)
+    holder.until_printed("holds")
+    for node in (again, *nodes.values()):
+        node.kill()
+    assert holder.wait() == LOST, str(holder)
 
 
 def test_a_node_with_an_app_survives_a_reset_and_stops_at_ctrl_c(folder: Path) -> None:
