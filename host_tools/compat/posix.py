@@ -103,16 +103,16 @@ class Guarded:
         report = b""
         with suppress(ConnectionError):
             report = self._socket.recv(posix_guard.REPORT.size)
-        status: int = self._guard.wait()
+        self._guard.wait()
         if not report:  # the guard was killed, and its orphans are this process's children now
             while posix_guard.signal_descendants(signal.SIGKILL):
                 time.sleep(posix_guard.POLL_S)
                 posix_guard.reap()
-            return status
+            return self._guard.returncode
         status, self.is_overdue, error = posix_guard.REPORT.unpack(report)
         if error:
             raise OSError(error, os.strerror(error))
-        return status
+        return int(status)
 
     def _on_signal(self, number: int, frame: object) -> None:
         # A terminal sends these two to the command as well, which may have a use for them.
