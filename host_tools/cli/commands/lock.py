@@ -28,7 +28,7 @@ BUSY, LOST, NOT_STARTED, NOT_FOUND = 75, 76, 126, 127
 
 @click.command()
 @click.argument("name")
-@click.argument("command", nargs=-1, required=True, metavar="-- COMMAND...")
+@click.argument("command", nargs=-1, required=True, metavar="-- COMMAND [ARGS]...")
 @click.option(
     "--wait",
     type=click.FloatRange(0),
