@@ -20,6 +20,7 @@ PIP     := $(BIN)/python -m pip --quiet --disable-pip-version-check
 
 .DEFAULT_GOAL := help
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
+.PHONY: test-home-assistant
 .PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
 
 help:  ## list these commands
@@ -52,6 +53,10 @@ test-oldest: $(VENV)/oldest  ## test what uses other packages with the oldest th
 test-windows: $(VENV)/dev micropython  ## test raftctl for Windows, under Wine
 	@$(BIN)/python -m tests.windows.downloads
 	@$(BIN)/python -m pytest tests/windows $(ARGS)
+
+test-home-assistant: $(VENV)/dev micropython  ## test the bridge with the real Home Assistant
+	@$(BIN)/python -m tests.home_assistant.downloads
+	@$(BIN)/python -m pytest tests/home_assistant $(ARGS)
 
 proof: $(VENV)/proof  ## show all that is claimed, in 45 minutes (ARGS="model lab", --list)
 	@$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2

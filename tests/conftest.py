@@ -20,7 +20,7 @@ CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
 HOW_TO_GET = "run `make setup`"
 
-collect_ignore = ["windows"]  # they need Wine: `make test-windows` names them
+collect_ignore = ["home_assistant", "windows"]  # each has downloads, and a target in the Makefile
 
 
 def interpreter_of(nodeid: str) -> str:
