@@ -56,7 +56,8 @@ options = ["eco", "comfort"]
 key = "level"
 type = "sensor"
 name = "Level"
-unit = "%"
+unit = "L"
+device_class = "volume"  # which Home Assistant refuses as a measurement
 """
 REMOVABLE = """
 [[entity]]
@@ -114,7 +115,7 @@ def test_the_cluster_its_boards_and_its_keys_appear(home):
     target = {"min": 5, "max": 30, "step": 0.5, "unit_of_measurement": "°C"}
     assert target.items() <= entities[TARGET].attributes.items()
     assert entities[MODE].attributes["options"] == ["eco", "comfort"]
-    assert entities[LEVEL].attributes["unit_of_measurement"] == "%"
+    assert entities[LEVEL].attributes["unit_of_measurement"] == "L"
     assert not any(entity.attributes.get("assumed_state") for entity in entities.values())
     for node in NODES:
         names = "signal", "free_heap", "uptime", "app_failures"
