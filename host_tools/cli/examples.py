@@ -23,6 +23,8 @@ EXAMPLES = {
     "cas": ("raftctl cas lamp on off", "raftctl cas lamp on --absent"),
     "keys": ("raftctl keys", "raftctl keys settings/"),
     "watch": ("raftctl watch lamp", "raftctl watch settings/ --after 0"),
+    "count": ("raftctl count visits", "raftctl count stock -3"),
+    "lock": ("raftctl lock pump -- ./water.sh", "raftctl lock backup --wait 0 -- ./backup.sh"),
     "export": ("raftctl export --output keys.json", "raftctl export settings/"),
     "import": ("raftctl import keys.json", "raftctl import keys.json --prune --dry-run"),
     "bridge": ("raftctl bridge", "raftctl bridge --cluster credentials/bridge/cluster.toml"),

@@ -34,6 +34,8 @@ SECTIONS = {
         "cas": "values",
         "keys": "values",
         "watch": "values",
+        "count": "count",
+        "lock": "lock",
         "export": "backup",
         "import": "backup",
     },

@@ -58,7 +58,7 @@ def test_a_page_shows_a_picture_that_is_small_and_needs_no_other_file(picture: s
 
 def check(rest: str) -> None:
     """That raftctl has the command of these words, and their options."""
-    words = rest.split("   ")[0].split()
+    words = rest.split("   ")[0].split(" -- ")[0].split()
     command: click.Command = cli.main
     while isinstance(command, click.Group) and words and words[0][:1].isalpha():
         inner = command.get_command(click.Context(command), words.pop(0))
