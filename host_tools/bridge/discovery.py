@@ -14,7 +14,8 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version
 
 Config = dict[str, Any]
-TOTALS = "energy", "gas", "monetary", "volume", "water"  # device classes that are no measurements
+# Device classes for which Home Assistant refuses the state class "measurement"
+UNMEASURED = "energy", "gas", "monetary", "reactive_energy", "volume", "water", "wind_direction"
 
 
 def _measured(name: str, device_class: str, unit: str) -> Config:
@@ -111,7 +112,7 @@ def _component(entity: Entity, topics: Topics, presence: str) -> Config:
     }
     if entity.type != SENSOR:
         config |= {"command_topic": topics.command(entity), "optimistic": False}
-    elif entity.unit and entity.device_class not in TOTALS:
+    elif entity.unit and entity.device_class not in UNMEASURED:
         config["state_class"] = "measurement"
     if entity.unit:
         config["unit_of_measurement"] = entity.unit

@@ -14,6 +14,7 @@ ON, OFF = b"ON", b"OFF"
 UNKNOWN = b"None"
 # A text entity would show UNKNOWN as text. This is Home Assistant's own state for it.
 UNKNOWN_TEXT = b"unknown"
+TEXT_CLASSES = "", "date", "enum", "timestamp", "uptime"  # other device classes need a number
 STEP_TOLERANCE = Decimal("1e-6")  # in steps: a slider sends 0.30000000000000004
 
 
@@ -30,7 +31,7 @@ def to_state(entity: Entity, stored: bytes | None) -> bytes:
         if value not in (True, False):
             raise ValueError("it must be true or false")
         return ON if value else OFF
-    if entity.type == NUMBER or entity.unit:
+    if entity.type == NUMBER or entity.unit or entity.device_class not in TEXT_CLASSES:
         if type(value) not in (int, float) or not abs(value) <= sys.float_info.max:
             raise ValueError("it must be a number")
         if entity.type == NUMBER:
