@@ -1,8 +1,8 @@
 """Keeps an import from setting a lock's fencing number back unnoticed.
 
 A lock is a plain key (raft/fsm/counters.py): "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
-A counter, a setting or a date can look the same. So only a lock that an app holds is recognized;
-the user names the others.
+A counter, a setting or a date can look the same. So a lock is recognized only while an app or
+`raftctl lock` holds it; the user names the others.
 """
 
 import re
@@ -11,7 +11,7 @@ GAP = 1_000_000  # more than a lock is expected to have issued since the export
 MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go on
 
 _LOCK = re.compile(rb"(\d{1,9})(?: (.{1,32}) (\d{1,9}))?", re.DOTALL)
-_APP_OWNER = re.compile(rb"\d+-\d+")  # raft/lock.py
+_KNOWN_OWNER = re.compile(rb"\d+-\d+|\S*-[0-9a-f]{12}")  # raft/lock.py, locked_command.py
 
 
 def number(value: bytes | None) -> int | None:
@@ -26,8 +26,8 @@ def owner(value: bytes | None) -> bytes:
     return match and match[2] or b""
 
 
-def is_held_by_app(value: bytes | None) -> bool:
-    return bool(_APP_OWNER.fullmatch(owner(value)))
+def is_surely_held(value: bytes | None) -> bool:
+    return bool(_KNOWN_OWNER.fullmatch(owner(value)))
 
 
 def goes_back(old: bytes | None, new: bytes | None) -> bool:
@@ -44,7 +44,7 @@ def restored(saved: bytes, live: bytes | None) -> bytes:
     old, current = number(saved), number(live or b"0")
     if old is None or current is None:
         raise ValueError(f"its value in the {'file' if old is None else 'cluster'} is not a lock's")
-    is_same_holder = is_held_by_app(saved) and (old, owner(saved)) == (current, owner(live))
+    is_same_holder = is_surely_held(saved) and (old, owner(saved)) == (current, owner(live))
     if live and (is_same_holder or current >= old + GAP):
         return live
     if old + GAP > MAX_NUMBER:

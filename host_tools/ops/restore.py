@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from host_tools.client import Client, NotCommitted, Refused
 from host_tools.client.status import state_of
+from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing
 from host_tools.raftlib import expiry, kv
@@ -37,7 +38,7 @@ class Import:
     """Reads the cluster and plans; only `apply` writes. Raises Refused, NotCommitted.
 
     steps: in the order that needs the least room. locks: keys that are treated as locks; those
-    given, and those that an app holds. force: other keys that look like locks are none.
+    given, and those surely held. force: other keys that look like locks are none.
     """
 
     def __init__(
@@ -54,7 +55,7 @@ class Import:
         if unknown := self.locks - self._entries.keys() - live.keys():
             raise Refused(f"--lock names no key of this import: {named(unknown)}")
         for entries in (self._entries, live):
-            self.locks |= {key for key in entries if fencing.is_held_by_app(_lasting(entries[key]))}
+            self.locks |= {key for key in entries if fencing.is_surely_held(_lasting(entries[key]))}
         steps = [self._step(key, live.get(key)) for key in sorted(self._entries.keys() | live)]
         self.steps = sorted((step for step in steps if step.old != step.new), key=_order)
         self.unchanged = sum(step.old == step.new for step in steps)
@@ -92,6 +93,7 @@ class Import:
     def _read(self, pruned: bytes | None) -> dict[bytes, Entry]:
         """The cluster's keys that are in the file, or begin with the prefix `pruned`."""
         listed = [] if pruned is None else self._client.keys(pruned)
+        listed = [key for key in listed if key != LOCK_KEY.encode()]
         values = {key: self._client.get(key) for key in sorted({*self._entries, *listed})}
         return {
             key: Entry(value, self._ttls.get(key))

@@ -20,6 +20,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
 from host_tools.ops.fencing import GAP
+from host_tools.ops.locked_command import LockedCommand
 from host_tools.raftlib import expiry, kv
 from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
 from tests.support.clusters import free_cluster
@@ -302,6 +303,19 @@ def test_a_lock_that_an_app_holds_comes_back_free_and_with_a_higher_number(desk:
     desk.load(export)
     assert desk.client.lock("pump", "3-456", 600)[0] == 0
     assert desk.client.lock("pump", "2-345", 600)[0] == GAP + 1
+
+
+def test_a_lock_of_a_script_is_recognized_and_that_of_the_bridge_is_left_alone(desk):
+    desk.client.lock("raftctl/bridge", "0123abcd", 60_000)
+    script = LockedCommand(desk.client, "job", 3600, print)
+    script._request()
+    export = desk.export()
+
+    desk.client.delete("job")
+
+    assert "1 added, 0 changed, 0 deleted, 0 unchanged" in desk.load(export, "--prune").stdout
+    assert desk.client.get("job") == b"%d" % (GAP + 1)
+    assert desk.client.keys() == ["job", "raftctl/bridge"]
 
 
 def test_what_only_looks_like_a_lock_needs_a_decision(desk: Desk) -> None:

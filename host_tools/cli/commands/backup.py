@@ -18,6 +18,7 @@ from host_tools.cli.options import (
 )
 from host_tools.client import snapshot
 from host_tools.config import export_file
+from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing
 from host_tools.ops.restore import Import, Step, named, shown
@@ -49,6 +50,7 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
     with connected(cluster_file, timeout) as client:
         state = snapshot.read(client, start, with_ttls=True)
     entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
+    entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; nobody uses its number
     data = export_file.dumps(Contents(entries, start))
     if output == STDOUT:
         click.echo(data, nl=False)
