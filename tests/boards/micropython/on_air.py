@@ -12,7 +12,7 @@ POWER_ON = "tests.boards.micropython.power_on"
 RADIO = 10  # as in tests/boards/radio.py
 LOOK, CONNECT, DISCONNECT, TUNE = range(4)
 
-os.putenv("BOARD_ESPNOW", "7300")
+os.putenv("BOARD_ESPNOW", "7400")
 sys.modules[POWER_ON] = sys  # not yet
 from tests.boards.micropython import in_world  # noqa: E402
 
