@@ -14,6 +14,7 @@ import asyncio
 import gc
 
 from raft import requests
+from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, RETRIES_S, STAMP_BYTES, command, entry, head_of
 from raft.interpreter import (
     IS_CLIENT,
@@ -139,7 +140,11 @@ class Client:
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
         if IS_CLIENT:
             return await self.node.ask_leader(payload, self.timeout_ms, True)
-        if len(payload) > MAX_PAYLOAD or not self.node.sessions.machine.is_valid(payload):
+        is_valid = self.node.sessions.machine.is_valid
+        if payload[: len(EXPIRING)] == EXPIRING:
+            await self.opened()
+            self.node.do(is_valid, payload)  # may load code: as the node's step, not the app's
+        if len(payload) > MAX_PAYLOAD or not is_valid(payload):
             raise ValueError("malformed, or too long: %r" % payload[:20])
         await self.opened()
         line, task = self._line, asyncio.current_task()

@@ -6,7 +6,7 @@ kv.py tells the bytes.
 import struct
 from hashlib import sha256
 
-from raft.fsm.machines import BROKEN, NO_NAME
+from raft.fsm.machines import BROKEN, EXPIRING, NO_NAME
 from raft.kv import (
     ABSENT,
     ADD,
@@ -16,6 +16,7 @@ from raft.kv import (
     GET,
     INLINE,
     LOCK,
+    MAX_EXPIRY_S,
     MAX_KEY,
     MAX_OWNER,
     MAX_VALUE,
@@ -51,14 +52,14 @@ class Gone(ClusterError):
 def put(key, value, ttl_s=None):
     """The command that stores `value` under `key` (bytes), for `ttl_s` seconds if that is given.
 
-    Raises ValueError if one of them is too long.
+    Raises ValueError if one of them is out of bounds.
     """
     command = _command(PUT, key) + _checked_value(value)
     if ttl_s is None:
         return command
-    from raft.fsm.ttl import expiring  # here: only who uses it pays the heap
-
-    return expiring(command, ttl_s)
+    if not isinstance(ttl_s, int) or not 1 <= ttl_s <= MAX_EXPIRY_S:
+        raise ValueError("ttl_s is a whole number from 1 to %d" % MAX_EXPIRY_S)
+    return EXPIRING + struct.pack("<I", ttl_s) + command[1:]
 
 
 def delete(key):

@@ -40,7 +40,7 @@ HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.opening", DRIVER, "raft.remote.connection", "raft.remote.cache",
-    "raft.fsm.expiry", "raft.fsm.ttl",
+    "raft.fsm.expiry",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.feed", "raft.fsm.changes"

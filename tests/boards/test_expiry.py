@@ -62,6 +62,8 @@ def test_boards_tell_who_is_alive(house):
     leader = house.boards[leader_of(house.statuses()) - 1]
     others = [board for board in house.boards if board is not leader]
     assert "Traceback" not in house.said(), "the first put waits for the announcements"
+    for board in house.boards:
+        assert "task=announce" not in board.log.read_text(), "loading code isn't the app's fault"
 
     leader.power_off()
 

@@ -21,7 +21,7 @@ from raft.kv import BROKEN, DELETE, KEY_RAM_BYTES, MAX_ANSWER, MAX_EXPIRY_S, PUT
 from raft.refusals import Refused
 
 # Counted as contents of the store, so that they fit on the smallest member:
-CODE_BYTES = 3072  # this module, reaper.py and ttl.py, while any key expires
+CODE_BYTES = 3072  # this module and reaper.py, while any key expires
 DEADLINE_RAM_BYTES = 80  # each deadline, beside its head
 
 SECONDS_BYTES = 4
