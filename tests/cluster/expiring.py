@@ -19,7 +19,8 @@ from tests.cluster.simulator import Plan, World
 
 KEYS = (b"a0", b"a1", b"a2", b"a3", b"b0", b"b1", b"b2", b"b3")
 MAX_TTL_S = 3
-LATE_MS = 3000  # after the faults, by which a key may outlast its time: a slow clock, an election
+LATE_MS = 2000  # by which a key may outlast its time under one leader: a slow clock and flash
+LONGEST_MS = 60_000
 ROOM = 16384  # what expiry counts is far more than what snapshots hold of it
 
 
@@ -84,9 +85,12 @@ class ExpiringWorld(World):
 
     def heal(self) -> None:
         super().heal()
-        end = self.now + (1000 * (MAX_TTL_S + 1) + LATE_MS) * US
+        healed, terms, end = self.now, 0, 0
         while self.watch.expiring or not self._are_abreast():
-            if self.now > end:
+            if len(self.watch.leaders) > terms:  # a slow flash causes elections, which cost time
+                terms = len(self.watch.leaders)
+                end = self.now + (1000 * (MAX_TTL_S + 1) + LATE_MS) * US
+            if self.now > min(end, healed + LONGEST_MS * US):
                 raise Violation("%r never expire" % sorted(self.watch.expiring))
             self.step()
         records = set(self.watch.machine.snapshot())
