@@ -73,6 +73,9 @@ class Tracer:
         self._core.hears_again = lambda m: False
         for name in CALLS:
             setattr(self._core, name, self._listened(name, getattr(self._core, name)))
+        # At a tick, `review(None)` may announce the node, which is a proposal past the core's calls.
+        review, announcing = node.review, self._listened("propose", node.review)
+        node.review = lambda data: (announcing if data is None else review)(data)
         log = self._core.log
         self._append, log.append = log.append, self._appends
         self._truncate, log.truncate = log.truncate, self._truncates
