@@ -210,6 +210,8 @@ class Node:
                 call(*args)
                 self._drive()
                 self._is_amid = False
+            except asyncio.CancelledError:  # the node would else stand still until its watchdog
+                self.failed("program", RuntimeError("it was cancelled"))
             except Exception as e:
                 self.failed("program", e)
 

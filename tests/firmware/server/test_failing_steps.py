@@ -251,3 +251,14 @@ def test_lines_that_can_not_be_written_are_counted_and_stop_nobody() -> None:
 
     assert node.events.lost == 2
     close(node)
+
+
+def test_a_cancellation_within_a_step_of_an_app_ends_the_node():
+    told = Told()
+    node = node_that_leads(told)
+
+    async def step():
+        node.do(raising(asyncio.CancelledError()))
+
+    assert isinstance(failure_of_serving(node, step), RuntimeError)
+    assert "it_was_cancelled" in told.crashes()[0]
