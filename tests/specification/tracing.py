@@ -73,7 +73,7 @@ class Tracer:
         self._core.hears_again = lambda m: False
         for name in CALLS:
             setattr(self._core, name, self._listened(name, getattr(self._core, name)))
-        # At a tick, `review(None)` may announce the node, which is a proposal past the core's calls.
+        # At a tick, `review(None)` may announce the node: a proposal past the calls above.
         review, announcing = node.review, self._listened("propose", node.review)
         node.review = lambda data: (announcing if data is None else review)(data)
         log = self._core.log
