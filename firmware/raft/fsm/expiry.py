@@ -31,7 +31,9 @@ RECORD_BYTES = 8  # of a chunk, behind its head
 class Expiry:
     """Enters itself in the store `kv`, and in `machines` under `name`, until it is closed.
 
-    deadlines: by head, the rest of its chunk. The other attributes are for reaper.py.
+    deadlines: by head, the rest of its chunk. For reaper.py: idle_ticks, since there last was a
+    deadline; checked_at, the cluster time (s) of its last full scan; proposed, the index of its
+    last entry.
     """
 
     max_bytes = 0  # the store has counted it

@@ -34,7 +34,8 @@ def reap(node) -> None:
         return
     expiry.idle_ticks = 0
     leading = core.leading
-    # Its clock is set once its term's first entry is applied.
+    # A leader knows the cluster's time once its term's first entry is applied. It also waits for
+    # its last deletions, or it would propose them again.
     if leading and node.applied >= max(leading.own_term_from, min(expiry.proposed, core.log.last)):
         now = leading.stamp()
         if now != expiry.checked_at:
@@ -44,7 +45,8 @@ def reap(node) -> None:
 def _propose(core, expiry, now: int, is_checkpoint: bool) -> None:
     left = BATCH
     for head in expiry.deadlines:
-        if is_checkpoint or expiry.is_due(head, now):  # of a key that isn't due, only time counts
+        # A checkpoint is the deletion of a key that isn't due: it only advances the time.
+        if is_checkpoint or expiry.is_due(head, now):
             try:
                 expiry.proposed = core.propose(COMMAND, struct.pack("<I", now) + _REMOVAL + head)
             except Refused:
