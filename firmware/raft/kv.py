@@ -17,13 +17,16 @@ Results: PUT nothing; DELETE, CAS and UNLOCK u8 1 if they changed something, els
 sum; LOCK u32 fencing number or 0, u32 seconds until it is free (counters.py). An unknown or broken
 command, or one that the value at its key isn't made for, changes nothing and results in u8 255.
 
-A snapshot's chunk is one key: u8 key length, key, value. The empty key is for capacity.py.
+A snapshot's chunk is one key: u8 key length, key, value. The empty key holds the cluster's table
+(capacity.py). Locks come last, between the empty key without a value and the table itself. Earlier
+versions overwrite the first with the second, so they only lose which keys are locks.
 
 Queries, and their answers:
 
     GET     u8 1, key                              u8 0 / u8 1, value
     KEYS    u8 2, u8 prefix length, prefix, after  u8 more, then per key: u8 length, key
             keys that begin with the prefix and are greater than `after`, in order
+    LOCKS   u8 3, as KEYS                          the same of the keys that are locks
 """
 
 from hashlib import sha256
@@ -38,6 +41,7 @@ LOCK = 5
 UNLOCK = 6
 GET = 1
 KEYS = 2
+LOCKS = 3
 
 MAX_KEY = 64  # bytes
 MAX_VALUE = 1024  # bytes
@@ -51,6 +55,11 @@ DIGEST = 2
 KEY_RAM_BYTES = 40  # what a key costs in RAM beside its record
 NUMBERS_BYTES = 24  # most that a number takes more in the store than in its command
 MAX_ANSWER = 1024  # bytes of keys in one answer to KEYS
+TABLE = b"\0"  # the head of the empty key
+# Every node holds this much more than its capacity: commands are admitted while others are under
+# way, and counters and locks grow in a full store.
+SLACK_BYTES = 3072
+LOCKS_BYTES = 256  # the end of that, in which no free lock is taken
 
 _NOTHING = b""
 _NO = b"\0"
@@ -64,6 +73,8 @@ class KeyValue:
     applied on every node, whatever its own limit. on_change(head, record): called with what a
     command changes; record: None if the key was removed. expiry: None, or the deadlines of its
     keys (expiry.py). outdated: 0, or a member that may not know those (capacity.py).
+    locks: the records that a LOCK or UNLOCK has used since they were last written otherwise, each
+    with the cluster time until which it is held (counters.py).
     """
 
     def __init__(self, max_bytes):
@@ -74,6 +85,8 @@ class KeyValue:
         # than a key and a value. Its head is the key with its length, by whose hash it is found,
         # or behind others with that hash.
         self._records = {}
+        self.locks = {}
+        self._restores_locks = 0
 
     def is_valid(self, payload):
         """Whether `payload` is a well-formed command."""
@@ -82,8 +95,8 @@ class KeyValue:
     def room_for(self, payload):
         """Whether there is room to apply `payload`: bytes or memoryview.
 
-        A full store takes whatever doesn't make it grow. It also lets a counter count and a lock's
-        owner renew it, which may take a digit more.
+        A full store takes whatever doesn't make it grow. It also lets a counter count and a lock
+        change hands. Only so many free locks as would use up SLACK_BYTES can't be taken together.
         """
         kind, end = payload[0], 2 + payload[1]
         if kind == DELETE or kind == UNLOCK:
@@ -93,15 +106,16 @@ class KeyValue:
         old = self.get(bytes(payload[1:end]))
         if kind > CAS:
             needed = len(payload) - end + NUMBERS_BYTES
-            if old and (kind == ADD or b" " + bytes(payload[end + 1 : -2]) + b" " in old):
-                return True
+            if old:
+                is_at_limit = SLACK_BYTES - LOCKS_BYTES < self.used - self.max_bytes <= SLACK_BYTES
+                return kind == ADD or b" " in old or not is_at_limit
         else:
             needed = len(payload) - _value_at(payload)
         needed += KEY_RAM_BYTES + end if old is None else -len(old)
         return needed <= 0 or self.used + needed <= self.max_bytes
 
     def growth(self, payload: bytes) -> int:
-        """By how many bytes `payload` would make it grow, at most; counting and renewing don't."""
+        """By how many bytes `payload` would make it grow, at most, unless it always has room."""
         at = _value_at(payload)
         if not at or payload[0] in (DELETE, UNLOCK):
             return 0
@@ -110,8 +124,7 @@ class KeyValue:
         size = len(payload) - at + (NUMBERS_BYTES if payload[0] > CAS else 0)
         if old is None:
             return KEY_RAM_BYTES + end + size
-        is_renewal = payload[0] == LOCK and b" " + payload[end + 1 : -2] + b" " in old
-        return 0 if payload[0] == ADD or is_renewal else max(0, size - len(old))
+        return 0 if payload[0] > CAS else max(0, size - len(old))
 
     def apply(self, payload, now):
         """Apply one command at `now` (s); returns its result."""
@@ -121,36 +134,36 @@ class KeyValue:
         kind = payload[0]
         if kind == PUT:
             record = bytes(payload[1:])
-            self._change(record[: at - 1], record)
+            self.change(record[: at - 1], record)
             return _NOTHING
         end = 2 + payload[1]
         head = bytes(payload[1:end])
-        old = self.get(head)
         if kind > CAS:
             from raft.fsm.counters import calculate  # here: only who uses them pays the heap
 
-            new, result = calculate(kind, old, bytes(payload[at:]), now)
-            if new is None:
-                return result
-            self._change(head, head + new)
-            return result
+            return calculate(self, kind, head, bytes(payload[at:]), now)
+        old = self.get(head)
         if old is None if kind == DELETE else not _is_expected(bytes(payload[end:at]), old):
             return _NO
-        self._change(head, None if kind == DELETE else head + bytes(payload[at:]))
+        self.change(head, None if kind == DELETE else head + bytes(payload[at:]))
         return _YES
 
     def mirror(self, key: bytes, value) -> None:
         """Take over a change of another store. value: None if the key was removed."""
         head = bytes((len(key),)) + key
         if value is not None:
-            self._change(head, head + value)
+            self.change(head, head + value)
         elif self.get(head) is not None:
-            self._change(head, None)
+            self.change(head, None)
 
     def get(self, head):
         """The value of the key with that head, or None."""
-        record = self._records.get(self._place(head))
+        record = self.record(head)
         return record and record[len(head) :]
+
+    def record(self, head: bytes):
+        """The same with the head in front, as it is stored."""
+        return self._records.get(self._place(head))
 
     def _place(self, head):
         """Where the record with that head is; or, if there is none, where it belongs."""
@@ -159,8 +172,10 @@ class KeyValue:
             place += 1
         return place
 
-    def _change(self, head, record):
+    def change(self, head: bytes, record) -> None:
+        """Store the record with that head; None removes it."""
         place = self._place(head)
+        self.locks.pop(self._records.get(place), None)
         if record is None:
             self._remove(place)
         else:
@@ -186,16 +201,28 @@ class KeyValue:
 
     def snapshot(self):
         """An iterator of chunks (bytes) that make up the contents as they are now."""
-        return iter(list(self._records.values()))
+        records = list(self._records.values())
+        if self.locks:
+            from raft.fsm.counters import put_locks_last
+
+            put_locks_last(self, records)
+        return iter(records)
 
     def reset(self):
         """Forget everything."""
         self._records.clear()
-        self.used = 0
+        self.locks.clear()
+        self.used = self._restores_locks = 0
 
     def restore(self, chunk):
         """Take in one chunk of a snapshot."""
         self._store(self._place(_head(chunk)), chunk)
+        if not chunk[0]:
+            self._restores_locks = chunk == TABLE
+        elif self._restores_locks:
+            from raft.fsm.counters import mark_lock
+
+            mark_lock(self, chunk)
 
     def query(self, payload):
         """Answer one query, or None if it is malformed."""
@@ -205,42 +232,15 @@ class KeyValue:
             size = len(payload) - 1
             value = self.get(bytes((size,)) + payload[1:]) if size <= MAX_KEY else None
             return _NO if value is None else _YES + value
-        if payload[0] == KEYS and len(payload) >= 2 + payload[1]:
-            end = 2 + payload[1]
-            return self._keys(bytes(payload[2:end]), bytes(payload[end:]))
-        return None
+        if payload[0] != KEYS and payload[0] != LOCKS:
+            return None
+        from raft.fsm.listing import page  # here: few clusters are asked for their keys
 
-    def _keys(self, prefix, after):
-        # One pass that keeps a page in order: to sort thousands of keys would cost an election.
-        # It holds the records themselves, since a small heap has no room for keys beside them.
-        page, size, beyond = [], 1, b""
-        for record in self._records.values():
-            key = _key(record)
-            if key > after and key.startswith(prefix) and not (beyond and key > beyond):
-                low, high = 0, len(page)
-                while low < high:
-                    middle = (low + high) >> 1
-                    if _key(page[middle]) < key:
-                        low = middle + 1
-                    else:
-                        high = middle
-                page.insert(low, record)
-                size += 1 + len(key)
-                while size > MAX_ANSWER:
-                    beyond = _key(page.pop())
-                    size -= 1 + len(beyond)
-        answer = bytearray(_YES if beyond else _NO)
-        for record in page:
-            answer.extend(_head(record))
-        return bytes(answer)
+        return page(self._records.values() if payload[0] == KEYS else self.locks, payload)
 
 
 def _head(record):
     return record[: 1 + record[0]]
-
-
-def _key(record):
-    return record[1 : 1 + record[0]]
 
 
 def _value_at(payload):

@@ -6,13 +6,15 @@ owner alone. A free one is its "NUMBER". That grows each time the lock gets anot
 is told to act under the lock refuses a number that is less than one it has seen, for that comes
 from an owner which hasn't noticed yet that its time is over (a fencing number).
 
-Each function returns the new value, or None if it stays as it is, and the command's result.
+A setting can look like a lock, so the store also remembers which keys are locks (`KeyValue.locks`).
+
+`add`, `lock` and `unlock` return the new value, or None if it stays, and the command's result.
 """
 
 import struct
 
 from raft.fsm.machines import BROKEN
-from raft.kv import ADD, LOCK
+from raft.kv import ADD, LOCK, TABLE
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
@@ -21,10 +23,35 @@ _NO = b"\0"
 _YES = b"\1"
 
 
-def calculate(kind: int, old, operand: bytes, now: int) -> tuple:
+def calculate(kv, kind: int, head: bytes, operand: bytes, now: int) -> bytes:
+    """Apply such a command to the store `kv`, and return its result."""
+    old = kv.get(head)
     if kind == ADD:
-        return add(old, operand)
-    return lock(old, operand, now) if kind == LOCK else unlock(old, operand)
+        new, result = add(old, operand)
+    else:
+        new, result = lock(old, operand, now) if kind == LOCK else unlock(old, operand)
+    if new is not None:
+        kv.change(head, head + new)
+    if kind != ADD and (new or old):
+        mark_lock(kv, kv.record(head))
+    return result
+
+
+def mark_lock(kv, record: bytes) -> None:
+    """Remember that this record of the store is a lock, if its value can be one."""
+    parsed = _lock(record[1 + record[0] :])
+    if parsed:
+        kv.locks[record] = parsed[2]
+
+
+def put_locks_last(kv, records: list) -> None:
+    """Arrange all records of the store for a snapshot, as kv.py describes."""
+    table = kv.record(TABLE)
+    if table:  # else an earlier version would keep the empty one, and write it anywhere
+        records[:] = [record for record in records if record[0] and record not in kv.locks]
+        records.append(TABLE)
+        records.extend(kv.locks)
+        records.append(table)
 
 
 def add(old, operand):

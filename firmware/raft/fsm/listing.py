@@ -1,11 +1,45 @@
-"""Asks for the keys of the store that begin alike; kv.py tells the bytes."""
+"""Lists the keys of the store that begin alike: query and reply. kv.py describes the bytes."""
 
 from raft.fsm.machines import NO_NAME
-from raft.kv import KEYS
+from raft.kv import KEYS, MAX_ANSWER
 
 
-def keys_query(prefix, after=b""):
-    return bytes((NO_NAME, KEYS, len(prefix))) + prefix + after
+def keys_query(prefix, after=b"", kind=KEYS):
+    return bytes((NO_NAME, kind, len(prefix))) + prefix + after
+
+
+def page(records, query):
+    """The reply to a KEYS or LOCKS query about those records; None if the query is malformed."""
+    end = 2 + query[1]
+    if len(query) < end:
+        return None
+    prefix, after = bytes(query[2:end]), bytes(query[end:])
+    # One pass that keeps a page in order: to sort thousands of keys would cost an election.
+    # It holds the records themselves, since a small heap has no room for keys beside them.
+    found, size, beyond = [], 1, b""
+    for record in records:
+        key = _key(record)
+        if key > after and key.startswith(prefix) and not (beyond and key > beyond):
+            low, high = 0, len(found)
+            while low < high:
+                middle = (low + high) >> 1
+                if _key(found[middle]) < key:
+                    low = middle + 1
+                else:
+                    high = middle
+            found.insert(low, record)
+            size += 1 + len(key)
+            while size > MAX_ANSWER:
+                beyond = _key(found.pop())
+                size -= 1 + len(beyond)
+    answer = bytearray(b"\1" if beyond else b"\0")
+    for record in found:
+        answer.extend(record[: 1 + record[0]])
+    return bytes(answer)
+
+
+def _key(record: bytes) -> bytes:
+    return record[1 : 1 + record[0]]
 
 
 def keys_answer(answer):

@@ -21,6 +21,7 @@ import gc
 
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
+from raft.kv import SLACK_BYTES
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.messages import COMMAND, RESCUE
 
@@ -33,10 +34,7 @@ RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
 HEAD = b"\0"  # the empty key
 
-# Every node holds this much more than its room: commands are admitted while others are under way,
-# and counters grow in a full store.
-SLACK_BYTES = 3072
-STEP_BYTES = 512  # beyond that: the growth between two checks whether it still fits
+STEP_BYTES = 512  # beyond SLACK_BYTES: the growth between two checks whether the state still fits
 
 # Ticks until the next review. With EACH_TICK this module stays loaded.
 EACH_TICK, SOON, LATER = 1, 2, 20

@@ -1,6 +1,7 @@
 """Counters and locks in the key-value store."""
 
 from raft import kv, requests
+from raft.fsm import listing
 from raft.fsm.machines import Machines
 from raft.kv import KeyValue
 from tests.support.asserts import raises
@@ -189,3 +190,80 @@ def test_no_room_is_promised_that_they_do_not_keep_to() -> None:
         store.machine.default.max_bytes = used - 1
         store.machine.reset()
         assert not store.machine.room_for(command)
+
+
+# Which keys are locks
+
+
+def locks_of(machine):
+    return listing.keys_answer(machine.query(listing.keys_query(b"", b"", kv.LOCKS)))[0]
+
+
+def with_locks_and_lookalikes():
+    machine = Machines(KeyValue(10_000))
+    machine.default.restore(kv.TABLE + b"table")
+    for command in (
+        requests.lock(b"held", b"me", 10),
+        requests.put(b"plan", b"1 6-22 30"),
+        requests.lock(b"free", b"me", 10),
+        requests.unlock(b"free", b"me"),
+        requests.add(b"count", 1),
+    ):
+        machine.apply(command, NOW)
+    return machine
+
+
+def test_the_store_tells_locks_from_values_that_look_like_them():
+    assert locks_of(with_locks_and_lookalikes()) == [b"free", b"held"]
+
+
+def test_any_other_write_makes_a_lock_an_ordinary_key():
+    for command in (
+        requests.put(b"free", b"1"),
+        requests.add(b"free", 0),
+        requests.delete(b"free"),
+    ):
+        machine = with_locks_and_lookalikes()
+
+        machine.apply(command, NOW)
+
+        assert locks_of(machine) == [b"held"]
+
+
+def test_an_unlock_marks_a_lock_without_changing_it():
+    store = Store(b"1000007")
+
+    assert not store.unlock(b"nobody")
+
+    assert (store.value(), locks_of(store.machine)) == (b"1000007", [b"k"])
+    text = Store(b"on")
+    assert not text.unlock(b"nobody") and locks_of(text.machine) == []
+
+
+def test_a_snapshot_keeps_which_keys_are_locks():
+    machine, restored = with_locks_and_lookalikes(), Machines(KeyValue(10_000))
+
+    for chunk in machine.snapshot():
+        restored.restore(chunk)
+
+    assert restored.default.locks == machine.default.locks
+    assert sorted(restored.snapshot()) == sorted(machine.snapshot())
+    assert restored.default.used == machine.default.used
+    assert restored.default.get(kv.TABLE) == b"table"
+
+
+def test_free_locks_in_a_full_store_can_be_taken_but_never_overfill_a_node():
+    machine = Machines(KeyValue(8192))
+    store, names = machine.default, []
+    while machine.room_for(requests.put(b"lock%d" % len(names), b"1")):
+        names.append(b"lock%d" % len(names))
+        machine.apply(requests.put(names[-1], b"1"), NOW)
+
+    for name in names:
+        command = requests.lock(name, b"o" * kv.MAX_OWNER, 10)
+        if machine.room_for(command):
+            machine.apply(command, NOW)
+
+    assert len(store.locks) > 60
+    assert store.used <= store.max_bytes + kv.SLACK_BYTES
+    assert machine.room_for(requests.lock(names[0], b"successor", 10))

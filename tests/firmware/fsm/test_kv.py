@@ -244,6 +244,7 @@ def test_a_full_machine_takes_what_does_not_make_it_grow() -> None:
             requests.cas(b"k", bytes(40), b"x" * 40),
             requests.add(b"hits", 1),
             renewal,
+            requests.lock(b"pump", b"another one", 10),
         ):
             assert machine.room_for(command) and machine.room_for(memoryview(command))
         for command in (
@@ -251,7 +252,7 @@ def test_a_full_machine_takes_what_does_not_make_it_grow() -> None:
             requests.cas(b"k", bytes(40), bytes(41)),
             requests.put(b"new", b""),
             requests.add(b"new", 1),
-            requests.lock(b"pump", b"another one", 10),
+            requests.lock(b"new", b"another one", 10),
         ):
             assert not machine.room_for(command)
 
