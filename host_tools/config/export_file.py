@@ -11,7 +11,7 @@ from host_tools.config import tomlfile
 from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import kv
 
-FORMAT = 1
+FORMAT = 2  # format 1 lacks "locks"
 MARK = "raftctl_export"  # the member that holds the format number; a plain object has none
 MAX_BYTES = 8 << 20
 
@@ -43,12 +43,14 @@ class Contents:
     """prefix: that was exported. is_export: False for a plain object.
 
     retyped: keys of a plain object whose string an app's dict reads as JSON, such as "12".
+    locks: the keys that are locks; None if the file can't say, as format 1 and a plain object.
     """
 
     entries: dict[bytes, Entry]
     prefix: bytes = b""
     is_export: bool = True
     retyped: list[bytes] = field(default_factory=list)
+    locks: frozenset[bytes] | None = None
 
 
 def dumps(contents: Contents) -> bytes:
@@ -59,7 +61,11 @@ def dumps(contents: Contents) -> bytes:
         section = sections.setdefault("base64_keys" if name is None else "keys", [])
         line = f"{_json(name or _base64(key))}: {_json(_encoded(entry))}"
         section.append(f"\n    {line}")
-    members = [f'"{MARK}": {FORMAT}', f'"prefix": {_json(_encoded(Entry(contents.prefix)))}']
+    version = 1 if contents.locks is None else FORMAT
+    members = [f'"{MARK}": {version}', f'"prefix": {_json(_encoded(Entry(contents.prefix)))}']
+    if contents.locks is not None:
+        names = ",".join(f"\n    {_json(_encoded(Entry(key)))}" for key in sorted(contents.locks))
+        members.append(f'"locks": [{names}\n  ]' if names else '"locks": []')
     members += [f'"{name}": {{{",".join(lines)}\n  }}' for name, lines in sections.items()]
     return ("{\n  " + ",\n  ".join(members) + "\n}\n").encode()
 
@@ -125,9 +131,10 @@ class _Parser:
                     retyped.append(member.name.encode())
             return Contents(self._entries, is_export=False, retyped=retyped)
         top = {member.name: member for member in self._members(0)}
-        if top[MARK].value != FORMAT:
-            self._fail(top[MARK], f"is not {FORMAT}: a later format needs a later raftctl")
-        self._check_names(top, MARK, "prefix", "keys", "base64_keys")
+        if top[MARK].value not in (1, FORMAT):
+            self._fail(top[MARK], f"is not 1 or {FORMAT}: a later format needs a later raftctl")
+        has_locks = top[MARK].value != 1
+        self._check_names(top, MARK, "prefix", "keys", "base64_keys", *["locks"] * has_locks)
         if "keys" not in top:
             self._fail(top[MARK], '"keys" is missing')
         prefix = self._entry(top["prefix"]).value if "prefix" in top else b""
@@ -139,7 +146,27 @@ class _Parser:
                     self._fail(top[section], 'must be an object, such as {"lamp": "on"}')
                 for member in self._members(top[section].start):
                     self._add(member, decode(member, member.name), self._entry(member))
-        return Contents(self._entries, prefix)
+        locks = frozenset(self._locks(top["locks"]) if "locks" in top else ())
+        return Contents(self._entries, prefix, locks=locks if has_locks else None)
+
+    def _locks(self, member: _Member) -> Iterator[bytes]:
+        if not isinstance(member.value, list):
+            self._fail(member, 'must be a list of keys, such as ["pump"]')
+        at = self._skip(member.start + 1)
+        while self._text[at] != "]":
+            name, end = self._decoder.raw_decode(self._text, at)
+            item = _Member(member.name, name, at, end)
+            if isinstance(name, str):
+                key = self._bytes(item, name)
+            elif isinstance(name, dict) and list(name) == ["base64"]:
+                key = self._from_base64(item, name["base64"])
+            else:
+                self._fail(item, 'a key is a string, or {"base64": "..."}')
+            if key not in self._entries:
+                shown = _quoted(key.decode("utf-8", "backslashreplace"))
+                self._fail(item, f"the file has no key {shown}: remove it here too")
+            yield key
+            at = self._skip(end)
 
     def _document(self) -> dict[str, Any]:
         text = self._text

@@ -25,11 +25,45 @@ FORMAT_1 = """\
   }
 }
 """.encode()
+FORMAT_2 = b"""\
+{
+  "raftctl_export": 2,
+  "prefix": "",
+  "locks": [
+    "pump",
+    {"base64": "/w=="}
+  ],
+  "keys": {
+    "plan": "1 6-22 30",
+    "pump": "3 script 90"
+  },
+  "base64_keys": {
+    "/w==": "7"
+  }
+}
+"""
 PLAIN = {"s/text": "K\u00fcche", "s/ms": 100, "s/on": True, "s/no": None, "s/at": {"a": [1, 2.5]}}
 
 
 def export(keys: str) -> str:
     return f'{{"raftctl_export": 1,\n"keys": {{\n{keys}}}}}'
+
+
+def with_locks(locks: str) -> str:
+    return f'{{"raftctl_export": 2, "keys": {{"a": "1"}},\n"locks": {locks}}}'
+
+
+def test_format_2_marks_its_locks() -> None:
+    entries = {b"\xff": Entry(b"7"), b"pump": Entry(b"3 script 90"), b"plan": Entry(b"1 6-22 30")}
+    contents = Contents(entries, locks=frozenset({b"\xff", b"pump"}))
+    assert loads("f", FORMAT_2) == contents
+    assert dumps(contents) == FORMAT_2
+
+
+def test_a_file_without_locks_differs_from_one_that_cannot_mark_them() -> None:
+    assert loads("f", dumps(Contents({}, locks=frozenset()))).locks == frozenset()
+    assert loads("f", FORMAT_1).locks is None
+    assert loads("f", b'{"locks": ["a"], "a": 1}').locks is None
 
 
 def test_format_1_is_read_and_written_as_released() -> None:
@@ -46,7 +80,8 @@ def test_format_1_is_read_and_written_as_released() -> None:
 def test_any_bytes_survive_even_if_a_tool_rewrites_the_json() -> None:
     rng = random.Random(1)
     values = AWKWARD | {rng.randbytes(rng.randint(1, 3)): rng.randbytes(i % 4) for i in range(3000)}
-    contents = Contents({key: Entry(value) for key, value in values.items()}, b"\xc3")
+    entries = {key: Entry(value) for key, value in values.items()}
+    contents = Contents(entries, b"\xc3", locks=frozenset(list(values)[::2]))
     data = dumps(contents)
     assert loads("f", data) == contents
     assert loads("f", json.dumps(json.loads(data), indent=1, sort_keys=True).encode()) == contents
@@ -85,7 +120,12 @@ BAD = {
     '{\n"a": "\\ud800"}': "line 2: .* surrogate",
     '{"a": %s}' % ("[" * 100_000): "nested too deeply",
     '{"a": %s}' % ("1" * 5000): "thousands of digits",
-    '{"raftctl_export": 2, "new": 1}': "line 1: .* needs a later raftctl",
+    '{"raftctl_export": 3, "new": 1}': "line 1: .* needs a later raftctl",
+    '{"raftctl_export": 1,\n"locks": []}': 'line 2: "locks": is not one of',
+    with_locks('"a"'): 'line 2: "locks": must be a list',
+    with_locks('["a",\n1]'): 'line 3: "locks": a key is a string',
+    with_locks('[{"base64": 1}]'): 'line 2: "locks": not valid base64',
+    with_locks('["a",\n"b"]'): 'line 3: "locks": the file has no key "b"',
     '{"raftctl_export": 1}': '"keys" is missing',
     '{"raftctl_export": 1,\n"lamp": "on"}': 'line 2: "lamp": is not one of',
     '{"raftctl_export": 1,\n"keys": []}': 'line 2: "keys": must be an object',
