@@ -1,17 +1,22 @@
-"""Keeps an import from setting a lock's fencing number back unnoticed.
+"""The values that an import gives to locks, so that their fencing numbers never go back.
 
-A lock is a plain key (raft/fsm/counters.py): "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
-A counter, a setting or a date can look the same. So a lock is recognized only while an app or
-`raftctl lock` holds it; the user names the others.
+A lock's value (raft/fsm/counters.py) is "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
+A counter, a setting or a date can look the same, so the shape alone never makes a key a lock.
 """
 
 import re
 
+from host_tools.config.cluster import MAX_NODE
+
 GAP = 1_000_000  # more than a lock is expected to have issued since the export
 MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go on
+IMPORT_OWNER = b"raftctl-import"  # takes no lock, so its UNLOCK marks one and disturbs no holder
 
 _LOCK = re.compile(rb"(\d{1,9})(?: (.{1,32}) (\d{1,9}))?", re.DOTALL)
-_KNOWN_OWNER = re.compile(rb"\d+-\d+|\S*-[0-9a-f]{12}")  # raft/lock.py, locked_command.py
+# raft/lock.py: the node's id and 30 random bits, which have six digits in 9,999 of 10,000 cases.
+_APP_OWNER = re.compile(rb"([1-9]\d{0,2})-([1-9]\d{5,9})")
+# locked_command.py: "HOST-", cut to 20 bytes, and 12 hex digits. Not a hash of 32 hex digits.
+_COMMAND_OWNER = re.compile(rb"(?:\S{0,19}-|(?![0-9a-f]{20})\S{20})[0-9a-f]{12}")
 
 
 def number(value: bytes | None) -> int | None:
@@ -26,13 +31,11 @@ def owner(value: bytes | None) -> bytes:
     return match and match[2] or b""
 
 
-def is_surely_held(value: bytes | None) -> bool:
-    return bool(_KNOWN_OWNER.fullmatch(owner(value)))
-
-
-def goes_back(old: bytes | None, new: bytes | None) -> bool:
-    """Whether the change would let a lock issue a number again, if the key is one."""
-    return (number(new) or 0) < (number(old) or 0)
+def has_generated_owner(value: bytes | None) -> bool:
+    """Whether it is the value of a lock that an app or `raftctl lock` holds."""
+    if match := _APP_OWNER.fullmatch(owner(value)):
+        return int(match[1]) <= MAX_NODE and int(match[2]) < 1 << 30
+    return bool(_COMMAND_OWNER.fullmatch(owner(value)))
 
 
 def restored(saved: bytes, live: bytes | None) -> bytes:
@@ -41,13 +44,33 @@ def restored(saved: bytes, live: bytes | None) -> bytes:
     The saved holder is dropped: its time is that of another cluster. A live holder keeps others out
     until its time is over, though it loses the lock when it sees the new number.
     """
-    old, current = number(saved), number(live or b"0")
-    if old is None or current is None:
-        raise ValueError(f"its value in the {'file' if old is None else 'cluster'} is not a lock's")
-    is_same_holder = is_surely_held(saved) and (old, owner(saved)) == (current, owner(live))
+    old, current = number(saved), 0 if live is None else number(live)
+    if old is None:
+        raise ValueError("its value in the file is not a lock's: correct the file, or omit --lock")
+    if current is None:
+        raise ValueError("its value in the cluster is not a lock's: `raftctl delete` the key first")
+    # A chosen owner may have taken the same number again after a wipe; a random one can't have.
+    is_same_holder = has_generated_owner(saved) and (old, owner(saved)) == (current, owner(live))
     if live and (is_same_holder or current >= old + GAP):
         return live
     if old + GAP > MAX_NUMBER:
         raise ValueError(f"its number is too high to be raised by {GAP:,}: use another lock")
     _, space, holder = (live or b"").partition(b" ")
     return b"%d" % (old + GAP) + space + holder
+
+
+def tagged(raised: bytes) -> bytes:
+    """The same lock, in a form that `is_tagged` recognizes: UNTIL is padded to nine digits.
+
+    The write that raises a lock also unmarks it. If the import ends before it marks the lock again,
+    the next run has only this form to go by. A free lock gets IMPORT_OWNER with its time over, so
+    it can be taken at once, and the UNLOCK that marks it leaves the bare number.
+    """
+    until = int(raised.rpartition(b" ")[2]) if owner(raised) else 0
+    return b"%d %s %09d" % (number(raised) or 0, owner(raised) or IMPORT_OWNER, until)
+
+
+def is_tagged(saved: bytes | None, live: bytes | None) -> bool:
+    """Whether `live` is what an import of `saved` has written with `tagged`."""
+    old = number(saved)
+    return bool(live and old is not None and number(live) == old + GAP and live == tagged(live))

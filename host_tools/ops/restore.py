@@ -1,9 +1,10 @@
-"""Imports keys: compares a file with the cluster, checks the result, and writes the differences."""
+"""Reads an export; and imports one: compares it with the cluster, and writes the differences."""
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
-from host_tools.client import Client, NotCommitted, Refused
+from host_tools.client import Client, NotCommitted, Refused, snapshot
+from host_tools.client.locks import marked
 from host_tools.client.status import state_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
@@ -14,9 +15,23 @@ MAX_NAMED = 8  # keys in one message
 CAS_ATTEMPTS = 50
 
 
+def exported(client: Client, prefix: bytes) -> Contents:
+    """The keys that start with `prefix`, at one moment. Raises NotCommitted, ValueError."""
+    # A watch doesn't report marks, so they are listed on both sides of that moment.
+    before = marked(client, prefix)
+    state = snapshot.read(client, prefix, with_ttls=True)
+    after = marked(client, prefix)
+    entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
+    entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; its number isn't used
+    if before is None or after is None:
+        return Contents(entries, prefix)
+    locks = frozenset(key for key in before | after if _can_be_lock(entries.get(key)))
+    return Contents(entries, prefix, locks=locks)
+
+
 @dataclass(frozen=True)
 class Step:
-    """old: None for a new key. new: None for a deletion."""
+    """old: None for a new key. new: None for a deletion; equal to `old` to only mark a lock."""
 
     key: bytes
     old: Entry | None
@@ -37,8 +52,9 @@ class Step:
 class Import:
     """Reads the cluster and plans; only `apply` writes. Raises Refused, NotCommitted.
 
-    steps: in the order that needs the least room. locks: keys that are treated as locks; those
-    given, and those surely held. force: other keys that look like locks are none.
+    steps: in the order that needs the least room. locks: the keys that are treated as locks: those
+    given, and those that the file or the cluster marks. Where an earlier version has left no marks,
+    a generated owner stands in for one, unless `force` is set.
     """
 
     def __init__(
@@ -47,48 +63,72 @@ class Import:
         self._client = client
         self._entries = contents.entries
         self._force = force
+        self._is_format_1 = contents.is_export and contents.locks is None
         if prune and not (contents.entries or contents.prefix or force):
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
         self._ttls = client.ttls(b"")
         live = self._read(contents.prefix if prune else None)
-        self.locks = set(locks)
-        if unknown := self.locks - self._entries.keys() - live.keys():
+        marks = marked(client, b"")
+        self._has_marks = marks is not None
+        # The locks that don't depend on the cluster's state, so that a second run knows them too.
+        self._declared = set(locks)
+        if unknown := self._declared - self._entries.keys() - live.keys():
             raise Refused(f"--lock names no key of this import: {named(unknown)}")
-        for entries in (self._entries, live):
-            self.locks |= {key for key in entries if fencing.is_surely_held(_lasting(entries[key]))}
+        self._declared |= contents.locks or set()
+        if self._is_format_1 and not force:
+            self._declared |= {key for key, new in self._entries.items() if _is_generated(new)}
+        self.locks = self._declared | {key for key in live if self._is_lock(key, live[key], marks)}
         steps = [self._step(key, live.get(key)) for key in sorted(self._entries.keys() | live)]
-        self.steps = sorted((step for step in steps if step.old != step.new), key=_order)
+        unmarked = set() if marks is None else self.locks - marks
+        self.steps = sorted(
+            (s for s in steps if s.old != s.new or s.key in unmarked and _can_be_lock(s.old)),
+            key=_order,
+        )
         self.unchanged = sum(step.old == step.new for step in steps)
-        self._check_numbers(self.steps)
         self.is_room_checked = self._check_room()
-
-    def possible_locks(self) -> list[bytes]:
-        """Keys of the file that may be free locks, and aren't treated as locks."""
-        numbers = (key for key, entry in self._entries.items() if fencing.number(_lasting(entry)))
-        return [key for key in numbers if key not in self.locks]
 
     def apply(self, step: Step) -> None:
         """Raises Refused, NotCommitted, Unknown."""
         client, key = self._client, step.key
+        if key in self.locks:
+            self._write_lock(step)
+        elif step.new is None:
+            client.delete(key)
+        elif not _can_be_lock(step.new):
+            client.put(key, step.new.value, step.new.ttl_s)
+        elif not self._swap(step):
+            # An app may have taken the key as a lock since it was read.
+            old = self._read_again(key)
+            if self._is_lock(key, old, marked(client, key)):
+                self.locks.add(key)
+                self._write_lock(self._step(key, old))
+            else:
+                client.put(key, step.new.value)
+
+    def _write_lock(self, step: Step) -> None:
         for _ in range(CAS_ATTEMPTS):
-            if step.new is None:
-                client.delete(key)
+            if step.old == step.new or self._swap(step):
+                self._client.unlock(step.key, fencing.IMPORT_OWNER)  # marks it
                 return
-            if key not in self.locks and (
-                self._force or fencing.number(_lasting(step.new)) is None
-            ):
-                return client.put(key, step.new.value, step.new.ttl_s)
-            # The number may have grown since it was read.
-            if client.cas(key, step.old.value if step.old else None, step.new.value):
-                return
-            value = client.get(key)
-            step = self._step(
-                key, None if value is None else Entry(value, client.ttls(key).get(key))
-            )
-            if step.old == step.new:
-                return
-            self._check_numbers([step])
-        raise NotCommitted(f"{named([key])} keeps changing: pause its writers")
+            step = self._step(step.key, self._read_again(step.key))
+        raise NotCommitted(f"{named([step.key])} keeps changing: pause its writers")
+
+    def _swap(self, step: Step) -> bool:
+        """Write the new value, unless the key has changed since it was read."""
+        assert step.new
+        return self._client.cas(step.key, step.old.value if step.old else None, step.new.value)
+
+    def _is_lock(self, key: bytes, old: Entry | None, marks: set[bytes] | None) -> bool:
+        """Whether the cluster's key is one. marks: None if the leader's version has none."""
+        if marks is None:
+            return not self._force and _is_generated(old)
+        if key in marks:
+            return _can_be_lock(old)
+        return fencing.is_tagged(_lasting(self._entries.get(key)), _lasting(old))
+
+    def _read_again(self, key: bytes) -> Entry | None:
+        value = self._client.get(key)
+        return None if value is None else Entry(value, self._client.ttls(key).get(key))
 
     def _read(self, pruned: bytes | None) -> dict[bytes, Entry]:
         """The cluster's keys that are in the file, or begin with the prefix `pruned`."""
@@ -107,35 +147,27 @@ class Import:
             return Step(key, old, new)
         if new is None:
             return Step(key, old, old)
+        if key not in self._declared:
+            self._check_same_lock(key, old, new)
+        live = old.value if old else None
         try:
-            return Step(
-                key, old, Entry(fencing.restored(_lasting(new) or b"", old.value if old else None))
-            )
+            value = fencing.restored(_lasting(new) or b"", live)
         except ValueError as e:
             raise Refused(f"the lock {named([key])} can't be imported: {e}") from None
+        if value != live and self._has_marks and key not in self._declared:
+            value = fencing.tagged(value)
+        return Step(key, old, Entry(value))
 
-    def _check_numbers(self, steps: Iterable[Step]) -> None:
-        lowered, held = [], []
-        for step in steps:
-            old, new = _lasting(step.old), _lasting(step.new)
-            if self._force or step.key in self.locks:
-                continue
-            if fencing.goes_back(old, new):
-                lowered.append(step.key)
-            elif fencing.owner(new) or fencing.owner(old):
-                held.append(step.key)
-        problems = []
-        if lowered:
-            problems.append(f"a number would go down or be deleted in {named(lowered)}")
-        if held:
-            problems.append(
-                f'a value looks like a held lock, "NUMBER OWNER UNTIL", in {named(held)}'
-            )
-        if problems:
-            raise Refused(
-                f"{'; '.join(problems)}. A lock's fencing number must never go back: name each "
-                "lock with --lock KEY, and add --force if the other keys are no locks"
-            )
+    def _check_same_lock(self, key: bytes, old: Entry | None, new: Entry) -> None:
+        """For a key that is a lock only in the cluster: refuse to drop the file's text."""
+        problem = (
+            f"{named([key])} is a lock in the cluster, but an ordinary value in the file. Remove "
+            "it from the file, or give up the lock and its fencing number with `raftctl delete`"
+        )
+        if not _can_be_lock(new):
+            raise Refused(problem)
+        if fencing.owner(new.value) and new != old and self._has_marks and not self._is_format_1:
+            raise Refused(f"{problem}. If the file's value is that lock's, add --lock KEY")
 
     def _check_room(self) -> bool:
         """False if the leader's version doesn't report its room."""
@@ -169,6 +201,14 @@ def _expires(entry: Entry | None) -> bool:
 def _lasting(entry: Entry | None) -> bytes | None:
     """Its value, unless it expires: a lock never does."""
     return entry.value if entry and not _expires(entry) else None
+
+
+def _can_be_lock(entry: Entry | None) -> bool:
+    return fencing.number(_lasting(entry)) is not None
+
+
+def _is_generated(entry: Entry | None) -> bool:
+    return fencing.has_generated_owner(_lasting(entry))
 
 
 def _size(key: bytes, entry: Entry | None) -> int:

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from host_tools.client import Client
+from host_tools.ops.fencing import GAP
 from host_tools.toolchain import building
 from tests.boards import callers
 from tests.boards.callers import Caller
@@ -11,6 +12,7 @@ from tests.boards.world import SCARCE_HEAP
 from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
 
 FILLING = {b"fill/%02d" % i: b"." * 20 for i in range(30)}
+PLAN = b"1 6-22 30"  # looks like a held lock
 PAUSE_MS = 20  # between two writes
 
 
@@ -28,6 +30,8 @@ def export_under_writes(house: Greenhouse, file: Path) -> None:
             for key, value in (AWKWARD | FILLING).items():
                 client.put(key, value)
             client.put("alive", "up", ttl_s=600)
+            client.put("plan", PLAN)
+            client.lock("pump", "script", 600)
             Caller(house.world, write)
             callers.sleep(2000)
             assert not sequence.has_been(values_of(client))  # so this test can see a torn read
@@ -48,7 +52,9 @@ def import_again(house: Greenhouse, file: Path) -> None:
             raftctl(house.described.path, "import", file)
             restored = values_of(client)
             assert client.ttls() == {"alive": 600}
-        assert restored == values_in(file.read_bytes())
+            assert client.lock("pump", "another", 600)[0] == GAP + 2
+        assert restored == values_in(file.read_bytes()) | {b"pump": b"%d" % (GAP + 1)}
+        assert restored[b"plan"] == PLAN
         assert (AWKWARD | FILLING).items() <= restored.items()
 
     house.do(restore)

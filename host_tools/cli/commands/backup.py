@@ -16,12 +16,10 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
-from host_tools.client import snapshot
 from host_tools.config import export_file
-from host_tools.config.bridge_settings import LOCK_KEY
-from host_tools.config.export_file import Contents, Entry
+from host_tools.config.export_file import Contents
 from host_tools.ops import fencing
-from host_tools.ops.restore import Import, Step, named, shown
+from host_tools.ops.restore import Import, Step, exported, named, shown
 
 STDOUT = "-"
 
@@ -46,12 +44,9 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
 
     Client sessions, apps' own state machines and the list of members aren't exported.
     """
-    start = os.fsencode(prefix)
     with connected(cluster_file, timeout) as client:
-        state = snapshot.read(client, start, with_ttls=True)
-    entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
-    entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; nobody uses its number
-    data = export_file.dumps(Contents(entries, start))
+        contents = exported(client, os.fsencode(prefix))
+    data = export_file.dumps(contents)
     if output == STDOUT:
         click.echo(data, nl=False)
     else:
@@ -60,7 +55,8 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
         except OSError as e:
             raise Failure(f"{output} can't be written: {e.strerror}", NOT_POSSIBLE) from e
     click.echo(
-        f"Keys exported: {len(entries)}. Sessions and apps' own state machines aren't included.",
+        f"Keys exported: {len(contents.entries)}. "
+        "Sessions and apps' own state machines aren't included.",
         err=True,
     )
 
@@ -95,9 +91,13 @@ def _write(path: Path, data: bytes) -> None:
     "locks",
     multiple=True,
     metavar="KEY",
-    help="This key is a lock: raise its fencing number, and never delete it. Repeatable.",
+    help="Treat this key as a lock, though it isn't marked as one. Repeatable.",
 )
-@click.option("--force", is_flag=True, help="Write other keys even if they look like locks.")
+@click.option(
+    "--force",
+    is_flag=True,
+    help="Take no unmarked value for a held lock; let --prune with an empty file delete all.",
+)
 @cluster_option
 @timeout_option
 def import_(
@@ -115,7 +115,8 @@ def import_(
     room are checked first. Then the keys that differ are written and listed, one at a time. After
     an interruption, run the same command again.
 
-    A free lock looks like any number. So a number is lowered or deleted only with --force.
+    Values are written exactly as in the file. Only locks differ: their fencing numbers are raised,
+    and --prune keeps them.
     """
     contents = _load(file)
     with connected(cluster_file, timeout) as client:
@@ -128,10 +129,9 @@ def import_(
                     plan.apply(step)
             click.echo(_line(step, step.key in plan.locks))
     click.echo(_summary(plan, dry_run))
-    if contents.is_export and (numbers := plan.possible_locks()):
+    if contents.is_export and contents.locks is None:
         click.echo(
-            f"If one of these keys is a lock, it may issue fencing numbers again that it issued "
-            f"after the export: {named(numbers)}. Import again with --lock KEY to prevent that.",
+            "This file (format 1) doesn't mark its locks: name any others with --lock KEY.",
             err=True,
         )
     if contents.retyped:
@@ -154,11 +154,15 @@ def _load(file: str) -> Contents:
 
 
 def _verb(step: Step) -> str:
+    if step.old == step.new:
+        return "mark"
     return "delete" if step.new is None else "add" if step.old is None else "change"
 
 
 def _line(step: Step, is_lock: bool) -> str:
     line = f"{_verb(step):6} {shown(step.key)}"
+    if step.old == step.new:
+        return f"{line} (as a lock)"
     if is_lock and step.new:
         return f"{line} (a lock: its fencing number is raised to {fencing.number(step.new.value)})"
     return line
