@@ -79,7 +79,7 @@ class AsyncClient(HasExchange):
         if self._asks.has_names():  # a name server may take its time
             await asyncio.to_thread(self._asks.look_names_up)
         self._loop = asyncio.get_running_loop()
-        own = connection.connect()
+        own = self._connect()
         own.setblocking(False)
         self._asks.open(own)
         # No transport of asyncio's: that takes 256 KB for each datagram, and reads one a turn.
@@ -89,6 +89,9 @@ class AsyncClient(HasExchange):
         except NotImplementedError:  # in Windows' default loop
             self._receiver = self._loop.create_task(self._receive(own))
         return self
+
+    def _connect(self) -> socket.socket:
+        return connection.connect()
 
     async def __aexit__(self, *exc_info: object) -> None:
         """What is still asked ends as if its time were over."""

@@ -58,11 +58,16 @@ class Exchange:
     """
 
     def __init__(
-        self, cluster: cluster_file.Cluster, timeout: float, now: Callable[[], float]
+        self,
+        cluster: cluster_file.Cluster,
+        timeout: float,
+        now: Callable[[], float],
+        randint: Callable[[int, int], int] = draw,
     ) -> None:
         self.cluster = cluster
         self.timeout = timeout
         self.now = now
+        self._randint = randint
         self.renewals = 0
         self._start()
 
@@ -89,7 +94,7 @@ class Exchange:
         self.busy = 0
         self.wake_at = math.inf
         self.search = Search(UNMEASURED_S)
-        self._turn = draw(0, 255)  # of the nodes to be asked who leads
+        self._turn = self._randint(0, 255)  # of the nodes to be asked who leads
         self._hint = 0  # who leads, as was said last: it may have yet to be found
         self._is_open = False
         # Where nodes listen to clients
@@ -109,7 +114,7 @@ class Exchange:
         self._questions: dict[Question, None] = {}  # in order
         self._numbers: dict[int, Question] = {}  # by those of their datagrams
         self._asides: dict[type[Each], Each] = {}
-        self._number = draw(0, messages.MAX_NUMBER)
+        self._number = self._randint(0, messages.MAX_NUMBER)
         self._heard: dict[int, float] = {}  # node -> when it has answered anything
         self._seen: dict[int, float] = {}  # the same, with replies to broadcasts
 
@@ -410,7 +415,7 @@ class Exchange:
     def _new_caller(self) -> client_codec.Caller:
         own = keys.credentials(self.cluster)
         self.is_owner = own[0].number == access.OWNER
-        return client_codec.Caller(own, draw, self.cluster.secrecy)
+        return client_codec.Caller(own, self._randint, self.cluster.secrecy)
 
     # What to say if there is no answer
 

@@ -97,7 +97,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     assert wifi
     kind = heaps.kind_of(described, member, kind)
     if member.is_client:
-        config = _client_config(described, member)
+        config = client_config(described, member)
     else:
         config = described.config(member.id, secrets.keys)
     config["board"] = board_config(described, member, kind)
@@ -138,7 +138,7 @@ def _uses_tls(app: Mapping[str, Any], kind: Board) -> bool:
     return False
 
 
-def _client_config(described: Cluster, member: Member) -> dict[str, Any]:
+def client_config(described: Cluster, member: Member) -> dict[str, Any]:
     """Nothing in it gives away the cluster's key."""
     credential = keys.issued(described, f"client board {member.id}", member.role)
     return described.client_config(keys.for_micropython(credential)) | {

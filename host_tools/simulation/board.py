@@ -1,0 +1,207 @@
+"""A simulated board: what it keeps between boots, and what can happen to it."""
+
+import json
+import shutil
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from host_tools.config.cluster import Member
+from host_tools.folders import FIRMWARE
+from host_tools.simulation.boot import Boot
+from host_tools.simulation.flash import Flash
+from host_tools.simulation.hardware import HARD_RESET, PWRON_RESET
+from host_tools.simulation.loop import Halt
+from host_tools.simulation.network import Network
+from host_tools.simulation.system import Files
+
+BOOT_MS = 300  # from a reset to `main.py`
+TEAR_MS = 1000  # that a power cut waits for a write to tear
+CONFIG_FILES = "raft-node.json", "config.json"  # the latter for the first releases
+VERSIONS = "versions/a/", "versions/b/"  # as in firmware/board/versions.py
+NOW, NEW = "versions/now", 1
+
+
+class Board:
+    """A node or a client board. It starts without power, and with nothing deployed.
+
+    These take effect at the next boot. habits: see virtual/habits.py. has_small_heap: it has the
+    limits of a board without PSRAM. clock_rate: 1.0 if its clock is exact. modules: by name, what
+    makes a module for its app; called with the `Boot`. edit: gets the name and the text of each
+    module, and returns the text to run.
+
+    on_line: gets the board, each line that it prints, and the time. on_node: gets the board and its
+    node, before that is opened. after_step: called after each callback of its event loop.
+    pins: the level of each pin that is driven.
+    """
+
+    def __init__(
+        self, member: Member, network: Network, folder: Path, flash_kb: int, random: Random
+    ) -> None:
+        self.member = member
+        self.id = member.id
+        self.host = member.host
+        self.network = network
+        self.timeline = network.timeline
+        self.random = random
+        self.habits: set[str] = set()
+        self.has_small_heap = True
+        self.clock_rate = 1.0
+        self.modules: dict[str, Callable[[Boot], Any]] = {}
+        self.edit: Callable[[str, str], str] = lambda name, text: text
+        self.on_line: Callable[[Board, str, int], None] | None = None
+        self.on_node: Callable[[Board, Any], None] | None = None
+        self.after_step: Callable[[], None] | None = None
+        self.files = Files(folder)
+        self.firmware: dict[str, Path] = {}
+        self.app_module = ""
+        self.flash = Flash(flash_kb, random)
+        self.nvs: dict[str, dict[str, Any]] = {}
+        self.rtc = b""
+        self.pins: dict[int, int] = {}
+        self.boot: Boot | None = None
+        self.is_on = False
+        self._ended: list[Boot] = []
+        self._resets = 0
+        self._unlinked_until = 0
+        network.boards[self.host] = self
+
+    @property
+    def node(self) -> Any:
+        """The firmware's node while it is open; otherwise None."""
+        node = self.boot and self.boot.node
+        return node if node and node.core else None
+
+    # Deploying
+
+    def deploy(
+        self, config: Mapping[str, Any], app: Path | None = None, firmware: Path = FIRMWARE
+    ) -> None:
+        """As by cable: the board restarts if it has power.
+
+        config: its `raft-node.json`. app: the app's file, in its folder. firmware: the sources.
+        """
+        shutil.rmtree(self.files.locate("/versions"), ignore_errors=True)
+        self.firmware.clear()
+        self._install("", config, app, firmware)
+
+    def update(
+        self, config: Mapping[str, Any], app: Path | None = None, firmware: Path = FIRMWARE
+    ) -> None:
+        """As over the network: the board runs the version on trial, and may roll back."""
+        now = self.files.locate("/" + NOW)
+        running = now.read_text("utf-8").split("\n")[0] if now.exists() else ""
+        folder = VERSIONS[running == VERSIONS[0]]
+        self._install(folder, config, app, firmware)
+        now.write_bytes(f"{folder}\n{NEW}\n{running}\nupdate".encode())
+
+    def _install(
+        self, folder: str, config: Mapping[str, Any], app: Path | None, firmware: Path
+    ) -> None:
+        root = self.files.locate("/" + folder)
+        shutil.rmtree(root / "apps" if not folder else root, ignore_errors=True)
+        root.mkdir(parents=True, exist_ok=True)
+        if app:
+            shutil.copytree(app.parent, root / "apps", ignore=shutil.ignore_patterns("__pycache__"))
+            self.app_module = f"apps.{app.stem}"
+            config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
+        is_early = not (firmware / "board" / "app").exists()
+        (root / CONFIG_FILES[is_early]).write_text(json.dumps(config), "utf-8")
+        self.firmware[folder.rstrip("/")] = firmware
+        if self.is_on:
+            self.rtc = b""  # a reset that is wanted counts as no crash
+            self.reset()
+
+    def erase(self) -> None:
+        """Erase its log and NVS, as `raftctl erase` does. The board must have no power."""
+        assert not self.is_on
+        self.flash.wipe()
+        self.nvs.clear()
+
+    # Faults
+
+    def restore_power(self) -> None:
+        self.flash.on_tear = None
+        if not self.is_on:
+            self.is_on = True
+            self.reset(PWRON_RESET)
+
+    def cut_power(self) -> None:
+        self._end_boot()
+        self.is_on = False
+        self.flash.on_tear = None
+        self.rtc = b""
+        self.pins.clear()
+
+    def cut_power_in_a_write(self) -> None:
+        """During the next write to its flash, or after TEAR_MS if there is none."""
+
+        def tear() -> None:
+            self.cut_power()
+            self.network.count("writes torn")
+            raise Halt
+
+        def give_up() -> None:
+            if self.flash.on_tear is tear:
+                self.cut_power()
+
+        self.flash.on_tear = tear
+        self.timeline.at(self.timeline.now + TEAR_MS, give_up)
+
+    def reset(self, cause: int = HARD_RESET, after_ms: int = 0) -> None:
+        """Restart it, with the RTC's memory intact. after_ms: of deep sleep."""
+        now = self.boot.loop.now() if self.boot else self.timeline.now
+        self._end_boot()
+        self.timeline.at(now + after_ms + BOOT_MS, self._start, cause, self._resets)
+
+    def stall(self, ms: int) -> None:
+        """Its code stands still for that long. The watchdog doesn't."""
+        if self.boot:
+            self.boot.loop.stall(ms)
+
+    def lose_link(self, ms: int) -> None:
+        """Its access point is out of reach for that long."""
+        self._unlinked_until = self.timeline.now + ms
+        if self.boot:
+            self.boot.has_link = False
+
+    # What the network and the boot ask
+
+    def is_in_range(self) -> bool:
+        return self.timeline.now >= self._unlinked_until
+
+    def is_deaf(self) -> bool:
+        return not (self.boot and self.boot.has_link)
+
+    def is_saving(self) -> bool:
+        return bool(self.boot and self.boot.is_saving)
+
+    def stand_ins(self, boot: Boot) -> dict[str, Callable[[], Any]]:
+        return {name: partial(make, boot) for name, make in self.modules.items()}
+
+    def print(self, line: str, time: int) -> None:
+        if self.on_line:
+            self.on_line(self, line, time)
+
+    def unwind(self) -> None:
+        """End the threads and coroutines of earlier boots."""
+        while self._ended:
+            self._ended.pop().unwind()
+
+    def _start(self, cause: int, resets: int) -> None:
+        if resets == self._resets and self.is_on:
+            self.files.folder = "/"
+            if "nvs" in self.habits:
+                self.nvs.clear()
+            self.boot = Boot(self, cause)
+            self.boot.start()
+
+    def _end_boot(self) -> None:
+        self._resets += 1
+        if self.boot:
+            self.boot.end()
+            self._ended.append(self.boot)
+            self.boot = None
+            self.timeline.at(0, self.unwind)

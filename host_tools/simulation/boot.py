@@ -1,0 +1,225 @@
+"""One run of a board's `main.py`, from a reset to the next reset or power cut.
+
+`main.py` blocks in `asyncio.run`, so it needs a thread of its own. That thread and the simulation's
+take turns, and never run at the same time. The event loop's callbacks run in the simulation's
+thread, which makes turns rare.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import builtins
+import threading
+import traceback
+from collections.abc import Callable, Coroutine
+from types import ModuleType
+from typing import TYPE_CHECKING, Any
+
+from host_tools.simulation import hardware, system
+from host_tools.simulation.importer import Importer
+from host_tools.simulation.loop import Halt, Loop, Running
+from host_tools.simulation.network import Socket
+from host_tools.virtual import habits
+
+if TYPE_CHECKING:
+    from host_tools.simulation.board import Board
+
+IMPORT_MS = 40  # for a module that a running board loads: some 300 reads of its flash
+# What a small heap reports as free: enough to open a session, and too little to outgrow its store.
+FREE_BYTES = 8000
+
+
+class Boot:
+    """cause: of the reset, as `machine.reset_cause` gives it. node: None until the board has one.
+
+    sockets: that it has opened. is_saving: whether its radio saves power. has_link: whether it has
+    joined the network. watchdog_at: when the watchdog bites, if it isn't fed.
+    """
+
+    def __init__(self, board: Board, cause: int) -> None:
+        self.board = board
+        self.cause = cause
+        self.node: Any = None
+        self.sockets: list[Socket] = []
+        self.is_saving = self.has_link = False
+        self.watchdog_at: int | None = None
+        # Its own class, because the firmware replaces `create_task` there.
+        self.loop: Loop = type("Loop", (Loop,), {})(board.timeline, self._on_error)
+        self.loop.rate = board.clock_rate
+        self.loop.tick_ms = habits.RTOS_TICK_MS if "wakeups" in board.habits else 1
+        self.loop.is_running_code = False
+        self.loop.after_step = board.after_step
+        self.importer = Importer(
+            system.stand_ins(self) | hardware.stand_ins(self) | board.stand_ins(self),
+            board.files.locate, dict(board.firmware), board.edit, self._on_load,
+        )  # fmt: skip
+        self.importer.main = board.app_module
+        self.importer.builtins.update(open=self._open, print=self._print, const=lambda value: value)
+        self._line = ""
+        self._error: BaseException | None = None  # to be raised in its thread
+        self._own_turn, self._others_turn = threading.Semaphore(0), threading.Semaphore(0)
+        self._thread = threading.Thread(target=self._main, daemon=True)
+        self._is_waiting = False  # its thread, for a turn
+
+    def start(self) -> None:
+        self._thread.start()
+        self._others_turn.acquire()
+
+    def end(self) -> None:
+        """From now on its code has no effect. Call `unwind` once none of it runs."""
+        self.loop.close()
+        for socket in self.sockets:
+            socket.close()
+
+    def unwind(self) -> None:
+        self.loop.unwind()
+        self.interrupt(Halt())
+
+    def interrupt(self, error: BaseException) -> None:
+        """Raise that where `main.py` waits."""
+        if self._is_waiting:
+            self._error = error
+            self._resume()
+
+    # What the stand-ins call
+
+    def check(self) -> None:
+        """Raises Halt if this boot is over."""
+        if self.loop.is_closed():
+            raise Halt
+
+    def run(self, main: Coroutine[Any, Any, Any]) -> Any:
+        """As MicroPython's `asyncio.run`: other tasks go on at the next call."""
+        if threading.current_thread() is not self._thread:
+            main.close()
+            raise RuntimeError("asyncio.run() can't be called from a task")
+        task = self.loop.create_task(main)
+
+        def resume(_: object) -> None:
+            self.loop.is_running_code = False
+            self.board.timeline.at(self.loop.now(), self._resume)
+
+        task.add_done_callback(resume)
+        self.loop.is_running_code = not self.loop.is_closed()
+        self.loop.wake()
+        try:
+            self._wait()
+        finally:
+            self.loop.is_running_code = False
+            task.remove_done_callback(resume)
+        return task.result()
+
+    def block(self, ms: int) -> None:
+        """Run no other code for that long. Raises Halt if the board is reset meanwhile."""
+        self.check()
+        until = self.loop.now() + ms
+        if threading.current_thread() is self._thread:
+            self.board.timeline.at(until, self._resume)
+            self._wait()
+        elif self.watchdog_at is not None and self.watchdog_at < until:
+            self.loop.busy_until = self.watchdog_at
+            self.board.reset(hardware.WDT_RESET)
+            raise Halt
+        else:
+            self.loop.busy_until = until
+
+    def write(self, text: str) -> int:
+        """Its `sys.stdout.write`."""
+        *lines, self._line = (self._line + text).split("\n")
+        for line in lines:
+            if not self.loop.is_closed():
+                self.board.print(line, self.loop.now())
+        return len(text)
+
+    def print_exception(self, error: BaseException, file: Any = None) -> None:
+        (file or self).write("".join(traceback.format_exception(error)))
+
+    # Its thread
+
+    def _main(self) -> None:
+        try:
+            with Running(self.loop):
+                main = self.board.firmware[""] / "main.py"
+                self.importer.run(main, "main", {"__name__": "__main__"})
+        except Halt:
+            pass
+        except BaseException as e:  # the board is at its REPL now
+            self.print_exception(e)
+        finally:
+            self._others_turn.release()
+
+    def _wait(self) -> None:
+        self.check()
+        self._is_waiting = True
+        self._others_turn.release()
+        self._own_turn.acquire()
+        error, self._error = self._error, None
+        if error:
+            raise error
+        self.check()
+
+    def _resume(self) -> None:
+        if self._is_waiting:
+            self._is_waiting = False
+            self._own_turn.release()
+            self._others_turn.acquire()
+
+    def _on_error(self, error: BaseException) -> None:
+        if isinstance(error, KeyboardInterrupt | SystemExit):  # these end `asyncio.run`
+            self.loop.is_running_code = False
+            self.board.timeline.at(self.loop.now(), self.interrupt, error)
+        elif not isinstance(error, asyncio.CancelledError):
+            self.print_exception(error)
+
+    # Its built-in functions and modules
+
+    def _open(self, path: str, mode: str = "r", **named: Any) -> Any:
+        self.check()
+        named.setdefault("encoding", None if "b" in mode else "utf-8")
+        return builtins.open(self.board.files.locate(path), mode, **named)
+
+    def _print(self, *values: object, file: Any = None, **named: Any) -> None:
+        named.pop("flush", None)
+        builtins.print(*values, file=file or self, **named)
+
+    def _on_load(self, module: ModuleType) -> None:
+        if module.__name__ == "raft.interpreter":
+            vars(module).update(self._interpreter())
+        elif module.__name__ == "board.start":
+            module.Board.serve = self._noting_node(module.Board.serve)
+        elif "flash" in self.board.habits and self.loop.is_running_code and self.node:
+            self.block(IMPORT_MS)
+
+    def _noting_node(self, serve: Callable[..., Any]) -> Callable[..., Any]:
+        def noting(board: object, node: object, *more: object) -> Any:
+            self.node = node
+            if self.board.on_node:
+                self.board.on_node(self.board, node)
+            return serve(board, node, *more)
+
+        return noting
+
+    def _interpreter(self) -> dict[str, Any]:
+        """What the linker and MicroPython would decide in firmware/raft/interpreter.py."""
+        board, time = self.board, self.importer.module("time")
+        is_small = board.has_small_heap
+        return {
+            "IS_CLIENT": board.member.is_client, "SMALL_HEAP": is_small, "HAS_PSRAM": not is_small,
+            "WAKES_LATE": False, "JOINS_DATAGRAMS": True, "MAX_EMPTY": 8,
+            "ticks_ms": time.ticks_ms, "ticks_diff": time.ticks_diff,
+            "read_into": lambda socket, buffer: socket.readinto(buffer),
+            "free_heap": lambda: FREE_BYTES if is_small else None,
+            "forget": self._forget, "unload": self._unload,
+        }  # fmt: skip
+
+    def _forget(self, package: str, name: str) -> Any:
+        module = self.importer.modules.pop(f"{package}.{name}", None)
+        if module:
+            vars(self.importer.modules[package]).pop(name, None)
+        return module
+
+    def _unload(self, package: str, name: str) -> None:
+        """As on a board, code that still uses the module fails."""
+        if module := self._forget(package, name):
+            for own in [own for own in vars(module) if not own.startswith("__")]:
+                delattr(module, own)

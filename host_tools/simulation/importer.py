@@ -1,0 +1,156 @@
+"""Gives each start of a board its own modules, as if it had an interpreter to itself."""
+
+import builtins
+import importlib
+import importlib.util
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any
+
+FIRMWARE_PACKAGES = ("raft", "board")
+
+
+class Importer:
+    """Loads the firmware and the board's own files; other modules are the host's.
+
+    stand_ins: by name, what makes a module in place of the host's. locate: gives the host's
+    file for a path on the board. firmware: the folder of the sources, by the entry of `sys.path`
+    that a board would find them in. edit: may change the text of a module before it is compiled.
+    on_load: gets each module that was loaded from a file.
+    modules, path, builtins: the board's `sys.modules`, `sys.path` and built-in names.
+    """
+
+    def __init__(
+        self,
+        stand_ins: Mapping[str, Callable[[], Any]],
+        locate: Callable[[str], Path],
+        firmware: Mapping[str, Path],
+        edit: Callable[[str, str], str],
+        on_load: Callable[[ModuleType], None],
+    ) -> None:
+        self.modules: dict[str, Any] = {}
+        self.path = ["", "/lib"]
+        self.builtins = {**vars(builtins), "__import__": self.import_}
+        self.main = ""  # the module that runs as `__main__`
+        self._stand_ins = stand_ins
+        self._locate = locate
+        self._firmware = firmware
+        self._edit = edit
+        self._on_load = on_load
+
+    def import_(
+        self,
+        name: str,
+        globals: Mapping[str, Any] | None = None,
+        locals: object = None,
+        fromlist: Sequence[str] | None = (),
+        level: int = 0,
+    ) -> Any:
+        """As `__import__`."""
+        if level:
+            package = (globals or {}).get("__package__")
+            name = importlib.util.resolve_name("." * level + name, package)
+        module = self.module(name)
+        if not fromlist:
+            return self.module(name.partition(".")[0])
+        for inner in fromlist:
+            if inner not in vars(module) and self._find(f"{name}.{inner}", module):
+                self.module(f"{name}.{inner}")
+        return module
+
+    def module(self, name: str) -> Any:
+        if name not in self.modules:
+            self._load(name)
+        return self.modules[name]
+
+    def run(self, file: Path, name: str, variables: dict[str, Any]) -> None:
+        """Run the file with those globals. name: of its module."""
+        variables["__builtins__"] = self.builtins
+        is_firmware = name.partition(".")[0] in FIRMWARE_PACKAGES
+        text = _firmware_text(file) if is_firmware else file.read_text("utf-8-sig")
+        shown = str(file) if is_firmware else variables.get("__file__", file.name)
+        exec(_compiled(self._edit(name, text), shown), variables)
+
+    def _load(self, name: str) -> None:
+        package, _, own = name.rpartition(".")
+        parent = self.module(package) if package else None
+        if name in self.modules:  # the package has imported it
+            return
+        if name in self._stand_ins:
+            self.modules[name] = self._stand_ins[name]()
+        elif found := self._find(name, parent):
+            module = self._execute(name, *found)
+            if parent:
+                setattr(parent, own, module)
+        elif name[0] == "u" and not package and _is_aliased(name[1:], self._stand_ins):
+            self.modules[name] = self.module(name[1:])
+        elif name.partition(".")[0] in (*FIRMWARE_PACKAGES, "apps"):
+            raise ModuleNotFoundError(f"no module named {name!r}", name=name)
+        else:
+            self.modules[name] = importlib.import_module(name)
+
+    def _find(self, name: str, parent: Any) -> tuple[Path, str | Path] | None:
+        """The host's path without ".py", and the same as `__path__` has it: a text on the board."""
+        own = name.rpartition(".")[2]
+        folders: list[str | Path]
+        if parent:
+            inside = vars(parent).get("__path__")
+            folders = [inside] if isinstance(inside, str | Path) else []
+        elif own in FIRMWARE_PACKAGES:
+            folders = [self._firmware[entry] for entry in self.path if entry in self._firmware]
+        else:
+            folders = [*self.path]
+        for folder in folders:
+            if isinstance(folder, Path):
+                if found := _in_firmware(folder, own):
+                    return found, found
+            elif _is_module(found := self._locate(f"{folder or '.'}/{own}")):
+                return found, "/" + found.relative_to(self._locate("/")).as_posix()
+        return None
+
+    def _execute(self, name: str, stem: Path, shown: str | Path) -> ModuleType:
+        module = self.modules[name] = ModuleType(name)
+        variables = vars(module)
+        is_package = stem.is_dir()
+        file = stem / "__init__.py" if is_package else stem.with_name(f"{stem.name}.py")
+        variables["__package__"] = name if is_package else name.rpartition(".")[0]
+        variables["__file__"] = f"{shown}/__init__.py" if is_package else f"{shown}.py"
+        if is_package:
+            variables["__path__"] = shown
+        if name == self.main:
+            variables["__name__"] = "__main__"
+        try:
+            if not is_package or file.exists():
+                self.run(file, name, variables)
+        except BaseException:
+            self.modules.pop(name, None)
+            raise
+        self._on_load(module)
+        return module
+
+
+def _is_module(stem: Path) -> bool:
+    return stem.is_dir() or stem.with_name(f"{stem.name}.py").is_file()
+
+
+def _is_aliased(name: str, stand_ins: Mapping[str, object]) -> bool:
+    """Whether MicroPython also has that module with a `u` before its name."""
+    others = "array binascii collections errno hashlib heapq io json re struct"
+    return name in stand_ins or name in others.split()
+
+
+@cache
+def _in_firmware(folder: Path, name: str) -> Path | None:
+    return folder / name if _is_module(folder / name) else None
+
+
+@cache
+def _firmware_text(file: Path) -> str:
+    return file.read_text("utf-8")
+
+
+@cache
+def _compiled(text: str, file: str) -> CodeType:
+    return compile(text, file, "exec")

@@ -1,0 +1,212 @@
+"""An asyncio event loop in virtual time. Each board has its own, and so can stall or die alone."""
+
+import asyncio
+import contextvars
+import math
+from collections import deque
+from collections.abc import Callable, Coroutine
+from typing import Any, cast
+
+from host_tools.simulation.timeline import Timeline
+
+CALLBACKS_PER_MS = 400  # so that time passes while a task loops on `sleep(0)`
+UNWIND_TRIES = 20  # for a coroutine that catches everything, and awaits again
+
+
+class Halt(BaseException):
+    """Unwinds the code of a board that has lost its power, or was reset."""
+
+
+class Handle:
+    """A callback that is scheduled, with the part of `asyncio.Handle` that its users need."""
+
+    __slots__ = ("arguments", "callback", "context")
+
+    def __init__(
+        self, callback: Callable[..., object], arguments: tuple[Any, ...], context: Any
+    ) -> None:
+        self.callback: Callable[..., object] | None = callback
+        self.arguments = arguments
+        self.context = context or contextvars.copy_context()
+
+    def cancel(self) -> None:
+        self.callback = None
+
+    def cancelled(self) -> bool:
+        return self.callback is None
+
+
+class Loop:
+    """As much of an event loop as tasks, futures and the firmware use.
+
+    rate: of its clock, 1.0 if that is exact. tick_ms: it wakes only at multiples of this.
+    busy_until: code takes no time by itself, but `stall` moves this ahead of the timeline. The code
+    then runs at that later time, and no other callback does before it. is_running_code: whether
+    callbacks run at all. on_error: gets what a callback or a forgotten task has raised.
+    after_step: called after each callback.
+    """
+
+    def __init__(self, timeline: Timeline, on_error: Callable[[BaseException], None]) -> None:
+        self.rate = 1.0
+        self.tick_ms = 1
+        self.busy_until = 0
+        self.is_running_code = True
+        self.after_step: Callable[[], None] | None = None
+        self._timeline = timeline
+        self._on_error = on_error
+        self._began = timeline.now
+        self._ready = deque[Handle]()
+        self._readers: dict[int, Handle] = {}
+        self._tasks: dict[asyncio.Task[Any], None] = {}  # in order: a set's would differ by run
+        self._is_scheduled = self._is_closed = False
+
+    # Time
+
+    def now(self) -> int:
+        """The time of the timeline at which its code runs, in ms."""
+        return max(self._timeline.now, self.busy_until)
+
+    def time(self) -> float:
+        return (self.now() - self._began) * self.rate / 1000
+
+    def stall(self, ms: int) -> None:
+        self.busy_until = self.now() + ms
+
+    # What asyncio's tasks and futures call
+
+    def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
+        handle = Handle(callback, arguments, context)
+        self._ready.append(handle)
+        self.wake()
+        return handle
+
+    def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
+        handle = Handle(callback, arguments, context)
+        if delay < math.inf:
+            due = self.now() + max(1, math.ceil(delay * 1000 / self.rate - 1e-6))
+            self._timeline.at(due + (self._began - due) % self.tick_ms, self._fire, handle)
+        return handle
+
+    def call_at(self, when: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
+        return self.call_later(when - self.time(), callback, *arguments, context=context)
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return asyncio.Future(loop=self.as_asyncio())
+
+    def create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
+        task = asyncio.Task(coro, loop=self.as_asyncio(), **named)
+        self._tasks[task] = None
+        task.add_done_callback(self._tasks.pop)
+        return task
+
+    def add_reader(self, fd: Any, callback: Any, *arguments: Any) -> None:
+        self._readers[_number(fd)] = Handle(callback, arguments, None)
+
+    def remove_reader(self, fd: Any) -> bool:
+        handle = self._readers.pop(_number(fd), None)
+        if handle:
+            handle.cancel()
+        return handle is not None
+
+    def as_asyncio(self) -> asyncio.AbstractEventLoop:
+        return cast(asyncio.AbstractEventLoop, self)
+
+    def get_debug(self) -> bool:
+        return False
+
+    def is_closed(self) -> bool:
+        return self._is_closed
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        if not self._is_closed and "exception" in context:
+            self._on_error(context["exception"])
+
+    # What the simulation calls
+
+    def poll(self, number: int, is_readable: Callable[[], bool]) -> None:
+        """A datagram has come to that socket: call its reader for as long as any waits."""
+        if self._is_closed or not is_readable():
+            return
+        now = self.now()
+        if now == self._timeline.now and not (now - self._began) % self.tick_ms:
+            if number in self._readers:
+                self._fire(self._readers[number])
+            if not is_readable():
+                return
+        due = self.now() + (self.now() == self._timeline.now)
+        self._timeline.at(due + (self._began - due) % self.tick_ms, self.poll, number, is_readable)
+
+    def wake(self) -> None:
+        """Run the callbacks that are ready, as soon as the loop may."""
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self._timeline.at(self.now(), self._run)
+
+    def close(self) -> None:
+        """Drop all callbacks. Call `unwind` once none of them runs."""
+        self._is_closed = True
+        self.is_running_code = False
+        self._ready.clear()
+
+    def unwind(self) -> None:
+        """End all coroutines now, or the collector would run their `finally` at any time."""
+        with Running(self):
+            while self._tasks:
+                task = next(iter(self._tasks))
+                del self._tasks[task]
+                if not task.done():
+                    _unwind(task.get_coro())
+
+    def _fire(self, handle: Handle) -> None:
+        if handle.callback and not self._is_closed:
+            self._ready.append(handle)
+            if not self._is_scheduled:
+                self._run()
+
+    def _run(self) -> None:
+        ready, now, count = self._ready, self._timeline.now, 0
+        self._is_scheduled = True
+        with Running(self):
+            while ready and self.is_running_code and self.busy_until <= now:
+                handle = ready.popleft()
+                if handle.callback:
+                    try:
+                        handle.context.run(handle.callback, *handle.arguments)
+                    except BaseException as e:
+                        self.call_exception_handler({"exception": e})
+                    if self.after_step:
+                        self.after_step()
+                count += 1
+                if count == CALLBACKS_PER_MS:
+                    self.stall(1)
+        self._is_scheduled = False
+        if ready and self.is_running_code:
+            self.wake()
+
+
+class Running:
+    """Makes a loop the running one of this thread, for a `with` block."""
+
+    __slots__ = ("_before", "_loop")
+
+    def __init__(self, loop: Loop) -> None:
+        self._loop = loop.as_asyncio()
+
+    def __enter__(self) -> None:
+        self._before = asyncio._get_running_loop()
+        asyncio._set_running_loop(self._loop)
+
+    def __exit__(self, *exc_info: object) -> None:
+        asyncio._set_running_loop(self._before)
+
+
+def _number(socket: Any) -> int:
+    return socket if isinstance(socket, int) else int(socket.fileno())
+
+
+def _unwind(coroutine: Coroutine[Any, Any, Any] | Any) -> None:
+    for _ in range(UNWIND_TRIES):
+        try:
+            coroutine.throw(Halt())
+        except BaseException:  # however it ends
+            return

@@ -1,0 +1,204 @@
+"""The modules through which a program reaches clock, files, chance and network, for one boot."""
+
+# mypy: allow-untyped-calls
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import random
+import socket
+import sys
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path, PurePosixPath
+from types import ModuleType, SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+from host_tools.simulation.network import Address, Socket
+from host_tools.virtual import habits, lwip
+
+if TYPE_CHECKING:
+    from host_tools.simulation.boot import Boot
+
+HEAP_BYTES = 1 << 22  # what `gc.mem_free` says: memory isn't simulated
+FREE_READS = 2000  # of the clock, after which 1 ms has passed: a loop may be waiting for that
+
+
+class Files:
+    """A board's file system, in a folder of the host. folder: its working directory."""
+
+    def __init__(self, root: Path) -> None:
+        root.mkdir()
+        self.folder = "/"
+        self._root = root
+
+    def absolute(self, path: str) -> str:
+        parts: list[str] = []
+        for part in PurePosixPath(self.folder, path).parts[1:]:
+            parts = parts[:-1] if part == ".." else [*parts, part]
+        return "/" + "/".join(parts)
+
+    def locate(self, path: str) -> Path:
+        """The host's file for a path on the board."""
+        return self._root / self.absolute(path)[1:]
+
+
+def module(name: str, *bases: object, **attributes: Any) -> ModuleType:
+    """A module with the public attributes of the bases, and those that are given."""
+    made = ModuleType(name)
+    for base in bases:
+        vars(made).update({key: getattr(base, key) for key in dir(base) if key[0] != "_"})
+    vars(made).update(attributes)
+    return made
+
+
+def stand_ins(boot: Boot) -> dict[str, Callable[[], Any]]:
+    makers = _asyncio, _gc, _micropython, _os, _random, _select, _socket, _sys, _time
+    return {make.__name__[1:]: partial(make, boot) for make in makers}
+
+
+def _asyncio(boot: Boot) -> ModuleType:
+    loop = boot.loop
+    return module(
+        "asyncio", asyncio, run=boot.run, BaseEventLoop=type(loop), get_event_loop=lambda: loop,
+        sleep_ms=lambda ms: asyncio.sleep(ms / 1000),
+        wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
+    )  # fmt: skip
+
+
+def _gc(boot: Boot) -> ModuleType:
+    return module("gc", collect=lambda: None, mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0)
+
+
+def _micropython(boot: Boot) -> ModuleType:
+    return module("micropython", **dict.fromkeys(("const", "native", "viper"), lambda same: same))
+
+
+def _os(boot: Boot) -> ModuleType:
+    files = boot.board.files
+
+    def on_board(function: Callable[..., Any], *paths: str) -> Any:
+        boot.check()
+        return function(*map(files.locate, paths))
+
+    def chdir(path: str) -> None:
+        on_board(os.listdir, path)
+        files.folder = files.absolute(path)
+
+    calls: dict[str, Callable[..., Any]] = {
+        "stat": os.stat, "mkdir": os.mkdir, "rmdir": os.rmdir, "remove": os.remove,
+        "rename": os.replace,
+    }  # fmt: skip
+    return module(
+        "os", sep="/", chdir=chdir, getcwd=lambda: files.folder,
+        listdir=lambda path="": sorted(on_board(os.listdir, path)),
+        urandom=_generator(boot).randbytes,
+        **{name: partial(on_board, call) for name, call in calls.items()},
+    )  # fmt: skip
+
+
+def _generator(boot: Boot) -> random.Random:
+    """Its own, so that the unwinding of a boot draws nothing from the next one."""
+    return random.Random(boot.board.random.getrandbits(64))
+
+
+def _random(boot: Boot) -> ModuleType:
+    return module("random", _generator(boot))
+
+
+def _select(boot: Boot) -> ModuleType:
+    """Enough for the firmware's console, on which nothing is typed."""
+
+    def register(file: object, events: int) -> None:
+        if file is not boot.importer.module("sys").stdin:
+            raise OSError("the simulation can poll only sys.stdin: use asyncio")
+
+    poller = SimpleNamespace(register=register, poll=lambda ms: [])
+    return module("select", POLLIN=1, poll=lambda: poller)
+
+
+def _socket(boot: Boot) -> ModuleType:
+    def open_(family: int = socket.AF_INET, type: int = socket.SOCK_STREAM) -> lwip.Socket:
+        boot.check()
+        if type != socket.SOCK_DGRAM:
+            raise OSError("the simulation has only UDP sockets")
+        return BoardSocket(boot)
+
+    def getaddrinfo(host: str, port: int, *how: int) -> list[tuple[int, int, int, str, Address]]:
+        return [(socket.AF_INET, socket.SOCK_DGRAM, 0, "", (host, port))]
+
+    names = "AF_INET", "SOCK_DGRAM", "SOCK_STREAM", "SOL_SOCKET", "SO_BROADCAST"
+    constants = {name: getattr(socket, name) for name in names}
+    return module("socket", socket=open_, getaddrinfo=getaddrinfo, **constants)
+
+
+def _sys(boot: Boot) -> ModuleType:
+    return module(
+        "sys", platform="esp32", implementation=sys.implementation, version_info=sys.version_info,
+        modules=boot.importer.modules, path=boot.importer.path, stdout=boot, stderr=boot,
+        stdin=SimpleNamespace(buffer=True), exit=sys.exit, print_exception=boot.print_exception,
+    )  # fmt: skip
+
+
+def _time(boot: Boot) -> ModuleType:
+    loop, period = boot.loop, habits.TICKS_PERIOD
+    first_ms = habits.ticks_after(0) if "wrap" in boot.board.habits else 0
+    reads = read_at = 0
+
+    def ticks_ms() -> int:
+        nonlocal reads, read_at
+        now = loop.time()
+        reads, read_at = reads + 1 if now == read_at else 0, now  # type: ignore[assignment]
+        if reads >= FREE_READS:
+            boot.block(1)
+        return (first_ms + int(now * 1000 + 1e-6)) % period
+
+    def sleep(seconds: float) -> None:
+        boot.block(math.ceil(seconds * 1000 / loop.rate))
+
+    return module(
+        "time", ticks_ms=ticks_ms, ticks_us=lambda: ticks_ms() * 1000 % period,
+        ticks_diff=habits.ticks_diff, ticks_add=lambda ticks, delta: (ticks + delta) % period,
+        time=lambda: int(loop.time()), localtime=lambda s=None: time.gmtime(s or loop.time())[:8],
+        sleep=sleep, sleep_ms=lambda ms: sleep(ms / 1000), sleep_us=lambda us: sleep(us / 1e6),
+    )  # fmt: skip
+
+
+class BoardSocket(lwip.Socket):
+    """A socket with those quirks of lwIP that its board has."""
+
+    def __init__(self, boot: Boot) -> None:
+        board = boot.board
+        inner = Socket(board.network, board.host, boot.loop.now)
+        inner.on_arrival = self._arrived
+        boot.sockets.append(inner)
+        # The network itself delays datagrams for a radio that saves power.
+        quirks = SimpleNamespace(
+            habits=board.habits - {"powersave"}, stand_still=boot.block, is_down=self._is_down
+        )
+        super().__init__(inner, quirks)
+        self._boot = boot
+        self._is_polled = False
+
+    def close(self) -> None:
+        if self._is_closed:
+            self._boot.board.network.count("sockets reopened")
+        if self._inner in self._boot.sockets:
+            self._boot.sockets.remove(self._inner)
+        self._inner.close()
+
+    def _is_down(self, address: Address) -> bool:
+        station = self._boot.board.network.boards.get(address[0])
+        return station is not None and station.is_deaf()
+
+    def _arrived(self) -> None:
+        if self.is_readable() and not self._is_polled:
+            self._is_polled = True
+            self._boot.loop.poll(self._inner.fileno(), self._is_still_readable)
+
+    def _is_still_readable(self) -> bool:
+        self._is_polled = self._inner.fileno() >= 0 and self.is_readable()
+        return self._is_polled

@@ -1,0 +1,30 @@
+"""Virtual time: it passes only between events, and jumps to the next one."""
+
+from collections.abc import Callable
+from heapq import heappop, heappush
+from typing import Any
+
+
+class Timeline:
+    """now: ms since the start. Events of the same ms happen in the order of their adding."""
+
+    def __init__(self) -> None:
+        self.now = 0
+        self._events: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
+        self._count = 0
+
+    def at(self, time: int, function: Callable[..., object], *arguments: Any) -> None:
+        """Call the function at that time, or now if it has passed."""
+        self._count += 1
+        heappush(self._events, (max(time, self.now), self._count, function, arguments))
+
+    def run_until(self, time: int, is_done: Callable[[], object] | None = None) -> bool:
+        """Let events happen up to that time. Returns whether `is_done` has ended it earlier."""
+        events = self._events
+        while not (is_done and is_done()):
+            if not events or events[0][0] > time:
+                self.now = max(self.now, time)
+                return False
+            self.now, _, function, arguments = heappop(events)
+            function(*arguments)
+        return True
