@@ -14,8 +14,16 @@ import asyncio
 import gc
 
 from raft import requests
-from raft.fsm.machines import EXPIRING
-from raft.fsm.sessions import HEADER_BYTES, RETRIES_S, STAMP_BYTES, command, entry, head_of
+from raft.fsm.machines import BROKEN, EXPIRING
+from raft.fsm.sessions import (
+    HEADER_BYTES,
+    NO_EFFECT,
+    RETRIES_S,
+    STAMP_BYTES,
+    command,
+    entry,
+    head_of,
+)
 from raft.interpreter import (
     IS_CLIENT,
     SMALL_HEAP,
@@ -38,6 +46,7 @@ OPENING_BYTES = 6144  # of heap that have to be free then: the code for that tak
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: do most of the boards reach each other?"
+FULL = "no memory is left for more keys and values (state_kb)"
 
 
 class Client:
@@ -176,7 +185,14 @@ class Client:
             is_ready = is_whole and node.applied >= node.core.commit and node.core.leader
             if is_ready and passed_ms >= due_ms:
                 try:
-                    data = data or await self._begin(payload, began)
+                    if sessions.machine.room_for(payload):
+                        data = data or await self._begin(payload, began)
+                    elif data:
+                        # The leader drops it without a reply. Under the same number, either the
+                        # command or this is applied, so the result tells what has happened.
+                        data = data[: STAMP_BYTES + HEADER_BYTES] + NO_EFFECT
+                    else:
+                        raise NotCommitted(FULL)
                     node.do(node.core.submit, data)
                 except Refused as e:  # see expiry.py: members that have just started need a moment
                     why = str(e)
@@ -186,6 +202,8 @@ class Client:
                 if result:
                     self.in_doubt = False
                     self.used = began
+                    if result[1:] == BROKEN and data[STAMP_BYTES + HEADER_BYTES :] == NO_EFFECT:
+                        raise NotCommitted(FULL)
                     return result[1:]
                 if not sessions.is_alive(self.session):
                     break
@@ -198,9 +216,6 @@ class Client:
     async def _begin(self, payload, began):
         """The next command of a session that lives, as its log entry has it."""
         sessions = self.node.sessions
-        # First: then no session is opened for nothing.
-        if not sessions.machine.room_for(payload):
-            raise NotCommitted("no memory is left for more keys and values (state_kb)")
         while not sessions.is_alive(self.session, ticks_diff(began, self.used)):
             if not await self._open(began):
                 await self._ask_for_session(began)

@@ -11,6 +11,7 @@ WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a 
 IS_CPYTHON: for the few places where another way is faster there; a board gets none of them.
 IS_CLIENT: true only in what is linked for a client board (firmware/CLIENTS.md). The linker drops a
 branch only if this is its whole condition.
+MAY_LEASE: false in what is linked for a cluster without lease reads; likewise a whole condition.
 JOINS_DATAGRAMS: whether `read_into` may give several datagrams in one piece.
 MAX_EMPTY: empty datagrams in a row that a socket may give without being closed: more than can wait
 in one.
@@ -26,6 +27,7 @@ GROWN_BYTES = 112000  # on an ESP32; the linker substitutes what was measured on
 SPARED_BYTES = 10240  # at the end of a small heap, which garbage is kept out of
 LEAST_GARBAGE = 4096  # bytes between two collections, however little room there is
 IS_CLIENT = False
+MAY_LEASE = True
 WAKES_LATE = sys.platform == "esp32"
 
 if sys.implementation.name == "micropython":

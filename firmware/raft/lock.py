@@ -63,10 +63,14 @@ class Lock:
         self._loss = None  # why it was lost
 
     async def __aenter__(self):
+        told = None
         while True:
             try:
                 self.number, seconds = await self._ask()
-            except ClusterError:
+            except ClusterError as e:
+                if e.args != told:
+                    told = e.args
+                    self._node.events("lock_failed", name=self._key.decode(), error=e)
                 await sleep_ms(RETRY_MS)
                 continue
             if not self.number:

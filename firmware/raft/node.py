@@ -6,7 +6,15 @@ from raft import interpreter
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready, Refused
 from raft.consensus.replication import OTHERS_PACE_MS
 from raft.fsm.machines import Machines
-from raft.fsm.sessions import ANNOUNCEMENT_BYTES, SESSION_S, Sessions
+from raft.fsm.sessions import (
+    ANNOUNCEMENT_BYTES,
+    BY_LEADER,
+    CHECKPOINT_S,
+    NO_EFFECT,
+    SESSION_S,
+    Sessions,
+    entry,
+)
 from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
@@ -16,7 +24,7 @@ from raft.interpreter import (
     ticks_ms,
     unload,
 )
-from raft.kv import KeyValue
+from raft.kv import TABLE, KeyValue
 from raft.server.events import Events
 from raft.server.reporter import Teller
 from raft.server.service import Service
@@ -29,7 +37,7 @@ from raft.wire import messages, udp
 from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
 from raft.wire.messages import APPEND, EMPTY_BYTES, Codec, Message
-from raft.wire.seal import Key, Seal
+from raft.wire.seal import UNMARKED_BELOW, Key, Seal
 from raft.wire.udp import Endpoint, resolve
 
 STATE_KB = 24  # RAM for the state machine's contents
@@ -47,6 +55,8 @@ LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRT
 AWAKE_MS, AWAKE_TURNS = 25, 300
 APPLY_BURST = 16  # entries applied before anything else has its turn
 APPLY_BYTES = 512 if SMALL_HEAP else 1024  # of them that are read at one time
+PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
+NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
 
 class Node:
@@ -63,11 +73,17 @@ class Node:
     own_max_bytes: its room for keys and values; `own_kv.max_bytes` is that of member `smallest`.
     `review` is due in `review_in` ticks (0: never), and when the store exceeds `review_above`.
     relief: None, or what it keeps while a member is overfull (overfull.py).
+
+    epoch: of the cluster (4 bytes); empty while it isn't known. is_mixed: whether a leader of an
+    earlier version may follow. published: the term in which this node has logged the cluster's
+    table, 0 if a peer has restarted since. See publisher.py.
     """
 
     VERSION = "0.1.0"
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
+    is_mixed = False
+    recovered_in = 0  # the term in which `raftctl recover` has made it the leader
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -83,7 +99,8 @@ class Node:
         self.own_kv = KeyValue(self.own_max_bytes)
         self.sessions = Sessions(Machines(machine or self.own_kv))
         self.smallest = self.id
-        self.review_in = self.review_above = 0
+        self.review_in = self.review_above = self.published = 0
+        self.epoch = NO_EPOCH if machine else b""
         self.relief = None
         self.applied = 0
         self.changes = None  # the latest, once they are wanted
@@ -140,7 +157,7 @@ class Node:
         if HAS_PSRAM:
             from raft.server.admission import Admission
 
-            self.core.admission = Admission(self)
+            self.admission = Admission(self)
         self._teller = Teller(self)
         self.now = self._reported = self._greeted = ticks_ms()
         places = {
@@ -152,6 +169,7 @@ class Node:
         self.endpoint = Endpoint(port, self.codec.buf, heads)
         self._clients = Endpoint(client_port)
         self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
+        self.core.admit = self.service.admit
         # Of other nodes, those that were members too; None: not known yet
         self.addresses = {peer: None for peer in places if peer != self.id}
         # Where nodes listen to clients, as far as that is known
@@ -327,6 +345,10 @@ class Node:
     def _pass_tick(self):
         self._take_in()  # after a stall, what has waited in the socket goes first
         self.core.tick()
+        if self.core.leading:
+            self._log_time()
+            if self.published != self.core.term:
+                self.review_in = min(self.review_in or PUBLISH_TICKS, PUBLISH_TICKS)
         if self.review_in and self.core.leader:
             self.review_in -= 1
             if not self.review_in:
@@ -344,6 +366,24 @@ class Node:
                 self.greeter.look()
             self._teller.report()
             self.service.rest()
+
+    def _log_time(self) -> None:
+        """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
+        time, now = self.sessions.time, self.core.leading.stamp()
+        for until in self.own_kv.locks.values():
+            is_due = time < until and min(until, time + CHECKPOINT_S) <= now
+            if is_due and self.applied == self.core.log.last:
+                try:
+                    self.core.propose(messages.COMMAND, entry(now, BY_LEADER + NO_EFFECT))
+                except Refused:
+                    return  # again at the next tick
+
+    def met(self, peer: int, incarnation: bytes) -> None:
+        """A peer has started: perhaps with another version, and with gaps in its table."""
+        self.published = 0
+        if incarnation[-1] < UNMARKED_BELOW:
+            self.own_kv.outdated = peer  # until the review
+            self.review_in = 1
 
     def greet(self):
         """Ask other nodes who and where they are, if it is time to."""
@@ -427,6 +467,11 @@ class Node:
         core = self.core
         has_written = False
         while True:
+            if not self.applied <= core.commit <= core.log.last or core.term < self.store.term:
+                raise RuntimeError(
+                    "the commit index is beyond the log or behind what was applied, or the term "
+                    "has fallen: this is a bug, please report it"
+                )
             ready = core.ready()
             if ready is None:
                 break
@@ -441,7 +486,7 @@ class Node:
                 self.appended += len(ready.entries)
                 if ready.installed:
                     self.compaction.restored = False
-                    core.overfull_sectors = 0
+                    core.overfull_sectors = core.delay_ms = 0
                 has_written = True
             if ready.early and ready.save:
                 self._send(ready.early)
@@ -452,10 +497,10 @@ class Node:
             if not core.advance():
                 break
         self._teller.look()
-        if self.service.held:
-            self.service.settle()
         if self.applied < core.commit:
             self._apply()
+        if self.service.held:
+            self.service.settle()
         if self.service.reads_wait:
             self.service.answer_reads()
         if self.service.watching:
@@ -463,6 +508,8 @@ class Node:
         if has_written:
             self.compaction.keep_pace(self.applied)
             self._teller.look_at_flash()
+        if core.log.durable < core.log.last:  # commands that were held have been proposed
+            self._drive()
 
     def _send(self, letters):
         self.codec.held = None
@@ -500,17 +547,21 @@ class Node:
                 if self._apply_one(self.applied + 1, entries.pop(0)):
                     return
 
-    def _apply_one(self, index, entry):
+    def _apply_one(self, index, logged):
         """Returns whether the burst must end: a board has imported code, which takes long."""
         if self.changes:
             self.changes.index = index
-        result = b""
-        if entry[1] == messages.COMMAND:
-            result = self.sessions.apply(index, entry[2])
+        term, kind, data = logged
+        result, is_news = b"", len(data) == ANNOUNCEMENT_BYTES
+        if kind == messages.COMMAND:
+            result = self.sessions.apply(index, data)
+        elif kind == messages.NOOP and data and data != self.own_kv.record(TABLE):
+            self.own_kv.restore(data)  # the leader's table (publisher.py)
+            is_news = True
         self.applied = index
-        self.service.applied(index, entry[0], result)
-        if len(entry[2]) == ANNOUNCEMENT_BYTES or self.own_kv.used > self.review_above:
-            self.review(entry[2])
+        self.service.applied(index, term, result)
+        if is_news or self.own_kv.used > self.review_above:
+            self.review(data)
             return SMALL_HEAP
         return False
 

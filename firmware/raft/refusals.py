@@ -9,6 +9,10 @@ class Busy(Refused):
     """Too many bytes wait for commit, or for room in the flash; or a change is under way."""
 
 
+class Full(Refused):
+    """The state machine has no room for the command."""
+
+
 class HandingOver(Refused):
     """Another node is about to lead: wait for it."""
 

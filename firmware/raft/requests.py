@@ -27,6 +27,7 @@ from raft.kv import (
 from raft.wire import messages
 
 MAX_TTL_S = 0xFFFF
+ANY_EPOCH = b"\0\0\0\0"
 
 
 class ClusterError(Exception):
@@ -125,12 +126,15 @@ def age_of(answer):
     return (None if age_ms == messages.MAX_NUMBER else age_ms), answer[4:]
 
 
-def watch(after, prefix=b""):
-    """What a WATCH carries (watchers.py). after: None: from now on. Raises ValueError."""
+def watch(after, prefix=b"", epoch=b""):
+    """What a WATCH carries (watchers.py). after: None: from now on. Raises ValueError.
+
+    epoch: in which `after` is an index, or ANY_EPOCH; empty for a node of an earlier version.
+    """
     if len(prefix) > MAX_KEY:
         raise ValueError("a prefix has at most %d bytes, this one %d" % (MAX_KEY, len(prefix)))
     after = messages.MAX_NUMBER if after is None else after
-    return struct.pack("<IB", after, len(prefix)) + prefix
+    return struct.pack("<IB", after, len(prefix)) + prefix + epoch
 
 
 def watch_answer(answer):

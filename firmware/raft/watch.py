@@ -16,6 +16,7 @@ class Watch:
         self._found = []
         if IS_CLIENT:
             node.follow(prefix)
+            self._logs = None  # see Cache.logs
         else:
             node.keep_changes()
 
@@ -31,6 +32,9 @@ class Watch:
                 if self.after is None:
                     self.after = cache.index
                 changes = cache.changes
+                if self._logs not in (None, cache.logs):
+                    self.after = -1
+                self._logs = cache.logs
             else:
                 changes = self._node.changes
             if self.after < changes.floor:

@@ -14,7 +14,7 @@ from host_tools.client import expiring, operations
 from host_tools.client.pending import Each, NotCommitted, Question, Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
-from host_tools.client.watch import ANSWER_S, Gone
+from host_tools.client.watch import ANSWER_S, Epoch, Gone
 from host_tools.raftlib import access, messages, requests
 
 ATTEMPTS = 5  # at least; more while the client's timeout lasts
@@ -140,6 +140,7 @@ class _ChangeLog:
         self._asks = asks
         self._prefix = prefix
         self._is_gone = False
+        self._epoch = Epoch()
         self._poll()
 
     def close(self) -> None:
@@ -157,7 +158,10 @@ class _ChangeLog:
 
     def catch_up(self) -> Steps[None]:
         """Wait until `changes` has all that any earlier read may have seen. Raises Gone."""
+        before = self.upto
         index = yield from _current_index(self._asks)
+        if index < before:  # the cluster was wiped meanwhile
+            raise Gone(index)
         deadline = self._asks.now() + self._asks.timeout + ANSWER_S
         while self.upto < index:
             self.check()
@@ -172,7 +176,7 @@ class _ChangeLog:
         asks = self._asks
         if not asks.leader:
             return self._pause(REFUSED_S)
-        payload = requests.watch(self.upto, self._prefix)
+        payload = self._epoch.request(asks.leader, self.upto, self._prefix)
         self._pending: Question = Each(
             [asks.leader], messages.WATCH, payload, asks.now() + ANSWER_S
         )
@@ -187,8 +191,11 @@ class _ChangeLog:
     def _receive(self) -> None:
         answers = self._pending.answers
         _, status, _, result = answers.pop() if answers else (0, None, 0, b"")
+        result = self._epoch.take(status, result)
         if status == messages.GONE:
             self._is_gone = True
+        elif status == messages.BAD:  # an earlier version: it is now asked without the epoch
+            self._pause(0)
         elif status == messages.OK:
             self.upto, changes = requests.watch_answer(result)
             self.changes += [(key, value) for _, key, value in changes]

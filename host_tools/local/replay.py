@@ -67,6 +67,8 @@ def replay(flash: Path, node: int, commit: int) -> Replay:
                 if kind == messages.COMMAND and index <= commit:
                     guarded.apply(index, data)
                     capacity.apply(machine.default, data)
+                elif kind == messages.NOOP and data and index <= commit:
+                    machine.default.restore(data)  # a leader's table
                 if index == snapshot:
                     _compare(store, guarded)
     return Replay(base, before, machine.applied, machine.contents())

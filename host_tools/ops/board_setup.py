@@ -23,6 +23,8 @@ def node_config(described: Cluster, member: Member, kind: Board) -> dict[str, An
     config = fitted(described, member, kind).config() | described.link_config()
     if described.room_kb and not kind.has_psram:
         config[f"{ROOM_KEY}{described.room_kb}"] = True
+    if described.lease:
+        config["lease"] = True
     return config
 
 

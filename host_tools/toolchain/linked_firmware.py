@@ -148,6 +148,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
+    known |= {"MAY_LEASE": "lease" in board}
     roots = CLIENT_ROOTS if CLIENT in board else ROOTS
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(

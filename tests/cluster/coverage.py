@@ -29,7 +29,7 @@ from tests.support.pool import processes
 RAFT = Path(__file__).parents[2] / "firmware/raft"
 MODULES = (
     "core", "state", "election", "follower", "leader", "reads", "replication", "reconfig",
-    "progress", "members", "log",
+    "upkeep", "progress", "members", "log",
 )  # fmt: skip
 ENOUGH = "about 200 (so many unless told) are needed: some branches are seldom taken"
 REASONS = Path(__file__).with_name("uncovered.toml")

@@ -102,6 +102,13 @@ def offline(node: Node) -> Wire:
     return wire
 
 
+def found(node):
+    """Let the first leader of a cluster of one log its table, as it does at its next tick."""
+    node.review(None)
+    node._drive()
+    assert node.epoch
+
+
 class Solo:
     """It leads, with one session open.
 

@@ -82,6 +82,10 @@ class Trial:
 
         versions.note(self._folder, versions.GOOD, "", "")
         self.node.about.pop("trial")
+        if IS_CLIENT:
+            pass
+        else:
+            self.node.review_in = 1  # now it may announce all that this version can do
         self._lives.trial = None
         self._lives.record[HAS_APP] = self.has_app
         self._lives.note_running(b"")

@@ -22,7 +22,6 @@ from raft.consensus.state import (  # noqa: F401
     Ready,
 )
 from raft.fsm.sessions import STAMP_BYTES, head_of
-from raft.interpreter import HAS_PSRAM
 from raft.members import Members
 from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
 from raft.wire.messages import (
@@ -106,11 +105,9 @@ class Core(Following):
     def propose(self, kind, data):
         """Append an entry to the leader's log; returns its index.
 
-        Raises NotLeader, TooLong, Busy or HandingOver; then the proposal has no effect.
+        Raises NotLeader, TooLong, HandingOver, Busy or another Refused; then the proposal has no
+        effect.
         """
-        if HAS_PSRAM:  # on its own, so that the linker drops it
-            if self.admission:
-                self.admission.check(data)
         return self._as_leader().propose(kind, data)
 
     def change(self, data):

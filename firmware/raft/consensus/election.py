@@ -122,7 +122,8 @@ class Voting(State):
 
     def _handle_transfer(self, m):
         """The leader wants this node to lead: stand, whomever others hear (dissertation 3.10)."""
-        if m.src == self.leader and self._may_stand():
+        # An overfull node would serve nobody, and its leader may not know that yet.
+        if m.src == self.leader and self._may_stand() and not self.overfull_sectors:
             self._stand(CANDIDATE, True)
             if self.role == CANDIDATE and m.src not in self.members.voters:
                 self._ask_for_vote(m.src)  # so that it knows that it leads no more

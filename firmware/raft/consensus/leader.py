@@ -9,6 +9,7 @@ from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reconfig import Reconfiguring
 from raft.consensus.replication import NEWS_MS
 from raft.fsm.sessions import is_distinct, restamped
+from raft.interpreter import MAY_LEASE, forget
 from raft.refusals import Busy, HandingOver, Refused, TooLong
 from raft.storage.store import RESERVE
 from raft.wire.messages import (
@@ -85,12 +86,15 @@ class Leading(Reconfiguring):
             self._must_send = True
             if self.successor:
                 self._hand_over()
-            if self._gives_leases:
-                self._renew_lease()
+            if MAY_LEASE:
+                if self._gives_leases:
+                    self._renew_lease()
         elif self._held_news and self._since(self._moved_at) >= NEWS_MS:
             self._release_news()
         if self._others:
-            self._send_to_others()
+            from raft.consensus.upkeep import send_to_others
+
+            send_to_others(self)
 
     def due_ms(self):
         """In how many ms the next heartbeat is due, or news that can't wait any longer."""
@@ -115,9 +119,14 @@ class Leading(Reconfiguring):
             return False
         self._checked_ms = since
         settled, self._settled = self._settled, core.commit
-        if not self.successor and not self.changes():
+        has_duties = members.others or members.has_priorities or core.remove_dead_ms
+        if not has_duties and core.node in members.voters:
+            forget("raft.consensus", "upkeep")
+        elif not self.successor and not self.changes():
+            from raft.consensus.upkeep import look_after_members
+
             try:
-                self._look_after_members(settled)
+                look_after_members(self, settled)
             except Refused:
                 pass  # no room in the flash, or nobody fit to lead just now: at the next check
         return True
@@ -125,12 +134,14 @@ class Leading(Reconfiguring):
     # What is asked of it
 
     def propose(self, kind, data):
-        """As `Core.propose`."""
+        """As `Core.propose`. Every command enters the log here, whoever has sent it."""
         core = self.core
         if len(data) > MAX_DATA:
             raise TooLong("an entry has at most %d bytes, this one %d" % (MAX_DATA, len(data)))
         if self.successor:
             raise HandingOver("node %d is about to lead" % self.successor)
+        if kind == COMMAND and core.admit:
+            core.admit(data)
         if self.uncommitted and self.uncommitted + len(data) > core.uncommitted_bytes:
             raise Busy("%d bytes wait for commit: try again" % self.uncommitted)
         if not self.log.has_room(len(data), RESERVE):
@@ -143,7 +154,10 @@ class Leading(Reconfiguring):
         """See `Core.age_ms`: by the lease, or the last check of the quorum."""
         if self.core.commit < self.own_term_from:
             return MAX_NUMBER
-        if self.has_lease() or not self._voters:
+        if MAY_LEASE:
+            if self.has_lease():
+                return 0
+        if not self._voters:
             return 0
         return self._since(self._checked_at) + self._checked_ms
 
@@ -266,7 +280,7 @@ class Leading(Reconfiguring):
                 now = self.stamp()
                 self.propose(COMMAND, restamped(data, now))
             except Refused:
-                return  # its client will ask again
+                continue  # its client will ask again
             self._stream = 0  # who has sent it waits for the news
 
     # Commit

@@ -3,6 +3,7 @@
 Sections and figures as in core.py.
 """
 
+from raft.interpreter import MAY_LEASE
 from raft.wire.messages import MAX_NUMBER, READ_REPLY
 
 LEASE = 3, 4  # of the shortest election timeout: so long a majority's answers vouch for a leader
@@ -23,7 +24,8 @@ class Reads:
         self._held_news = False  # it is, with the next append
         self._reads = []  # [token, index, round, asking node or 0]; round 0: not sent yet
         # The lease: a round on its way, when it was sent, and whether leases may be given
-        self._probe = self._probe_at = self._lease_until = 0
+        if MAY_LEASE:
+            self._probe = self._probe_at = self._lease_until = 0
         self._has_lease = False
         self._gives_leases = core.lease
 
@@ -40,8 +42,9 @@ class Reads:
     def read(self, token, asking=0):
         """As `Core.read`; asking: the node whose question it is, by the number `token`."""
         core = self.core
-        if self.has_lease():
-            return self._answer_read(token, core.commit, asking)
+        if MAY_LEASE:
+            if self.has_lease():
+                return self._answer_read(token, core.commit, asking)
         if asking:
             if [token, asking] in [[read[0], read[3]] for read in self._reads]:
                 return  # a copy of a question that is being answered

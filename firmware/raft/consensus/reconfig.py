@@ -1,12 +1,11 @@
-"""Changes of members and leader: those that are asked for, and those that a leader makes by itself.
+"""Changes of members and leader. Those that a leader decides by itself are in upkeep.py.
 
 Sections and figures as in core.py.
 """
 
-from raft.consensus.progress import REPLICATE, Progress
+from raft.consensus.progress import Progress
 from raft.consensus.replication import Sending
 from raft.interpreter import SMALL_HEAP, unload
-from raft.members import DEAD, STANDBY, VOTER
 from raft.refusals import Busy, Refused
 from raft.wire.messages import TRANSFER
 
@@ -66,41 +65,12 @@ class Reconfiguring(Sending):
             if SMALL_HEAP:
                 unload("raft.consensus", "conf_change")
 
-    def _look_after_members(self, settled):
-        """Change what has to change by itself: one thing at a time, the most urgent first.
-
-        settled: the commit index one check ago.
-        """
-        core = self.core
-        members = core.members
-        if core.node not in members.voters:
-            return self.transfer()
-        for node in members.others:
-            peer = self.peers.get(node)
-            role = members.role(node)
-            if peer is None or peer.silent:
-                continue
-            if role == DEAD:
-                return self.change(members.with_role(node, STANDBY))
-            # It has caught up if it wouldn't hold up a majority: dissertation 4.2.1.
-            if role == STANDBY and peer.match >= max(settled, self.own_term_from):
-                if peer.state == REPLICATE and not peer.doubts:
-                    return self.change(members.with_role(node, VOTER))
-        if core.remove_dead_ms and len(members.voters) > core.least_voters:
-            for node in self._voters:
-                if self.peers[node].silent >= core.remove_dead_ms:
-                    return self.change(members.with_role(node, DEAD))
-        best = self._best(settled) if members.has_priorities else 0
-        if best and members.priority(best) > members.priority(core.node):
-            if self.peers[best].steady >= STEADY:
-                self.transfer(best)
-
     def _best(self, settled):
         """The voter that should lead if this node didn't; 0 if none is fit."""
         best = 0
         for node in self._voters:
             peer = self.peers[node]
-            if not peer.is_fit() or peer.match < settled:
+            if not peer.is_fit() or peer.is_overfull or peer.match < settled:
                 continue
             if not best or self._rank(node) > self._rank(best):
                 best = node

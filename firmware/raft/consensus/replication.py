@@ -6,17 +6,14 @@ Sections and figures as in core.py.
 from raft.consensus.progress import REPLICATE
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reads import Reads
-from raft.consensus.state import ENTRY_ROOM, OTHERS_BEATS
+from raft.consensus.state import ENTRY_ROOM
 from raft.interpreter import SMALL_HEAP
 from raft.storage.ring import Compacted
 from raft.wire.messages import APPEND, COMMIT, ENTRIES_BYTES, SNAPSHOT
 
 # Members without a vote get what is committed, a few at a time, so that thirty of them are no
-# burden for a leader, and their answers no flood; and heartbeats more seldom (OTHERS_BEATS).
-OTHERS_AT_ONCE = 4
+# burden for a leader, and their answers no flood; and heartbeats more seldom (upkeep.py).
 OTHERS_PACE_MS = 10
-SILENT_BEATS = 3  # of those without an answer, and they become more seldom still:
-DEAD_BEATS = 32
 
 # While commands come one upon the other, the news of a commit waits so long for the next append to
 # ride on: as many commands must have come within that time of a commit before.
@@ -160,37 +157,6 @@ class Sending(Reads):
         except Compacted:
             peer.install(self.log.snapshot())
             return self._send_snapshot(peer, number, must)
-
-    def _send_to_others(self):
-        """Send to some of those without a vote what is committed, or their heartbeat."""
-        others = self._others
-        count = len(others)
-        beat_ms = self.core.heartbeat_ms * OTHERS_BEATS
-        left = OTHERS_AT_ONCE
-        number = self.round + 1
-        commit = self.core.commit
-        self._first = None
-        for _ in range(count):
-            if not left:
-                self._first = None
-                self.others_wait = True
-                return
-            self._turn = (self._turn + 1) % count
-            peer = self.peers[others[self._turn]]
-            is_silent = peer.silent >= beat_ms * SILENT_BEATS
-            must = self._since(peer.sent_at) >= (
-                self.core.heartbeat_ms * DEAD_BEATS if is_silent else beat_ms
-            )
-            news = peer.told < commit and peer.state == REPLICATE
-            if not (must or news) and not (peer.next <= commit and peer.may_send()):
-                continue
-            if self._send_to_who_is_behind(peer, number, must, news):
-                self.round = number
-                peer.told = commit
-                peer.sent_at = self.clock
-                left -= 1
-        self._first = None
-        self.others_wait = False
 
     def _send_snapshot(self, peer, number, must):
         """Pieces of it, and heartbeats."""

@@ -4,7 +4,7 @@
 and leading (leader.py).
 """
 
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP
+from raft.interpreter import SMALL_HEAP
 from raft.members import Members
 from raft.wire.messages import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
 
@@ -78,6 +78,7 @@ class State:
     # Not 0 while the node has dropped its state (overfull.py): the sectors that it keeps for a
     # snapshot of its own, and that one from its leader may take instead.
     overfull_sectors = 0
+    admit = None  # or called with the data of each command before it is proposed; raises Refused
 
     def __init__(
         self, node, founders, log, term, vote, draw, heartbeat_ms=HEARTBEAT_MS,
@@ -95,8 +96,6 @@ class State:
         self.commit = log.snapshot().index
         self.doubt = doubt
         self.is_out = False  # it is no member any more, says its own log or one who is
-        if HAS_PSRAM:
-            self.admission = None  # or an admission.Admission
         self.alarm = None  # (peer, its commit index): it claims what can't be
         self.heartbeat_ms = heartbeat_ms
         self.election_low, self.election_high = election_ms

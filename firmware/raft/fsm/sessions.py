@@ -7,6 +7,9 @@ What a client sends, little endian:
     4       4     number of the command within its session: 1, 2, 3, ... one at a time
     8       n     the state machine's part (machines.py); empty with session 0: open a session
 
+Clients over the network know a session by another id, which depends on the cluster's epoch; the
+leader translates it (service.py).
+
 A program on a board draws the number of the command that opens one: by that it finds out which its
 own is (client.py).
 
@@ -63,6 +66,11 @@ OPEN = command(0, 0, b"")
 # The head of a leader's own command, which has no session and may be applied twice (reaper.py). No
 # log reaches that index, and no leader takes the number 0 from a client.
 BY_LEADER = b"\xff\xff\xff\x3f\0\0\0\0"
+# A payload that names no machine. It changes nothing in any version, and its result is BROKEN.
+NO_EFFECT = b"\xff"
+# A new leader goes on from the last time in the log. So while a key or a lock has a deadline, a
+# leader logs the time at least this often.
+CHECKPOINT_S = 60
 
 
 def entry(stamp, command, session_s=SESSION_S, credential=0):
@@ -178,8 +186,13 @@ class Sessions:
         return number > 0 and self.machine.is_valid(payload)
 
     def room_for(self, command):
-        """Whether the machine has room for the well-formed `command` of a client."""
-        return command == OPEN or self.machine.room_for(memoryview(command)[HEADER_BYTES:])
+        """Whether `command` (a memoryview) may be logged: it has no effect on the machine, is the
+        leader's own, or is well-formed and has room."""
+        session, number = struct.unpack_from("<II", command, 0)
+        payload = command[HEADER_BYTES:]
+        if not (session and number and payload) or payload == NO_EFFECT:
+            return True
+        return self.machine.is_valid(payload) and self.machine.room_for(payload)
 
     def opened_by(self, command):
         """The number of the credential that has opened a command's session; None: not known."""

@@ -11,7 +11,8 @@ from raft.fsm.changes import Changes
 from raft.fsm.listing import keys_answer, keys_query
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import KeyValue
-from raft.requests import ClusterError
+from raft.remote.connection import FIRST_WAIT_MS
+from raft.requests import ANY_EPOCH, ClusterError, NotCommitted, Unknown
 from raft.wire import messages
 
 TIMEOUT_MS = 5000
@@ -27,18 +28,21 @@ class Cache:
     """store: the keys. index: the entry of the log that they are as of; 0 until they are loaded.
 
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
+    logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
     """
 
     def __init__(self, connection, max_bytes: int, turn: int) -> None:
         self.store = KeyValue(max_bytes)
         self.changes = Changes(HISTORY_BYTES)
-        self.index = 0
+        self.index = self.logs = 0
         self.is_current = False  # whether it has all prefixes, and has missed no change
         self._connection = connection
         self._prefixes: list = []
         self._common = b""
         self._turn = turn
-        self._has_run = False
+        self._has_failed = False
+        self._epoch = ANY_EPOCH
+        self._old_node = 0  # has refused a watch with an epoch
 
     def follow(self, prefix: bytes) -> None:
         """Also keep the keys that begin with that."""
@@ -54,35 +58,45 @@ class Cache:
         return any([key.startswith(prefix) for prefix in self._prefixes])
 
     async def catch_up(self) -> None:
-        """Wait until the cache has all that is committed now, or until that takes too long."""
+        """Wait until the cache has a write that was just acknowledged. Raises Unknown."""
         began = ticks_ms()
         try:
-            index = await self._leaders_index()
+            index, epoch = await self._leaders_position()
+            while not self._has_failed:
+                is_same_log = epoch == self._epoch or not (any(epoch) and any(self._epoch))
+                if self.is_current and is_same_log and self.index >= index:
+                    return
+                if ticks_diff(ticks_ms(), began) >= TIMEOUT_MS:
+                    raise ClusterError
+                await sleep_ms(POLL_MS)
         except ClusterError:
-            return
-        while self.index < index and ticks_diff(ticks_ms(), began) < TIMEOUT_MS:
-            await sleep_ms(POLL_MS)
+            raise Unknown("the write has happened, but this board's copy may still lack it")
 
     async def run(self) -> None:
         """Raises RuntimeError if the keys don't fit."""
-        if self._has_run:
+        if self._has_failed:
             await sleep_ms(FULL_MS)
-        self._has_run = True
-        await self._connection.find(FIND_MS, True)
-        while True:
-            if not self._prefixes:
-                await sleep_ms(FIND_MS)
-                continue
-            try:
-                await self._load()
-                while self.is_current:
-                    self.index = await self._watch(self.store, self.index)
-            except ClusterError:
-                await sleep_ms(RETRY_MS)
+        self._has_failed = False
+        try:
+            await self._connection.find(FIND_MS, True)
+            while True:
+                await self._keep_current()
+        finally:
+            self._has_failed = True
+
+    async def _keep_current(self) -> None:
+        if not self._prefixes:
+            return await sleep_ms(FIND_MS)
+        try:
+            await self._load()
+            while self.is_current:
+                self.index = await self._watch(self.store, self.index)
+        except ClusterError:
+            self.is_current = False
+            await sleep_ms(RETRY_MS)
 
     async def _load(self) -> None:
         """Read all keys. The app sees the old ones until the new ones are consistent."""
-        self.is_current = False
         prefixes = len(self._prefixes)
         store = KeyValue(self.store.max_bytes)
         index = await self._watch(store, None)
@@ -93,13 +107,23 @@ class Cache:
                 for after in keys:
                     value = requests.get_answer(await self._query(requests.get_query(after)))
                     _keep(store, after, value)
-        end = await self._leaders_index()
+        end, epoch = await self._leaders_position()
         while index < end:
             index = await self._watch(store, index)
+        if any(epoch) and epoch != self._epoch:
+            self._adopt(epoch)
+            raise ClusterError  # the keys may be of two logs
         store.on_change = self.changes.add
         self.changes.reset(index)
+        self.logs += index < self.index  # nodes of earlier versions tell no epoch
         self.store, self.index = store, index
         self.is_current = prefixes == len(self._prefixes)
+
+    def _adopt(self, epoch: bytes) -> None:
+        """epoch: of a node's reply; empty or zeros if the node knows none."""
+        if any(epoch):
+            self.logs += any(self._epoch) and epoch != self._epoch
+            self._epoch = epoch
 
     async def _watch(self, store, after) -> int:
         """Apply the next changes behind that index; the index that `store` is then as of.
@@ -109,14 +133,17 @@ class Cache:
         emptied log.
         """
         connection = self._connection
-        request = requests.watch(after, self._common)
-        for _ in range(2 * len(connection.addresses) + 2):
+        for _ in range(3 * len(connection.addresses) + 2):
             nodes = sorted(connection.addresses)
-            reply = None
-            if nodes:
-                node = nodes[self._turn % len(nodes)]
+            node, reply = nodes and nodes[self._turn % len(nodes)], None
+            epoch = b"" if node == self._old_node else self._epoch
+            if node:
+                request = requests.watch(after, self._common, epoch)
                 reply = await connection.ask(node, messages.WATCH, request, ANSWER_MS, POLL_MS)
             status, result = reply or (None, b"")
+            if epoch and status in (messages.OK, messages.GONE):
+                self._adopt(result[-len(epoch) :])
+                result = result[: -len(epoch)]
             if status == messages.OK:
                 index, changes = requests.watch_answer(result)
                 for changed_at, key, value in changes:
@@ -126,18 +153,35 @@ class Cache:
                 return index
             if status == messages.GONE:
                 break
-            if status != messages.STALE:
+            if status == messages.BAD and epoch:
+                self._old_node = node
+            elif status != messages.STALE:
                 await connection.find(FIND_MS, True)
                 self._turn += 1
+                self._old_node = 0  # it may have been upgraded
         raise ClusterError()
 
     async def _query(self, query: bytes) -> bytes:
         return await self._connection.query(query, TIMEOUT_MS)
 
-    async def _leaders_index(self) -> int:
-        request = requests.watch(None)
-        reply = await self._connection.call(messages.WATCH, request, ticks_ms(), TIMEOUT_MS)
-        return struct.unpack("<I", reply)[0]
+    async def _leaders_position(self) -> tuple:
+        """(index, epoch or empty), no earlier than any reply that the connection has had."""
+        began = ticks_ms()
+        reply = await self._ask_position(began)
+        if ticks_diff(ticks_ms(), began) >= FIRST_WAIT_MS:
+            # Another node may have replied. After a read, it has applied all that is committed.
+            await self._query(requests.get_query(b"?"))
+            reply = await self._ask_position(began)
+        return struct.unpack_from("<I", reply)[0], reply[4:]
+
+    async def _ask_position(self, began) -> bytes:
+        call = self._connection.call
+        try:
+            return await call(
+                messages.WATCH, requests.watch(None, b"", ANY_EPOCH), began, TIMEOUT_MS
+            )
+        except NotCommitted:  # the leader may run an earlier version
+            return await call(messages.WATCH, requests.watch(None), began, TIMEOUT_MS)
 
 
 def _keep(store, key: bytes, value) -> None:

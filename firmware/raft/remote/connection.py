@@ -46,7 +46,8 @@ class Connection:
         credential = Credential(own["key_number"], own["number"], own["role"], secret)
         self.buffer = messages.take_buffer()
         self._caller = Caller([credential], draw, config.get("secrecy", False), self.buffer)
-        self._places = {(node["host"], node["client_port"]) for node in config["nodes"].values()}
+        places = {(node["host"], node["client_port"]) for node in config["nodes"].values()}
+        self._places = sorted(places)  # a set's order differs from run to run
         self._pause = pause
         self.leader = 0
         self.addresses: dict = {}

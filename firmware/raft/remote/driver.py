@@ -4,8 +4,10 @@ import asyncio
 
 from raft import interpreter
 from raft.consensus.state import FOLLOWER
+from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
+from raft.kv import DELETE
 from raft.remote.connection import Connection
 from raft.server.events import Events
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER
@@ -13,6 +15,7 @@ from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events
 AGENT_MS = 90000  # without a word from raftctl, until the code that answers it is unloaded
+SECONDS_BYTES = 4  # as in fsm/expiry.py, which a client board lacks
 MAX_COMMAND = MAX_DATA - STAMP_BYTES - HEADER_BYTES
 
 
@@ -126,9 +129,13 @@ class Driver:
             return await self.connection.query(payload, timeout_ms)
         result = await self.connection.command(payload, timeout_ms)
         # As on a node, the local copy has a write when that returns (see kv.py for the bytes).
-        is_change = len(payload) > 3 and not payload[0] and result != b"\0"
-        if is_change and self.cache and self.cache.has(payload[3 : 3 + payload[2]]):
-            await self.cache.catch_up()
+        if payload.startswith(EXPIRING):
+            payload = b"\0" + payload[len(EXPIRING) + SECONDS_BYTES :]
+        cache = self.cache
+        if cache and len(payload) > 3 and not payload[0] and cache.has(payload[3 : 3 + payload[2]]):
+            # A deletion may find nothing, because an earlier one of unknown outcome has worked.
+            if result != b"\0" or payload[1] == DELETE and cache.store.record(payload[2:]):
+                await cache.catch_up()
         return result
 
     def is_wanted(self, ms: int) -> bool:

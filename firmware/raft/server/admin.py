@@ -46,6 +46,10 @@ def serve(service, core, client, order):
         return service.reply(client, BUSY)
     except Refused as e:
         return service.refuse(client, e)
+    if order[0] == RECOVER and service.node.sessions.machine.default is service.node.own_kv:
+        from raft.server.publisher import renew_epoch
+
+        renew_epoch(service.node)
     if core.leading and core.leading.successor:
         service.hold(client, False)
     elif index <= service.node.applied:
@@ -81,6 +85,8 @@ def execute(core, order):
         raise Senseless
     node = rest[0]
     if op == TRANSFER:
+        if node in core.peers and core.peers[node].is_overfull:
+            raise Refused("node %d is overfull, and can't lead: see `raftctl status`" % node)
         if node != core.node:
             core.transfer(node)
         return 0

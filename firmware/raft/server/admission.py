@@ -8,9 +8,9 @@ from raft.consensus.state import SMALL_UNCOMMITTED_BYTES, UNCOMMITTED_BYTES
 from raft.fsm.expiry import growth
 from raft.fsm.machines import EXPIRING, NO_NAME
 from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, SMALL_SESSIONS, STAMP_BYTES
-from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES
+from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES, SLACK_BYTES
 from raft.refusals import Busy
-from raft.server.capacity import OVERFULL, SLACK_BYTES, SMALL
+from raft.server.capacity import OVERFULL, SMALL
 from raft.wire.messages import COMMAND, MAX_DATA
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES
@@ -65,8 +65,8 @@ class Admission:
         node = self._node
         core, kv = node.core, node.own_kv
         log = core.log
-        if not core.leading or core.leading.successor:
-            return  # `propose` says so
+        if len(data) <= _PAYLOAD:
+            return  # an announcement
         if self._has_small and log.last - core.commit >= SMALL_UNCOMMITTED:
             raise Busy("%d entries wait for commit: try again" % SMALL_UNCOMMITTED)
         if node.applied == log.last or node.sessions.machine.default is not kv:

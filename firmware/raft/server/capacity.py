@@ -1,18 +1,19 @@
 """The cluster's capacity: that of its smallest member. Loaded when it may have changed.
 
 Each member announces its room in the log, as a command without a session and without a payload.
-Earlier versions replicate that, and skip it. Behind the stamp (sessions.py), little endian:
+The first versions replicate that, and skip it. Behind the stamp (sessions.py), little endian:
 
     offset  size  what
     0       2     nonce: a leader drops a command that is among its newest entries already
-    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY
+    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY, KNOWS_EPOCH
     3       1     255: no session has such a number
     4       1     the member's id
     5       3     its room for keys and values, in KB
 
-The latest announcement of each member is kept in the key-value store under the empty key, which no
-client can name: so it is in snapshots too, even in those of earlier versions. A member that doesn't
-find its own there announces it again.
+Flags, id and room are a record of the cluster's *table*, which has the latest one of each member,
+and the cluster's epoch under the id 0. It is kept in the key-value store under the empty key, which
+no client can name: so it is in snapshots too, even in those of earlier versions. A member that
+doesn't find its own record there announces it again, and leaders repair the rest (publisher.py).
 
 The limit only decides what a leader proposes. What is committed is applied whatever the limit is.
 """
@@ -21,18 +22,21 @@ import gc
 
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
-from raft.kv import SLACK_BYTES
+from raft.kv import SLACK_BYTES, TABLE
+from raft.server.service import IS_LEGACY
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.messages import COMMAND, RESCUE
+from raft.wire.seal import UNMARKED_BELOW
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
 KNOWS_EXPIRY = 4  # it can apply keys that expire (fsm/expiry.py)
-OWN_FLAGS = KNOWS_EXPIRY | SMALL * SMALL_HEAP
+KNOWS_EPOCH = 8  # it translates session ids (service.py)
+OWN_FLAGS = KNOWS_EXPIRY | KNOWS_EPOCH | SMALL * SMALL_HEAP
 
 RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
-HEAD = b"\0"  # the empty key
+EPOCH_ID = 0
 
 STEP_BYTES = 512  # beyond SLACK_BYTES: the growth between two checks whether the state still fits
 
@@ -49,10 +53,10 @@ def announcement(nonce: int, flags: int, member: int, room: int) -> bytes:
 
 def announce(node, flags: int) -> None:
     """Hand the node's own announcement to whoever leads."""
-    flags |= OWN_FLAGS
+    own_flags, room = _own(node)
     core = node.core
     entries = [
-        (core.term, COMMAND, announcement(node.draw(0, 65535), flags, node.id, node.own_max_bytes))
+        (core.term, COMMAND, announcement(node.draw(0, 65535), flags | own_flags, node.id, room))
     ]
     # Not by `Core.submit`, which the linker leaves out of most boards' heaps.
     if core.leading:
@@ -61,13 +65,51 @@ def announce(node, flags: int) -> None:
         core.new(core.after, RESCUE, core.leader).entries = entries
 
 
-def announced(kv) -> dict:
-    """By id, (flags, room in bytes) of all nodes that have announced them."""
-    table = kv.get(HEAD) or b""
+def _own(node) -> tuple:
+    """(flags, room in bytes) that the node may announce.
+
+    A version on trial may be rolled back, so it promises no more than the one before has.
+    """
+    room = node.own_max_bytes >> 10 << 10
+    if "trial" not in node.about:
+        return OWN_FLAGS, room
+    flags, before = announced(node.own_kv.get(TABLE)).get(node.id, (0, room))
+    return OWN_FLAGS & (flags | SMALL), min(room, before)
+
+
+def announced(table) -> dict:
+    """By id, (flags, room in bytes) of all nodes in the table (bytes or None)."""
     found = {}
-    for at in range(0, len(table), RECORD_BYTES):
-        found[table[at + 1]] = table[at], int.from_bytes(table[at + 2 : at + 5], "little") << 10
+    for at in range(0, len(table or b""), RECORD_BYTES):
+        if table[at + 1] != EPOCH_ID:
+            found[table[at + 1]] = table[at], int.from_bytes(table[at + 2 : at + 5], "little") << 10
     return found
+
+
+def epoch_in(table) -> bytes:
+    """Empty if the table (bytes or None) has none."""
+    for at in range(0, len(table or b""), RECORD_BYTES):
+        if table[at + 1] == EPOCH_ID:
+            return table[at : at + 1] + table[at + 2 : at + 5]
+    return b""
+
+
+def with_record(table, record: bytes) -> bytes:
+    """The table (bytes or None) with that record in place of an older one of the same id."""
+    epoch = others = b""
+    for at in range(0, len(table or b""), RECORD_BYTES):
+        if table[at + 1] == record[1]:
+            continue
+        if table[at + 1] == EPOCH_ID:
+            epoch = table[at : at + RECORD_BYTES]
+        else:
+            others += table[at : at + RECORD_BYTES]
+    return epoch + others[RECORD_BYTES * (1 - MAX_RECORDS) :] + record
+
+
+def record_in(data: bytes) -> bytes:
+    """The record that a command's data announces; empty if it is no announcement."""
+    return data[6:7] + data[8:] if len(data) == ANNOUNCEMENT_BYTES and data[7] == 255 else b""
 
 
 # In short functions: a heap that is nearly full may have no piece for a long one.
@@ -82,6 +124,8 @@ def review(node, data) -> bool:
     # Another machine in the place of the store has a limit of its own.
     if node.sessions.machine.default is node.own_kv:
         node.review_in = _review(node, data)
+    else:
+        node.published = node.core.term
     node.review_above = max(node.own_max_bytes + SLACK_BYTES, node.own_kv.used + STEP_BYTES)
     if SMALL_HEAP and node.review_in != EACH_TICK:
         unload("raft.server", "overfull")
@@ -100,27 +144,67 @@ def _review(node, data) -> int:
 
             wait(node, lambda: announce(node, OVERFULL))
         return EACH_TICK if node.relief else SOON
-    rooms = announced(node.own_kv)
+    rooms = announced(node.own_kv.get(TABLE))
     _set_limit(node, rooms)
+    _set_epoch(node)
     due = _announce_own(node, rooms, data is None)
     if HAS_PSRAM:
-        is_waiting = node.core.admission.adapt(rooms)
+        is_waiting = node.admission.adapt(rooms)
         due = due or is_waiting * LATER
-    return _help_others(node, rooms, data is None, is_news) or due
+    due = _help_others(node, rooms, data is None, is_news) or due
+    return _publish(node, data is None) or due
+
+
+def _publish(node, is_tick: bool) -> int:
+    core = node.core
+    if not core.leading or node.published == core.term:
+        return 0
+    if not is_tick or node.applied < core.leading.own_term_from:
+        return EACH_TICK
+    from raft.server.publisher import publish
+
+    is_done = publish(node)
+    if SMALL_HEAP:
+        unload("raft.server", "publisher")
+    return 0 if is_done else SOON
+
+
+def _set_epoch(node) -> None:
+    core, epoch = node.core, epoch_in(node.own_kv.get(TABLE))
+    if core.leading and core.term == node.recovered_in:
+        if node.applied <= core.leading.own_term_from:
+            epoch = b""  # the new one is in the next entry (admin.py)
+    if node.changes and node.epoch and epoch and epoch != node.epoch:
+        node.changes.reset(node.applied)  # a watch may have seen changes that `recover` has lost
+    node.epoch = epoch
+    node.is_mixed = node.is_mixed and bool(epoch and epoch[3] & IS_LEGACY)
 
 
 def _set_limit(node, rooms: dict) -> None:
     kv = node.own_kv
     kv.max_bytes, node.smallest, kv.outdated = node.own_max_bytes, node.id, 0
+    node.is_mixed = False
     for member in node.core.members.ids:
-        if member != node.id and not (member in rooms and rooms[member][0] & KNOWS_EXPIRY):
+        # Also the own record counts: on trial it says less than this version can do.
+        flags, room = rooms.get(member) or (_own(node)[0] * (member == node.id), kv.max_bytes)
+        if flags & KNOWS_EPOCH and is_earlier_version(node, member):
+            flags = 0  # it was downgraded
+        if not flags & KNOWS_EXPIRY:
             kv.outdated = member
-        if member in rooms and member != node.id and rooms[member][1] < kv.max_bytes:
-            kv.max_bytes, node.smallest = rooms[member][1], member
+        if not flags & KNOWS_EPOCH:
+            node.is_mixed = True
+        if room < kv.max_bytes:
+            kv.max_bytes, node.smallest = room, member
+
+
+def is_earlier_version(node, member: int) -> bool:
+    """Whether the member has shown, when it was last met, that it doesn't know epochs."""
+    session = node.seal.sessions.get(member)
+    return bool(session) and session.incarnation[-1] < UNMARKED_BELOW
 
 
 def _announce_own(node, rooms: dict, is_tick: bool) -> int:
-    if rooms.get(node.id) == (OWN_FLAGS, node.own_max_bytes >> 10 << 10):
+    if rooms.get(node.id) == _own(node):
         return 0
     if not is_tick:
         return SOON
@@ -134,6 +218,9 @@ def _help_others(node, rooms: dict, is_tick: bool, is_news: bool) -> int:
     for member in node.core.members.ids:
         if member in rooms and member != node.id and rooms[member][0] & OVERFULL:
             limits[member] = rooms[member][1] + SLACK_BYTES
+    for peer in node.core.peers.values():
+        if peer.is_overfull != (peer.node in limits):  # else the class attribute saves heap
+            peer.is_overfull = not peer.is_overfull
     if limits and node.core.leading:
         from raft.server.overfull import relieve
 
@@ -146,6 +233,7 @@ def _drop_state(node) -> None:
     used = node.own_kv.used or node.review_above
     node.sessions.reset()
     node.core.overfull_sectors = node.store.snapshot_sectors
+    node.core.delay_ms = node.core.election_high  # others campaign first
     node.compaction.restored = False
     node.applied = node.own_kv.max_bytes = 0
     node.relief = None
@@ -154,15 +242,10 @@ def _drop_state(node) -> None:
 
 def apply(kv, data: bytes) -> bool:
     """Keep the announcement in an entry's data; whether it is one."""
-    if len(data) != ANNOUNCEMENT_BYTES or data[7] != 255:
-        return False
-    old = kv.get(HEAD) or b""
-    table = b""
-    for at in range(0, len(old), RECORD_BYTES):
-        if old[at + 1] != data[8]:
-            table += old[at : at + RECORD_BYTES]
-    kv.restore(HEAD + table[RECORD_BYTES * (1 - MAX_RECORDS) :] + data[6:7] + data[8:])
-    return True
+    record = record_in(data)
+    if record:
+        kv.restore(TABLE + with_record(kv.get(TABLE), record))
+    return bool(record)
 
 
 def _holds(node) -> bool:

@@ -14,6 +14,7 @@ def hand_over(node, task: str) -> bool:
     fit = [peer for peer in members.voters if peer in core.peers and core.peers[peer].is_fit()]
     if not core.leading or len(fit) < members.quorum:
         return False
+    fit = [peer for peer in fit if not core.peers[peer].is_overfull]
     fit = [peer for peer in fit if members.priority(peer) >= members.priority(node.id)]
     if not fit:
         return False

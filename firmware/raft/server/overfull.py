@@ -10,17 +10,20 @@ Loaded only while there is such a node; capacity.py finds that out.
 from raft.refusals import Refused
 from raft.wire.messages import MAX_PIECE, SNAPSHOT
 
+OFFER_TICKS = 30
+
 
 class Waiting:
     """An overfull node.
 
-    Both of its pauses double without end: it can't compact its log, so it must add little to it,
-    even if all nodes are overfull and hand leadership round.
+    It can't compact its log, so it must add little to it: the pause between its announcements
+    doubles without end. If it is elected, it offers leadership to each voter in turn. Those that
+    are overfull too ignore that, which costs no entry.
     """
 
     def __init__(self) -> None:
-        self._ticks = self._led = 0
-        self._announce_at = self._hand_over_at = 2
+        self._ticks = self._led = self._offers = 0
+        self._announce_at = 2
 
     def tick(self, node, announce) -> None:
         self._ticks += 1
@@ -28,14 +31,16 @@ class Waiting:
             self._announce_at *= 2
             announce()
         leading = node.core.leading
-        if leading and not leading.successor:
+        if not leading:
+            self._led = 0
+        elif not leading.successor:
             self._led += 1
             fit = [peer.node for peer in leading.peers.values() if peer.votes and peer.is_fit()]
-            if fit and self._led >= self._hand_over_at:
-                self._hand_over_at *= 2
+            # After a whole round it pauses, since an offer keeps announcements out of the log.
+            if fit and (self._led <= len(fit) or self._led % OFFER_TICKS == 0):
+                self._offers += 1
                 try:
-                    # At random: without a state it doesn't know which of them are overfull too.
-                    leading.transfer(sorted(fit)[node.draw(0, len(fit) - 1)])
+                    leading.transfer(sorted(fit)[self._offers % len(fit)])
                 except Refused:
                     return
 

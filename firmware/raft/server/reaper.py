@@ -7,16 +7,13 @@ checks the deadline again when it is applied: a renewal may have been logged bef
 import struct
 
 from raft.fsm.machines import EXPIRING
-from raft.fsm.sessions import BY_LEADER
+from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S
 from raft.interpreter import SMALL_HEAP, unload
 from raft.kv import DELETE
 from raft.refusals import Refused
 from raft.wire.messages import COMMAND
 
 BATCH = 4 if SMALL_HEAP else 64  # deletions that are proposed at a time
-# A new leader goes on from the last time in the log. Without an entry now and then, a quiet cluster
-# with frequent elections would never reach a deadline.
-CHECKPOINT_S = 60
 IDLE_TICKS = 300  # without a deadline; then a small heap gets its memory back
 
 _REMOVAL = BY_LEADER + EXPIRING + bytes((0, 0, 0, 0, DELETE))

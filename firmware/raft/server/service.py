@@ -4,8 +4,9 @@ import gc
 import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
-from raft.fsm.sessions import OPEN, OPENED_BYTES, SESSION_S, entry
-from raft.interpreter import SMALL_HEAP, ticks_diff, unload
+from raft.fsm.sessions import HEADER_BYTES, OPEN, SESSION_S, STAMP_BYTES, entry
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, unload
+from raft.refusals import Full
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 
@@ -16,10 +17,15 @@ POLLED_MS = 15000  # after a status: for so long its code stays in a small heap
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
 UPDATE = b"\6"  # how an order begins that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
+# Of the request by which a node opens a session for its app (opening.py). Other clients start at a
+# random number.
+NODES_REQUEST = 1
+IS_LEGACY = 0x40  # in an epoch's last byte: see publisher.py
 
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
     Busy: messages.BUSY,
+    Full: messages.STATE_FULL,
     TooLong: messages.BAD,
     Refused: messages.REFUSED,
 }
@@ -116,12 +122,7 @@ class Service:
             gc.collect()  # there is room for this, but not beside garbage
         from raft.server import status
 
-        if kind == messages.STATUS:
-            frame = self._gate.frame(messages.REPLY_BYTES + messages.MAX_REPLY)
-            answer = status.packed(status.status(node), frame[messages.REPLY_BYTES :])
-        else:
-            answer = status.members(self._core)
-        self.reply(client, messages.OK, answer)
+        self.reply(client, messages.OK, status.result_for(node, kind))
         node.pass_time()
         self._told = (node.now, client[1]) + recent
 
@@ -144,14 +145,32 @@ class Service:
     def _answer_write(self, index, term, result):
         proposed_in, client = self.writes.pop(index)
         del self._clients[client]
-        if proposed_in == term:
-            if len(result) == OPENED_BYTES and client[2]:
-                channel = self._gate.channel(client[2])
-                if channel:
-                    channel.asked, channel.opened = client[1], index
-            self.reply(client, messages.OK, result)
-        else:
+        if proposed_in != term:
             self.reply(client, messages.LOST)
+        elif self._machine.is_alive(index):  # this entry has opened a session
+            channel = self._gate.channel(client[2])
+            if channel:
+                channel.asked, channel.opened = client[1], index
+            self._reply_opened(client, index)
+        else:
+            self.reply(client, messages.OK, result)
+
+    def _reply_opened(self, client, session: int) -> None:
+        result = self._machine.opened(session)
+        if client[1] != NODES_REQUEST and not self.node.is_mixed:
+            result = result[:1] + self._translated(result[1:])
+        self.reply(client, messages.OK, result)
+
+    def _translated(self, data: bytes) -> bytes:
+        """XOR the session id with which `data` begins with the epoch, in either direction.
+
+        In the state a session's id is a log index, which the next cluster will use again. An id
+        from another epoch becomes that of no session, so its client is told that it has expired.
+        """
+        result = bytearray(data)
+        for i in range(4):
+            result[i] ^= self.node.epoch[i]
+        return bytes(result)
 
     def confirmed(self, reads):
         """These (token, index) may be answered once `index` is applied."""
@@ -228,25 +247,32 @@ class Service:
             return self.reply(client, messages.NOT_LEADER)
         if not self._machine.is_valid(data):
             return self.reply(client, messages.BAD)
+        node, head = self.node, data[:HEADER_BYTES]
+        # Epoch and free room are known once all earlier terms are applied.
+        is_behind = node.applied < self._core.leading.own_term_from
+        if not node.epoch or is_behind and self._machine.machine.default is node.own_kv:
+            return self.hold(client, data)
         if data == OPEN:
             channel = self._gate.channel(client[2])
             # Or else a client that has to wait, and so asks again, would open one with each copy.
             if channel and channel.asked == client[1]:
-                return self.reply(client, messages.OK, self._machine.opened(channel.opened))
+                return self._reply_opened(client, channel.opened)
+        elif head[:4] == node.epoch:
+            return self.reply(client, messages.BAD)  # it would become the session 0
+        elif head[3] & 0x80 or not node.epoch[3] & IS_LEGACY:
+            head = self._translated(head)
         number = client[2][0].number  # of the credential
-        if self._machine.opened_by(data) not in (None, number):
+        if self._machine.opened_by(head) not in (None, number):
             return self.refuse(client, Refused("another client has opened this session"))
-        result = self._machine.known_result(data)
+        result = self._machine.known_result(head)
         if result is not None:
             return self.reply(client, messages.OK, result)
         try:
-            if not self._machine.room_for(data):
-                return self.reply(client, messages.STATE_FULL)
             now = self._core.leading.stamp()
             life = self._machine.life(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(client, messages.BUSY)
-            stamped = entry(now, data, life, number)
+            stamped = entry(now, head, life, number) + memoryview(data)[HEADER_BYTES:]
             self._has_begun = True
             index = self._core.propose(messages.COMMAND, stamped)
         except HandingOver:
@@ -254,6 +280,13 @@ class Service:
         except Refused as e:
             return self.refuse(client, e)
         self.wait_for(index, client)
+
+    def admit(self, data: bytes) -> None:
+        """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
+        if not self._machine.room_for(memoryview(data)[STAMP_BYTES:]):
+            raise Full
+        if HAS_PSRAM:
+            self.node.admission.check(data)
 
     def refuse(self, client, error):
         status, why = _STATUS[type(error)], b""

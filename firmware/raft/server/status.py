@@ -5,12 +5,20 @@ import struct
 
 from raft import interpreter
 from raft.members import DEAD, LEARNER, STANDBY
+from raft.wire.messages import MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # `stat` events have these too.
 SPARABLE = "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel"
+
+
+def result_for(node, kind: int):
+    """Of a STATUS or MEMBERS request. A status lies in the buffer that its reply is sent from."""
+    if kind != STATUS:
+        return members(node.core)
+    return packed(status(node), node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:])
 
 
 def status(node):

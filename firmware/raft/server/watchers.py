@@ -2,6 +2,7 @@
 
     asked     u32 after: the index up to which the client knows all changes; 2^30 - 1: from now on
               u8 length, prefix of the keys
+              optionally the epoch of that index (publisher.py), or four zeros
     answered  u32 upto: so far the client knows all changes now, and may ask for what is behind it
               per change, in order: u32 index, u8 1 put or 2 removed, u8 length of the key,
               u16 length of the value, key, value
@@ -13,11 +14,17 @@ answer it may be told
     GONE        u32: only changes behind that index are known. Read the keys, and go on from there
     NOT_LEADER  ask another node: this one hears no leader, and would have nothing to tell
     BUSY        ask another node, or later: others came after
+
+If the request has an epoch, OK and GONE end with the epoch of their index. An index of another
+epoch is answered with GONE. So is one that the cluster has never reached, which protects most
+watches of clients that know no epochs.
 """
 
 import struct
 
+from raft.fsm.machines import NO_NAME
 from raft.interpreter import SMALL_HEAP, ticks_diff
+from raft.kv import GET
 from raft.wire import messages
 from raft.wire.access import OWNER
 
@@ -29,6 +36,8 @@ MAX_ANSWER = 1200  # bytes; a change has up to 1,096
 
 PUT = 1
 REMOVED = 2
+EPOCH_BYTES = 4
+_ANY_READ = bytes((messages.ANY, NO_NAME, GET, 0))
 
 
 class Watching:
@@ -37,26 +46,34 @@ class Watching:
     def __init__(self, node, reply):
         self._node = node
         self._reply = reply
-        self._polls = []  # [client, after, prefix, since when], the oldest first
+        # [client, after, prefix, since when, epoch, replies to a read], the oldest first
+        self._polls = []
         self._looked = 0  # the index of the last entry that was looked at
 
     def ask(self, client, question):
         """A client asks."""
-        if len(question) < 5 or len(question) != 5 + question[4]:
+        if len(question) < 5 or len(question) - 5 - question[4] not in (0, EPOCH_BYTES):
             return self._reply(client, messages.BAD)
+        node, end = self._node, 5 + question[4]
         after = struct.unpack_from("<I", question)[0]
+        asked = [client, after, question[5:end], node.now, question[end:], []]
         if after == messages.MAX_NUMBER:
-            return self._reply(client, messages.OK, struct.pack("<I", self._node.applied))
+            return self._tell(asked, messages.OK, struct.pack("<I", node.applied))
         for poll in self._polls:
             if poll[0] == client:
                 return  # a copy
             if poll[0][0] == client[0]:
                 self._polls.remove(poll)  # it has given that one up
                 break
-        poll = [client, after, question[5:], self._node.now]
-        if not self._answer(poll):
-            self._make_room(_credential(poll))
-            self._polls.append(poll)
+        if not self._answer(asked):
+            self._make_room(_credential(asked))
+            self._polls.append(asked)
+            if after > node.core.log.last and node.compaction.restored:
+                # This node lags, or the cluster never had that index: a linearizable read tells.
+                node.service.read((asked[5], id(asked[5]), None), _ANY_READ)
+
+    def _tell(self, poll, status: int, result) -> None:
+        self._reply(poll[0], status, result + (poll[4] and self._node.epoch or poll[4]))
 
     def _make_room(self, credential):
         """One more of that credential is to wait."""
@@ -79,27 +96,34 @@ class Watching:
     def tick(self):
         """Time has gone by: answer who has waited long enough."""
         now = self._node.now
+        for poll in self._polls:
+            if poll[5] and self._answer(poll):
+                self._polls.remove(poll)
         while self._polls and ticks_diff(now, self._polls[0][3]) >= WATCH_MS:
-            client, after, _, _ = self._polls.pop(0)
-            if self._node.age_ms() >= DEAF_MS:
-                self._reply(client, messages.NOT_LEADER)
-            else:
-                self._reply(client, messages.OK, struct.pack("<I", after))
+            poll = self._polls.pop(0)
+            if self._node.age_ms() >= DEAF_MS or not self._node.compaction.restored:
+                self._reply(poll[0], messages.NOT_LEADER)
+            elif not self._answer(poll):
+                self._tell(poll, messages.OK, struct.pack("<I", poll[1]))
 
     def _answer(self, poll):
         """Whether there is something to tell, and it was told."""
         node = self._node
-        client, after, prefix, _ = poll
+        _, after, prefix, _, epoch, replies = poll
         if not node.compaction.restored:
             return False
+        is_ahead = replies and replies[0][0] == messages.OK and after > node.applied
+        if is_ahead or any(epoch) and node.epoch and epoch != node.epoch:
+            self._tell(poll, messages.GONE, struct.pack("<I", node.applied))
+            return True
         if after < node.changes.floor:
-            self._reply(client, messages.GONE, struct.pack("<I", node.changes.floor))
+            self._tell(poll, messages.GONE, struct.pack("<I", node.changes.floor))
             return True
         changes = node.changes.since(after, prefix)
         if not changes:
             poll[1] = max(after, node.applied)
             return False
-        self._reply(client, messages.OK, _packed(changes, node.applied))
+        self._tell(poll, messages.OK, _packed(changes, node.applied))
         return True
 
 

@@ -9,7 +9,7 @@ lie one behind the other.
 
 import struct
 
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
 from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
 from raft.storage.store import MIN_PIECE_BYTES, RESERVE
@@ -70,9 +70,7 @@ class Compaction:
         self._slice = store.reader.view[-SLICE_BYTES:]
         self._written = store.bytes  # when the last slice was
         self._restoring = None  # the snapshot that is being read back
-        self._offset = 0
-        self._read = b""  # of a chunk that goes on behind it, and its length in front
-        self._has_members = False  # read: they come before what is the machine's
+        self._pieces = None  # what does that (read_back.py)
         # It may be from times when there was more room.
         most = max(machine.max_bytes, store.snapshot.size)
         self._sectors = store.snapshot_sectors = snapshot_sectors(most)
@@ -194,26 +192,13 @@ class Compaction:
         snapshot = self._store.snapshot
         if self._restoring is not snapshot:
             self._restoring = snapshot
-            self._offset = 0
-            self._read = b""
-            self._has_members = False
-            self._machine.reset()
-        data = self._store.see_snapshot(self._offset)
-        self._offset += len(data)
-        at = 0
-        while at < len(data):
-            read = self._read
-            has_size = len(read) >= 2
-            end = at + 2 - len(read) + (read[0] | read[1] << 8 if has_size else 0)
-            self._read = read = read + bytes(data[at:end])
-            if has_size and end <= len(data):
-                if self._has_members:
-                    self._machine.restore(read[2:])
-                self._has_members = True
-                self._read = b""
-            at = end
-        if self._offset < snapshot.size:
+            self._machine.reset()  # first: that makes room for the code
+            from raft.storage.read_back import read_back
+
+            forget("raft.storage", "read_back")
+            self._pieces = read_back(self._store, self._machine)
+        if next(self._pieces):
             return None
-        self._restoring = None
+        self._restoring = self._pieces = None
         self.restored = True
         return snapshot.index

@@ -183,7 +183,8 @@ class Greeter:
         address = with_port(sender, struct.unpack_from("<H", frame, at + 24)[0])
         if answer != NOTHING and self.asked.get(peer) == answer:
             del self.asked[peer]
-            self._seal.meet(key, peer, incarnation)
+            if self._seal.meet(key, peer, incarnation):
+                self._node.met(peer, incarnation)
             self._clients[peer] = sender
             before = self._addresses.get(peer)
             if before != address:

@@ -32,6 +32,10 @@ from raft.interpreter import IS_CPYTHON, forget
 KEY_BYTES = 32
 TAG_BYTES = 16
 SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
+# Versions that know the cluster's epoch mark their incarnations. That reveals a member which was
+# downgraded, and can't withdraw what it has announced (server/publisher.py).
+MARKED = -1
+UNMARKED_BELOW = 0x80  # in the last byte
 NONCE_BYTES = 8
 # Datagrams of one incarnation to one peer, about: two years of 16 a second. Then their numbers
 # are no small integers any more, and after four times as many there are none.
@@ -260,7 +264,7 @@ class Seal:
         self._begin()
 
     def _begin(self):
-        self.incarnation = nonce(self._draw)
+        self.incarnation = nonce(self._draw, MARKED)
         self.sessions.clear()
 
     def renew(self):
@@ -280,11 +284,16 @@ class Seal:
         return session is not None and session.incarnation == incarnation
 
     def meet(self, key, peer, incarnation):
-        """The peer has just shown that this is its incarnation, and that it has the key."""
-        if not self.knows(peer, incarnation):
-            self.sessions[peer] = Session(
-                key, self.keys, self._node, self.incarnation, peer, incarnation, self._is_secret
-            )
+        """The peer has just shown that this is its incarnation, and that it has the key.
+
+        Returns whether the incarnation is a new one.
+        """
+        if self.knows(peer, incarnation):
+            return False
+        self.sessions[peer] = Session(
+            key, self.keys, self._node, self.incarnation, peer, incarnation, self._is_secret
+        )
+        return True
 
 
 def keys_of(secrets, cluster):
@@ -305,6 +314,6 @@ def _cipher(key):
     return Cipher(key)
 
 
-def nonce(draw):
-    """60 random bits (8 bytes), never all zero."""
-    return struct.pack("<II", draw(1, MAX_SENT), draw(0, MAX_SENT))
+def nonce(draw, mark=0):
+    """60 random bits (8 bytes), never all zero. mark: MARKED sets the last two bits."""
+    return struct.pack("<Ii", draw(1, MAX_SENT), draw(0, MAX_SENT) ^ mark)

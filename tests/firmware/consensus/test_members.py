@@ -2,8 +2,8 @@
 
 from raft.consensus.core import HEARTBEAT_MS, Busy, NotLeader, Refused
 from raft.consensus.progress import Progress
-from raft.consensus.replication import OTHERS_AT_ONCE
 from raft.consensus.state import OTHERS_BEATS
+from raft.consensus.upkeep import OTHERS_AT_ONCE
 from raft.members import (
     DEAD,
     LEARNER,

@@ -43,12 +43,22 @@ class Machine:
         self.now = 0
         self.restored = True
         self.age = 0
+        self.epoch = b"\1\2\3\x84"
+        self.core = self.log = self.service = self
+        self.reads = []  # lists for their replies
         self.replies: list[tuple[object, int, bytes]] = []
         self.watching = Watching(self, self.reply)
 
     @property
     def compaction(self) -> "Machine":
         return self
+
+    @property
+    def last(self):
+        return self.applied
+
+    def read(self, client, payload):
+        self.reads.append(client[0])
 
     def keep_changes(self) -> None:
         """It has them from the start on."""

@@ -21,6 +21,7 @@ from tests.support.failing_node import (
     node_that_leads,
     raising,
 )
+from tests.support.solo import found
 
 PORTABLE = True
 
@@ -108,6 +109,7 @@ class Guest:
 
 def test_a_request_that_finds_no_memory_is_dropped_unless_it_has_changed_something() -> None:
     node = node_that_leads(Told())
+    found(node)
     request = WRITE, 1, OPEN, (Guest, 1, False)
     waiting = [(b"request", ("127.0.0.1", 1))]
     node._clients.close()

@@ -24,7 +24,7 @@ from tests.firmware.consensus.group import CLUSTER, letter
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.sealing import caller_of, codec_to
-from tests.support.solo import SECTORS, Solo, Wire, offline
+from tests.support.solo import SECTORS, Wire, found, offline
 
 PORTABLE = True
 
@@ -85,7 +85,7 @@ def test_a_command_is_applied_before_the_answers_beyond_a_majority_are_read() ->
 
         assert node.applied == core.log.last and len(inbox) == 1
         node.hear_peers()
-        core.propose(COMMAND, b"")
+        core.propose(COMMAND, sessions.entry(0, sessions.OPEN))
         node._drive()
 
 
@@ -124,7 +124,7 @@ def test_nobody_writes_in_the_session_of_another_credential() -> None:
         assert reply is not None and reply[1] == number
         return reply[2], reply[4]
 
-    status, result = ask(owner, 1, sessions.OPEN)
+    status, result = ask(owner, 9, sessions.OPEN)
     assert status == OK
     session = int.from_bytes(result[1:5], "little")
     put = sessions.command(session, 1, requests.put(b"k", b"v"))
@@ -144,11 +144,12 @@ def alone() -> Node:
     offline(node)
     node.core.tick(1000)
     node._drive()
+    found(node)
     return node
 
 
 def test_copies_of_a_request_open_one_session_whenever_they_come() -> None:
-    node = Solo(RamFlash(SECTORS)).node
+    node = alone()
     clients = node.service.endpoint = Clients()
     client = caller_of(node)
 
@@ -156,9 +157,9 @@ def test_copies_of_a_request_open_one_session_whenever_they_come() -> None:
         n = client.request(node.id, WRITE, number, sessions.OPEN)
         clients.requests.append(bytes(client.frame(n)))
         node._hear_clients()
-        found = client.read(clients.answers.pop())
-        assert found is not None
-        return found
+        reply = client.read(clients.answers.pop())
+        assert reply is not None
+        return reply
 
     before = node.core.log.last
     first = answer(7)

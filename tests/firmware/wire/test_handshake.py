@@ -61,6 +61,9 @@ class Board:
     def events(self, what, **facts) -> None:  # type: ignore[no-untyped-def]
         self.told.append((what, facts["peer"], facts["ip"]))
 
+    def met(self, peer, incarnation):
+        assert self.seal.knows(peer, incarnation)
+
     def send(self, data: bytes, address: tuple[str, int]) -> None:
         self.net.send(bytes(data), (self.ip, CLIENT_PORT), address)
 

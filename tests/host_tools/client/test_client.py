@@ -603,13 +603,17 @@ def test_what_is_asked_of_one_node_finds_it(file: Path) -> None:
         assert client.get("lamp", node=2) is None
 
 
-def test_who_watches_finds_nodes_and_goes_on_to_the_next(file: Path) -> None:
+@pytest.mark.parametrize("epoch", [b"\1\2\3\x84", b""], ids=["present", "earlier"])
+def test_who_watches_finds_nodes_and_goes_on_to_the_next(file: Path, epoch) -> None:
     first = struct.pack("<I", 6)
     change = struct.pack("<IIBBH", 7, 7, 1, 4, 2) + b"lamp" + b"on"
 
     def tells(request: Request) -> list[Reply | bytes]:
-        is_new = request.payload == requests.watch(None, b"lamp")
-        return [Reply(messages.OK, 0, first if is_new else change)]
+        if request.payload == requests.watch(None, b"lamp", bytes(len(epoch))):
+            return [Reply(messages.OK, 0, first + epoch)]
+        if request.payload == requests.watch(6, b"lamp", epoch):
+            return [Reply(messages.OK, 0, change + epoch)]
+        return [Reply(messages.BAD, 0, b"")]
 
     with looking(file, silent, tells) as client, client.watch("lamp") as changes:
         assert changes.after == 6

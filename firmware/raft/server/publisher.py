@@ -1,0 +1,82 @@
+"""A leader logs the cluster's table (capacity.py), so that all members have the same one.
+
+Nodes of earlier versions skip entries that change the table, and their snapshots keep the gaps. So
+each leader logs its own table as the data of a no-op, early in its term and whenever a peer has
+restarted, and that replaces every node's. A member that then misses its record announces it again.
+
+The first such table also gives the cluster its *epoch*: four bytes, of which 30 bits are random. It
+tells the cluster from one that is founded later, or recovered, and uses the same log indexes. The
+highest bit is always set, so that no translated session id is a log index. The next is IS_LEGACY:
+the cluster may have had leaders of earlier versions, whose untranslated ids stay valid.
+"""
+
+from raft.kv import TABLE
+from raft.refusals import Refused
+from raft.server.capacity import (
+    EPOCH_ID,
+    KNOWS_EPOCH,
+    SMALL,
+    announced,
+    announcement,
+    epoch_in,
+    is_earlier_version,
+    record_in,
+    with_record,
+)
+from raft.server.service import IS_LEGACY
+from raft.wire.messages import COMMAND, NOOP
+
+UNKNOWN_ROOM = 1 << 29  # bytes; no limit
+
+
+def publish(node) -> bool:
+    """Whether the table was logged. The node leads, and has applied all earlier terms."""
+    leading, table = node.core.leading, _latest(node)
+    earlier = [member for member in node.core.members.ids if is_earlier_version(node, member)]
+    try:
+        for member in earlier:
+            table = _correct(node, table, member)
+        if not epoch_in(table):
+            table = _with_epoch(node, table, bool(earlier) or leading.own_term_from > 1)
+        leading.propose(NOOP, TABLE + table)
+    except Refused:
+        return False
+    node.published = node.core.term
+    return True
+
+
+def renew_epoch(node) -> None:
+    """Call it right after `Core.recover`: both entries then reach the flash together."""
+    node.recovered_in = node.core.term
+    node.epoch = b""
+    table = _with_epoch(node, node.own_kv.get(TABLE), False)
+    node.core.leading.append(NOOP, TABLE + table)
+
+
+def _latest(node):
+    """The table as it will be when the whole log is applied; None if there is none."""
+    log, table = node.core.log, node.own_kv.get(TABLE)
+    for index in range(node.applied + 1, log.last + 1):
+        _, kind, data = log.entry(index)
+        if kind == NOOP and data:
+            table = data[len(TABLE) :]
+        elif kind == COMMAND and record_in(data):
+            table = with_record(table, record_in(data))
+    return table
+
+
+def _correct(node, table, member: int):
+    """Announce for a member of an earlier version whose record is missing, or is from before a
+    downgrade. If it can announce, it sees that this record isn't its own, and replaces it."""
+    flags, room = announced(table).get(member, (KNOWS_EPOCH, UNKNOWN_ROOM))
+    if not flags & KNOWS_EPOCH:
+        return table
+    data = announcement(node.draw(0, 65535), flags & SMALL, member, room)
+    node.core.leading.propose(COMMAND, data)
+    return with_record(table, record_in(data))
+
+
+def _with_epoch(node, table, is_legacy: bool) -> bytes:
+    draw = node.draw
+    last = 0x80 | IS_LEGACY * is_legacy | draw(0, 63)
+    return with_record(table, bytes((draw(0, 255), EPOCH_ID, draw(0, 255), draw(0, 255), last)))
