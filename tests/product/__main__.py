@@ -1,0 +1,95 @@
+"""Simulates the whole product: firmware, apps, client boards and clients, under faults.
+
+python -m tests.product --seeds 1-2000       on all cores
+python -m tests.product --seed 17 --trace    one seed, and all that happens
+python -m tests.product --minutes 10         fresh seeds
+"""
+
+import argparse
+import os
+import random
+import sys
+import time
+from collections import Counter
+from functools import partial
+from pathlib import Path
+
+from host_tools.folders import FIRMWARE
+from tests.product.mutants import MUTANTS
+from tests.product.seeds import simulate
+from tests.support.options import at_least_1, range_of_seeds, write_figures
+from tests.support.pool import processes
+
+BATCH = 20  # seeds for each process, between two looks at the clock
+REPORT_S = 60
+
+
+def arguments():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("--seed", type=int, default=1)
+    which.add_argument("--seeds", type=range_of_seeds, help="a range, such as 1-100")
+    which.add_argument("--minutes", type=float, help="run fresh seeds for that long")
+    parser.add_argument("--trace", action="store_true", help="with --seed: print what happens")
+    parser.add_argument("--keep-going", action="store_true", help="also after a seed has failed")
+    parser.add_argument("--mutant", choices=MUTANTS, help="put that fault back")
+    parser.add_argument("--firmware", type=Path, default=FIRMWARE, help="of another checkout")
+    parser.add_argument("--jobs", type=at_least_1, default=os.cpu_count(), help="processes")
+    parser.add_argument("--json", type=Path, help="write the figures to this file")
+    return parser.parse_args()
+
+
+def results(options):
+    one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
+    if not (options.seeds or options.minutes):
+        yield one(options.seed, print if options.trace else None)
+        return
+    with processes(options.jobs) as pool:
+        if options.seeds:
+            yield from pool.map(one, options.seeds)
+            return
+        first, end = (
+            random.SystemRandom().randrange(1 << 32),
+            time.monotonic() + 60 * options.minutes,
+        )
+        while time.monotonic() < end:
+            seeds = range(first, first := first + BATCH * options.jobs)
+            for result in pool.map(one, seeds):
+                yield result
+                if time.monotonic() >= end:
+                    break
+
+
+def main():
+    options = arguments()
+    done, happened, reported = [], Counter(), time.monotonic()
+    for result in results(options):
+        done.append(result)
+        happened += result.happened
+        if result.failure:
+            mutant = f" --mutant {options.mutant}" if options.mutant else ""
+            print(f"seed {result.seed} failed {result.failure}")
+            print(
+                f"replay: python -m tests.product --seed {result.seed} --trace{mutant}", flush=True
+            )
+            if not options.keep_going:
+                break
+        if time.monotonic() - reported >= REPORT_S:
+            reported = time.monotonic()
+            print(f"  {len(done):,} seeds", flush=True)
+    virtual_s, failed = sum(r.virtual_s for r in done), sum(bool(r.failure) for r in done)
+    speed = virtual_s / sum(result.cpu_s for result in done)
+    print(
+        f"{len(done):,} seeds, {virtual_s / 3600:.2f} virtual hours; on each core "
+        f"{speed:.0f} times as fast as real time"
+    )
+    print("happened:", ", ".join(f"{n:,} {what}" for what, n in sorted(happened.items())))
+    print(f"{failed} failed" if failed else "no violation")
+    figures = {"seeds": len(done), "violations": failed, "virtual_per_real": round(speed, 1)}
+    figures |= {f"happened.{what.replace(' ', '_')}": n for what, n in happened.items()}
+    write_figures({f"product.{name}": n for name, n in figures.items()}, options.json)
+    return bool(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

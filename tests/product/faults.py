@@ -1,0 +1,104 @@
+"""Faults that strike at random, while a run is stormy."""
+
+PAUSE_MS = (100, 4000)  # for which a fault lasts
+
+
+class Faults:
+    """Each public method without an argument is a fault of plan.FAULTS."""
+
+    def __init__(self, run):
+        self._run = run
+        self._random = run.simulation.random
+        self._network = run.simulation.network
+        self._timeline = run.simulation.timeline
+
+    def start(self):
+        plan, network = self._run.plan, self._network
+        network.lost, network.doubled, network.late = plan.lost, plan.doubled, plan.late
+        if plan.faults:
+            self._schedule()
+
+    def end(self):
+        self._network.lost = self._network.doubled = self._network.late = 0
+        self._network.cuts.clear()
+        for board in self._run.installed:
+            board.restore_power()
+            if not board.is_in_range():
+                board.lose_link(0)
+
+    def _schedule(self):
+        pause_ms = self._random.randint(1, 2000 * self._run.plan.fault_s)
+        self._timeline.at(self._timeline.now + pause_ms, self._strike)
+
+    def _strike(self):
+        if self._run.is_stormy:
+            if self._run.installed:
+                getattr(self, self._random.choice(self._run.plan.faults))()
+            self._schedule()
+
+    def _begin(self, what, boards):
+        """Returns for how many ms."""
+        ms = self._random.randint(*PAUSE_MS)
+        self._run.note(f"{what} {' '.join(str(board.id) for board in boards)}, for {ms} ms")
+        self._run.count(what)
+        return ms
+
+    def _any(self):
+        return self._random.choice(self._run.installed)
+
+    def _cut(self, what, boards, is_torn=False):
+        back_at = self._timeline.now + self._begin(what, boards)
+        for board in boards:
+            board.cut_power_in_a_write() if is_torn else board.cut_power()
+            self._timeline.at(back_at, self._restore, board)
+
+    def _restore(self, board):
+        if board in self._run.installed:
+            board.restore_power()
+
+    def _part(self, what, boards, ways):
+        """Computers are on the side of the other boards."""
+        inside = {board.host for board in boards}
+        pairs = [(a, b) for a in inside for b in self._network.boards.keys() - inside]
+        cuts = {pair[::way] for pair in pairs for way in ways}
+        self._network.cuts |= cuts
+        healed_at = self._timeline.now + self._begin(what, boards)
+        self._timeline.at(healed_at, self._network.cuts.difference_update, cuts)
+
+    def cut_power(self):
+        self._cut("power cuts", [self._any()])
+
+    def cut_leader(self):
+        self._cut("power cuts", [self._run.leader() or self._any()])
+
+    def tear_write(self):
+        self._cut("power cuts", [self._any()], is_torn=True)
+
+    def blackout(self):
+        self._cut("blackouts", self._run.installed, is_torn=self._random.random() < 0.5)
+
+    def stall(self):
+        board = self._any()
+        # Stalls in a row would end in the watchdog, which takes the app for the cause.
+        if board.boot and board.boot.loop.busy_until < self._timeline.now - 1000:
+            board.stall(self._begin("stalls", [board]))
+
+    def lose_link(self):
+        board = self._any()
+        board.lose_link(self._begin("links lost", [board]))
+
+    def isolate(self):
+        self._part("partitions", [self._run.leader() or self._any()], (1, -1))
+
+    def split(self):
+        boards = self._run.installed
+        self._part("partitions", self._random.sample(boards, (len(boards) + 1) // 2), (1, -1))
+
+    def cut_one_way(self):
+        self._part("partitions", [self._any()], (self._random.choice((1, -1)),))
+
+    def snapshot(self):
+        """As the order COMPACT does."""
+        board = self._any()
+        if board.node and not board.member.is_client:
+            board.node.compaction.wanted = board.node.applied

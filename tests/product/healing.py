@@ -1,0 +1,196 @@
+"""What must hold once the faults have ended: everything makes progress, and all copies agree."""
+
+import json
+
+from host_tools.client import ClusterError
+from tests.product import calls, events
+from tests.product.plan import SLEEPER
+from tests.product.replicas import values_of
+
+HEAL_S = 30  # a board that has lost its link tries again after up to ten seconds
+OVERFULL_S = 20  # two rounds of a leader that waits until a preferred node is steady
+LATE_S = 4  # by which a key or a lock may outlast its time: an election
+MARKER = calls.PREFIX + b"end"
+
+
+def check(run):
+    """Raises Violation."""
+    run.end_storm()
+    run.expect(HEAL_S, lambda: _read_fails(run))
+    run.expect(HEAL_S, lambda: _leadership(run))
+    members = run.leader().node.core.members.ids
+    for board in run.nodes():
+        if board.id not in members:
+            run.uninstall(board)
+    if any(board.node and board.node.core.overfull_sectors for board in run.nodes()):
+        _others_keep_leading(run)
+    _everything_progresses(run)
+    run.is_writing = False
+    _copies_agree(run)
+    if len(_workers(run)) > 1:
+        _job_fails_over_in_a_full_store(run)
+    elif not _workers(run):
+        _lock_stays_expired(run)
+    for violation in run.history.violations():
+        run.fail(f"the history isn't linearizable. {violation}")
+    run.check()
+
+
+def _read_fails(run):
+    try:
+        run.admin.get(MARKER)
+    except ClusterError as e:
+        return f"a read fails: {e}"
+
+
+def _leadership(run):
+    leader = run.leader()
+    if not leader or leader.node.applied < leader.node.core.members_index:
+        return "no node leads"
+
+
+def _must(run, call, *arguments):
+    is_done, result = events.attempt(run, call, *arguments)
+    if not is_done:
+        result = call(*arguments)  # for its error
+    return result
+
+
+def _others_keep_leading(run):
+    overfull = [b.id for b in run.nodes() if b.node and b.node.core.overfull_sectors]
+    leaders = run.replicas.logs[-1].leaders
+    run.wait(2)  # the faults have only just ended
+    before = max(leaders)
+    run.wait(OVERFULL_S)
+    if sum(term > before and leaders[term] in overfull for term in leaders) > 1:
+        run.fail(f"node {overfull[0]} is overfull, and is made leader again and again")
+
+
+def _make_room(run):
+    for key in _must(run, run.admin.keys, b""):
+        if key.startswith((events.FILLER, b"big/")):
+            _must(run, run.admin.delete, key)
+
+
+def _workers(run):
+    return [board for board in run.installed if "job" in run.plan.parts[board.id]]
+
+
+def _probes(run, part):
+    return [run.probes[b.id] for b in run.installed if part in run.plan.parts[b.id]]
+
+
+def _everything_progresses(run):
+    run.expect(HEAL_S, lambda: _all_run(run))
+    _make_room(run)
+    # Long values would keep an overfull node from coming back.
+    run.plan.calls = [kind for kind in run.plan.calls if kind not in ("long", "expiring")]
+    run.plan.pause_s = 0.2
+    callers = run.callers + [probe.caller for probe in _probes(run, "calls")]
+    done, now = [caller.done for caller in callers], run.simulation.now
+    sleepers_calls = run.happened["calls of sleepers"]
+
+    def what_is_missing():
+        if any(caller.done == before for caller, before in zip(callers, done)):
+            return "a client gets no command done"
+        if SLEEPER in run.plan.parts and run.happened["calls of sleepers"] == sleepers_calls:
+            return "the board that sleeps gets no command done"
+        if _workers(run) and run.job.worked_at <= now and not _has_no_room_for_a_lock(run):
+            return "no board does the job"
+
+    run.expect(3 * HEAL_S, what_is_missing)
+
+
+def _all_run(run):
+    for board in run.installed:
+        if board.id != SLEEPER and not (board.node and board.node.supervisor):
+            return f"board {board.id} doesn't run"
+    if not all(probe.caller for probe in _probes(run, "calls")):
+        return "an app doesn't start"
+
+
+def _has_no_room_for_a_lock(run):
+    """Which all boards must have said. A lock that exists needs none."""
+    leader = run.leader()
+    is_new = leader and b"pump" not in values_of(leader.node)
+    return is_new and all(board.id in run.waits_for_room for board in _workers(run))
+
+
+def _copies_agree(run):
+    watchers = run.watchers + [probe.watcher for probe in _probes(run, "watch")]
+    if min(run.room_kb.values()) < 6:  # its keys that expire may not fit, nor a marker beside them
+        _delete_values(run)
+    # A watch that is told of missed changes may miss a marker, too.
+    for number in range(HEAL_S):
+        _must(run, run.admin.put, MARKER, b"%d" % number)
+        if run.wait(1, lambda number=number: all(w.seen == b"%d" % number for w in watchers)):
+            break
+    else:
+        silent = [watcher.name for watcher in watchers if watcher.seen != b"%d" % number]
+        run.fail(f"{silent[0]} reports neither changes nor Gone")
+    run.expect(HEAL_S, lambda: _difference(run))
+    run.expect(3 + LATE_S, lambda: _unexpired(run))
+
+
+def _delete_values(run):
+    run.expect(HEAL_S, lambda: run.history.under_way and "a call never ends")
+    with run.disturbing(), run.recorded_client() as client:
+        for key in _must(run, client.keys, b""):
+            if key.startswith((calls.PREFIX, b"d/", b"big/")):
+                _must(run, client.delete, key)
+
+
+def _difference(run):
+    applied = {board.id: board.node.applied for board in run.nodes()}
+    if len(set(applied.values())) > 1:
+        return f"the nodes have applied {applied}"
+    node = run.nodes()[0].node
+    values = values_of(node)
+    shared = {key[2:].decode(): json.loads(values[key]) for key in values if key[:2] == b"d/"}
+    for probe in _probes(run, "dict"):
+        if probe.copy != shared:
+            return f"on_change has reported {probe.copy}, and the dict is {shared}"
+    limit = 1024 * min(run.room_kb[id] for id in node.core.members.ids)
+    for board in run.nodes():
+        store = board.node.own_kv
+        if store.max_bytes != limit or store.outdated:
+            return f"node {board.id} takes {store.max_bytes} for the capacity, which is {limit}"
+
+
+def _unexpired(run):
+    expiry = run.nodes()[0].node.own_kv.expiry
+    left = [head[1:] for head in (expiry.deadlines if expiry else ()) if head[1:3] == calls.PREFIX]
+    return left and f"{left[0]} doesn't expire"
+
+
+def _job_fails_over_in_a_full_store(run):
+    holder, voters = run.job.holder, run.nodes()[0].node.core.members.voters
+    if "fill" not in run.plan.events or not holder or holder.id in voters and len(voters) < 3:
+        return
+    events.fill(run)
+    holder, number = run.job.holder, run.job.number
+    if holder.id in voters and len(voters) < 3:
+        return
+    run.note(f"board {holder.id} has the lock, and dies")
+    run.uninstall(holder)
+    run.count("failovers in a full store")
+    run.expect(
+        run.plan.ttl_s + 2 * LATE_S,
+        lambda: run.job.number == number and "no board takes over the job of a dead one",
+    )
+
+
+def _lock_stays_expired(run):
+    if run.simulation.random.random() < 0.7:
+        return  # it takes long
+    _delete_values(run)
+    _must(run, run.admin.lock, b"backup", b"dead", 3)
+    run.wait(3 + LATE_S)
+    run.note("the lock has expired, and all nodes restart")
+    for board in run.nodes():
+        board.cut_power()
+        board.restore_power()
+    run.expect(HEAL_S, lambda: _read_fails(run))
+    run.count("locks expired in a quiet cluster")
+    if not _must(run, run.admin.lock, b"backup", b"next", 3)[0]:
+        run.fail("a lock that had expired is taken again after a restart")

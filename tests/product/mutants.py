@@ -1,0 +1,90 @@
+"""Faults between the product's parts, put back one at a time. The simulation must find each."""
+
+import re
+from contextlib import nullcontext
+from dataclasses import dataclass
+from unittest.mock import patch
+
+from host_tools.client.locks import marked
+from host_tools.ops import restore
+
+
+@dataclass(frozen=True)
+class Mutant:
+    """seed: one that shows it. says: a part of that failure. edits: (module, right, wrong)."""
+
+    seed: int
+    says: str
+    edits: tuple = ()
+    guesses_locks: str = ""  # a pattern of the values that import takes for locks
+
+    def edit(self, module, text):
+        for name, right, wrong in self.edits:
+            if name == module:
+                assert right in text, f"{module} has changed: adapt the mutant"
+                text = text.replace(right, wrong)
+        return text
+
+    def on_host(self):
+        if not self.guesses_locks:
+            return nullcontext()
+
+        def guessed(client, prefix):
+            values = {key: client.get(key) or b"" for key in client.keys(prefix)}
+            pattern = re.compile(self.guesses_locks.encode())
+            return marked(client, prefix) | {
+                key for key in values if pattern.fullmatch(values[key])
+            }
+
+        return patch.object(restore, "marked", guessed)
+
+
+MUTANTS = {
+    "sessions-without-epoch": Mutant(
+        1, "",
+        (
+            ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
+            ("raft.server.service", "elif head[:4] == node.epoch:", "elif False:"),
+        ),
+    ),
+    "watches-without-epoch": Mutant(
+        1, "",
+        (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
+    ),
+    "announces-on-trial": Mutant(
+        1, "", (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),)
+    ),
+    "overfull-node-preferred": Mutant(
+        1, "",
+        (
+            ("raft.consensus.reconfig", " or peer.is_overfull", ""),
+            ("raft.consensus.election", " and not self.overfull_sectors", ""),
+        ),
+    ),
+    "apps-skip-the-room-check": Mutant(
+        1, "",
+        (
+            (
+                "raft.consensus.leader",
+                "self.propose(COMMAND, restamped(data, now))",
+                "self.successor or self.append(COMMAND, restamped(data, now))",
+            ),
+        ),
+    ),
+    "new-owner-needs-room": Mutant(
+        1, "",
+        (
+            (
+                "raft.kv",
+                "            if old:\n",
+                '            if old and (kind == ADD or bytes(payload[end + 1 : -2]) in old):\n',
+            ),
+        ),
+    ),
+    "time-is-not-logged": Mutant(1, "", (("raft.node", "            self._log_time()\n", ""),)),
+    "cache-skips-expiring-writes": Mutant(
+        1, "", (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),)
+    ),
+    "import-guesses-held-locks": Mutant(1, "", guesses_locks=r"\d+ \d+-\d+ \d+"),
+    "import-guesses-free-locks": Mutant(1, "", guesses_locks=r"\d+"),
+}  # fmt: skip

@@ -1,0 +1,97 @@
+"""What a seed decides before its run. Each feature is off in many seeds, so that the others get
+the chance to meet (swarm testing, Groce et al. 2012)."""
+
+from pathlib import Path
+
+from host_tools.config.cluster import Cluster, Member
+from host_tools.config.model import CLIENT_BOARD_PORT, CLIENT_PORT, PORT
+from host_tools.raftlib import sectors_needed
+from host_tools.virtual.habits import HABITS
+
+SPARE = 7  # the id of a node that may be added
+WATCHER, SLEEPER = 11, 21  # the ids of client boards start here
+SESSIONS_BYTES = 4300  # of a snapshot
+FAULTS = (
+    "cut_power", "cut_leader", "tear_write", "blackout", "stall", "lose_link", "isolate", "split",
+    "cut_one_way", "snapshot",
+)  # fmt: skip
+# What an administrator does, in this order (story.py) -> in which share of the seeds
+EVENTS = {
+    "fill": 0.4, "add": 0.2, "transfer": 0.2, "update": 0.15, "remove": 0.15, "reimport": 0.1,
+    "restore": 0.2, "shrink": 0.15, "recover": 0.1,
+}  # fmt: skip
+MOST_SKEW = 0.03  # two clocks then differ by less than the sixteenth that locks allow
+
+
+class Plan:
+    def __init__(self, random):
+        def some(choices, share=0.5):
+            return [choice for choice in choices if random.random() < share]
+
+        self.founders = list(range(1, 1 + random.choice((1, 3, 3, 3, 3, 4, 5, 5))))
+        self.events = [event for event, share in EVENTS.items() if random.random() < share]
+        if len(self.founders) == 1:
+            self.events = [e for e in self.events if e not in ("remove", "shrink", "recover")]
+        if "shrink" in self.events:  # an overfull node can't be the one that survives
+            self.events = ["fill", *(e for e in self.events if e not in ("fill", "recover"))]
+        self.faults = some(FAULTS, random.choice((0.2, 0.5, 0.8)))
+        self.fault_s = random.choice((1, 2, 4))
+        self.storm_s = random.choice((8, 12, 20))
+        self.habits = set(some([habit for habit in HABITS if habit != "nvs"], 0.6))
+        self.lost, self.doubled, self.late = (random.choice((0, 10, 10, 80)) for _ in range(3))
+
+        nodes = [*self.founders, *[SPARE] * ("add" in self.events)]
+        usual_kb = 24 if "shrink" in self.events else random.choice((2, 2, 6, 8, 24))
+        self.room_kb = {id: usual_kb + random.choice((0, 0, 2)) for id in nodes}
+        self.small_heaps = some(nodes, random.choice((0, 0.5, 1)))
+        self.priorities = {id: random.randint(1, 3) for id in some(nodes, random.choice((0, 0.5)))}
+        self.lease, self.secrecy = random.random() < 0.2, random.random() < 0.05
+        self.session_s = random.choice((8, 3600, 3600))
+
+        self.calls = ["put", "get", "delete", *some(("cas", "add", "lock", "expiring", "long"))]
+        self.pause_s = random.choice((0.2, 0.5, 1))
+        self.callers, self.watchers = random.randint(1, 3), random.choice((0, 1, 1, 2))
+        self.ttl_s = random.choice((3, 4))
+        parts = some(("calls", "watch", "dict", "burst", "job"))
+        self.parts = {id: some(parts, 0.8) for id in nodes}
+        if random.random() < 0.4:
+            self.parts[WATCHER] = some(("calls", "watch", "dict", "job"), 0.7)
+        if random.random() < 0.15:
+            self.parts[SLEEPER] = ["sleeps"]
+        skew = random.choice((0, MOST_SKEW))
+        self.clock_rates = {id: 1 + random.uniform(-skew, skew) for id in self.parts}
+
+    def __str__(self):
+        return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())
+
+    @property
+    def flash_kb(self):
+        """As little as the nodes accept, so that their logs wrap round soon."""
+        return 4 * sectors_needed(SESSIONS_BYTES + 1024 * (max(self.room_kb.values()) + 4))
+
+    def cluster(self):
+        def app(id):
+            return {"name": "mixed", "parts": self.parts[id], "ttl_s": self.ttl_s}
+
+        nodes = {
+            id: Member(
+                id, "", PORT, CLIENT_PORT, priority=self.priorities.get(id, 0), join=id == SPARE,
+                app=app(id),
+            )
+            for id in self.room_kb
+        }  # fmt: skip
+        clients = {
+            id: Member(
+                id, "", 0, CLIENT_BOARD_PORT, role="write", sleeps=id == SLEEPER, app=app(id)
+            )
+            for id in self.parts
+            if id not in nodes
+        }
+        return Cluster(
+            Path("cluster.toml"), "simulated", nodes, heartbeat_ms=100, election_ms=(400, 800),
+            lease=self.lease, secrecy=self.secrecy, session_s=self.session_s, clients=clients,
+        )  # fmt: skip
+
+
+def _in_order(value):
+    return sorted(value) if isinstance(value, set) else value

@@ -1,0 +1,74 @@
+"""The module `probe` of apps/mixed.py: one for each boot."""
+
+import asyncio
+from contextlib import contextmanager
+
+from tests.product import calls
+
+BURST_MS = 3000
+
+
+class Probe:
+    """caller, watcher: None unless the app has one. copy: what `on_change` has reported."""
+
+    WATCHED = calls.PREFIX
+
+    def __init__(self, run, boot):
+        self.caller = self.watcher = None
+        self.copy = {}
+        self._run = run
+        self._boot = boot
+        self._board = boot.board
+        run.probes[boot.board.id] = self
+
+    def is_writing(self):
+        return self._run.is_writing
+
+    async def call(self, client):
+        self.caller = self._run.new_caller(self._boot.loop)
+        if self.is_writing():
+            await self.caller.call(client)
+            self._run.count("calls of sleepers", self.caller.done)
+
+    async def keep_calling(self, client):
+        self.caller = self._run.new_caller(self._boot.loop)
+        await self.caller.keep_calling(client, self.is_writing)
+
+    async def follow(self, watch):
+        self.watcher = self._run.new_watcher(f"the watch of board {self._board.id}")
+        await self.watcher.follow(watch)
+
+    def copy_has(self, key, value):
+        if value is None:
+            self.copy.pop(key, None)
+        else:
+            self.copy[key] = value
+
+    @contextmanager
+    def own_write(self, cluster_error):
+        run, before = self._run, self._run.disturbances
+
+        def check(is_in_copy):
+            # Only an administrator writes the keys of a board, and an overfull node has no copy.
+            is_disturbed = before != run.disturbances or before % 2
+            if not (is_in_copy or is_disturbed or self._is_without_state()):
+                run.fail(f"the local copy of board {self._board.id} lacks the board's own write")
+            run.count("own writes read")
+
+        try:
+            yield check
+        except cluster_error:
+            run.count("own writes failed")
+
+    def _is_without_state(self):
+        return not self._board.member.is_client and not self._boot.node.compaction.restored
+
+    async def next_burst(self):
+        loop = self._boot.loop
+        while True:
+            await asyncio.sleep((BURST_MS - loop.now() % BURST_MS) * loop.rate / 1000)
+            if self._run.is_stormy:
+                return
+
+    def pumps(self, number):
+        self._run.job.works(self._board, number)

@@ -1,0 +1,115 @@
+"""Checks the state of each node after each entry that it applies, and keeps the true changes."""
+
+from bisect import bisect_right
+from collections import deque
+
+from host_tools.raftlib import kv
+
+GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes
+LIMITS = 100  # entries, for which an earlier capacity may still count
+
+
+class Log:
+    """What a cluster has applied, from its founding until it is wiped or recovered.
+
+    states: by index, the parts of the state, hashed. changes: (index, key, value or None).
+    kept: the index up to which it is the log before.
+    """
+
+    def __init__(self):
+        self.last = self.kept = 0
+        self.states = {}
+        self.changes = []
+        self.leaders = {}
+
+    def next_change(self, after, prefix):
+        start = bisect_right(self.changes, after, key=lambda change: change[0])
+        return next((c for c in self.changes[start:] if c[1].startswith(prefix)), None)
+
+
+class Replicas:
+    """logs: the present one is the last. fail: takes what is wrong."""
+
+    def __init__(self, fail, count):
+        self.logs = [Log()]
+        self._fail = fail
+        self._count = count
+        self._limits = deque(maxlen=LIMITS)
+
+    def start_log(self, kept=0):
+        old, new = self.logs[-1], Log()
+        new.last = new.kept = kept
+        new.changes = [change for change in old.changes if change[0] <= kept]
+        self.logs.append(new)
+
+    def see_leader(self, board, term):
+        if self.logs[-1].leaders.setdefault(term, board.id) != board.id:
+            self._fail(f"term {term} has two leaders")
+
+    def watch(self, board, node):
+        if board.member.is_client:
+            return
+        apply_one, restore = node._apply_one, node._restore
+
+        def checked_apply(index, entry):
+            is_new = index > self.logs[-1].last
+            before = is_new and (dict(node.own_kv._records), node.own_kv.used)
+            result = apply_one(index, entry)
+            if node.applied == index:  # else it has dropped its state
+                self._compare(node)
+            if before:
+                self._note(node, index, *before)
+            return result
+
+        def checked_restore():
+            restore()
+            if node.compaction.restored:
+                self._count("snapshots restored")
+                self._compare(node)
+
+        node._apply_one, node._restore = checked_apply, checked_restore
+
+    def _compare(self, node):
+        own = state_of(node)
+        hashes = [hash(part) for part in own.values()]
+        first, known = self.logs[-1].states.setdefault(node.applied, (node.id, hashes))
+        for name, one, other in zip(own, hashes, known):
+            if one != other:
+                self._fail(f"at index {node.applied}, nodes {first} and {node.id} differ in {name}")
+
+    def _note(self, node, index, before, used_before):
+        log, store = self.logs[-1], node.own_kv
+        if node.applied != index:
+            return  # another node will be the first to keep its state
+        log.last = index
+        self._count("entries")
+        old = {id(record) for record in before.values()}
+        keys = {key_of(record) for record in store._records.values()}
+        changes = [(key_of(r), r[1 + r[0] :]) for r in store._records.values() if id(r) not in old]
+        changes += [(key_of(r), None) for r in before.values() if key_of(r) not in keys]
+        log.changes += [(index, key, value) for key, value in changes if key]
+        self._limits.append(store.max_bytes)
+        limit = max(self._limits)
+        if store.used > max(limit + kv.SLACK_BYTES, used_before + GROWTH_BYTES):
+            self._fail(f"the store grows to {store.used} bytes, with a capacity of {limit}")
+
+
+def state_of(node):
+    store, sessions = node.own_kv, node.sessions
+    return {
+        "keys and values": frozenset(record for record in store._records.values() if record[0]),
+        "announcements": store.get(b"\0"),
+        "locks": frozenset(getattr(store, "locks", {}).items()),
+        "deadlines": frozenset(store.expiry.deadlines.items() if store.expiry else ()),
+        "bytes in use": store.used,
+        "sessions": frozenset(sessions._sessions.values()),
+        "time": (sessions.time, sessions._life),
+    }
+
+
+def values_of(node):
+    return {key_of(r): r[1 + r[0] :] for r in node.own_kv._records.values() if r[0]}
+
+
+def key_of(record):
+    return record[1 : 1 + record[0]]

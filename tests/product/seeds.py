@@ -1,0 +1,68 @@
+"""Runs seeds of the whole product's simulation."""
+
+import time
+import traceback
+from collections import Counter
+from dataclasses import dataclass, field
+from random import Random
+
+from host_tools.client import ClusterError
+from host_tools.folders import FIRMWARE
+from host_tools.simulation import Simulation
+from tests.product import events, healing
+from tests.product.mutants import MUTANTS
+from tests.product.plan import Plan
+from tests.product.run import Run, Violation
+
+
+@dataclass
+class Result:
+    """failure: empty if the seed has passed."""
+
+    seed: int
+    failure: str = ""
+    virtual_s: float = 0
+    cpu_s: float = 0
+    happened: Counter = field(default_factory=Counter)
+
+
+def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
+    """firmware: the folder of the boards' sources. mutant: the name of one, or None."""
+    if not mutant:
+        return _simulate(seed, trace, firmware, None)
+    with MUTANTS[mutant].on_host():
+        return _simulate(seed, trace, firmware, MUTANTS[mutant].edit)
+
+
+def _simulate(seed, trace, firmware, edit):
+    plan, began, result = Plan(Random(seed)), time.process_time(), Result(seed)
+    if trace:
+        trace(str(plan))
+    with Simulation(plan.cluster(), seed, plan.flash_kb) as simulation:
+        run = Run(simulation, plan, trace, firmware, edit)
+        try:
+            _live(run)
+        except Violation as e:
+            result.failure = f"{e}: {e.__cause__!r}" if e.__cause__ else str(e)
+        except ClusterError as e:
+            result.failure = f"at {simulation.now} ms: a call fails without faults: {e}"
+        except Exception:
+            result.failure = f"at {simulation.now} ms: {traceback.format_exc()}"
+        finally:
+            run.admin.close()
+        result.virtual_s, result.happened = simulation.now / 1000, run.happened
+        result.happened["writes torn"] = simulation.network.counts["writes torn"]
+        result.happened["calls checked"] = len(run.history.operations)
+    result.cpu_s = time.process_time() - began
+    return result
+
+
+def _live(run):
+    plan = run.plan
+    run.start()
+    for event in plan.events:
+        run.wait(plan.storm_s / (len(plan.events) + 1))
+        run.note(f"the administrator: {event}")
+        getattr(events, event)(run)
+    run.wait(plan.storm_s / (len(plan.events) + 1))
+    healing.check(run)
