@@ -21,7 +21,7 @@ class RadioBoard(Board):
     """A board in range of those access points. Its world's `program` has to be ON_AIR."""
 
     def __init__(self, world, id, flash, heap, in_range):
-        self.station = Station(world.timeline, in_range, world.air.dice)
+        self.station = Station(world.timeline, in_range, world.dice)
         self.mac = bytes.fromhex(f"240ac40000{id:02x}")
         self.frames = 0  # of ESP-NOW that it has sent, but for hellos
         self._busy_until_us = 0  # its radio sends until then
@@ -69,10 +69,10 @@ class RadioBoard(Board):
         heard = [
             board for board in world.boards
             if board is not self and board.is_on and frame[7:HEAD_BYTES] in (board.mac, EVERYBODY)
-            and self.station.reaches(board.station, world.air.dice)
+            and self.station.reaches(board.station, world.dice)
         ]  # fmt: skip
         for board in heard:
-            if world.air.dice.below(1000) >= world.air.lost:
+            if world.dice.below(1000) >= world.air.lost:
                 world.timeline.at(self._busy_until_us // 1000 + 1, board.hear, frame)
         if not heard and frame[7:HEAD_BYTES] != EVERYBODY:
             self._busy_until_us += RETRIES_US

@@ -102,7 +102,7 @@ def test_espnow_alone_carries_the_longest_value_a_state_machine_and_a_snapshot(t
 def test_a_strangers_frames_take_no_memory_and_wedge_nothing(tmp_path):
     with site_in(tmp_path, link=ESPNOW, lost=0) as site:
         start(site)
-        dice, timeline = site.world.air.dice, site.world.timeline
+        dice, timeline = site.world.dice, site.world.timeline
         before = max(board.memory.lives for board in site.boards)
         first_piece = b"\xa2\x05\x01\x02\0\0\xe8\x03".ljust(250)
 

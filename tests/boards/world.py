@@ -2,8 +2,8 @@
 
 Each is an interpreter of its own, with the memory of a board, and asks this process for all that
 takes time (micropython/in_world.py): who is due next goes on, so that the seed alone decides what
-happens. Between them is the air of tests/cluster/air.py. As host_tools/virtual/lwip.py tells, a
-board's sockets keep six datagrams, and each that is read takes it 3 ms. The flash takes its time,
+happens. Between them is the network of host_tools/simulation. As host_tools/virtual/lwip.py tells,
+a board's sockets keep six datagrams, and each that is read takes it 3 ms. The flash takes its time,
 also to read, and so do imports; other computing takes none.
 Until it is read a datagram takes the radio's memory, and one that finds none is lost.
 """
@@ -16,12 +16,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from host_tools.simulation.network import Network
+from host_tools.simulation.timeline import Timeline
 from host_tools.virtual.habits import RTOS_TICK_MS
 from host_tools.virtual.lwip import DATAGRAM_BYTES, DRIVER_BUFFERS, MAILBOX, MOST_BYTES, READ_MS
 from tests.boards import boot
 from tests.boards.board import HEAP, POWER_ON, Memory, command, environment, lose_power
-from tests.cluster.air import Air
-from tests.cluster.virtual_time import Timeline
 from tests.support.dice import Dice
 
 IN_WORLD, MOVES = POWER_ON.with_name("in_world.py"), POWER_ON.with_name("moves.py")
@@ -52,7 +52,8 @@ class World:
     def __init__(self, seed: int) -> None:
         self.seed = seed
         self.timeline = Timeline()
-        self.air = Air(self.timeline, Dice(seed * 65536 + 100))
+        self.dice = Dice(seed * 65536 + 100)  # of the air
+        self.air = Network(self.timeline, self.dice.draw)
         self.boards: list[Board] = []
         self.program = IN_WORLD
         self.names: dict[str, str] | None = None

@@ -1,6 +1,6 @@
-"""The faults, the workload and the checks of an hour of boards. Portable.
+"""The faults, the workload and the checks of an hour of boards.
 
-Two kinds of boards go through it: nodes in one process (hour.py), which are quick, and deployed
+Two kinds of boards go through it: simulated ones (hour.py), which are quick, and deployed
 boards in an interpreter each (tests/boards/hour.py), which have an ESP32's memory.
 """
 

@@ -595,8 +595,10 @@ def main() -> None:
     )
     parser.add_argument("--steps", type=int, default=5000, help="before the healing")
     parser.add_argument("--trace", action="store_true", help="print all that happens")
-    parser.add_argument("--churn", action="store_true", help="members change meanwhile")
-    parser.add_argument("--expiry", action="store_true", help="clients put keys that expire")
+    # tests/product has both together, and with all other features.
+    variant = parser.add_mutually_exclusive_group()
+    variant.add_argument("--churn", action="store_true", help="members change meanwhile")
+    variant.add_argument("--expiry", action="store_true", help="clients put keys that expire")
     parser.add_argument("--view", type=Path, metavar="FILE.html", help=HELP)
     options = parser.parse_args()
     kind: type[World] = World

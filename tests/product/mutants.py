@@ -9,21 +9,27 @@ from host_tools.client.locks import marked
 from host_tools.ops import restore
 
 
+def edited(edits):
+    """A `Board.edit` that makes those: (module, right text, wrong text)."""
+
+    def edit(module, text):
+        for name, right, wrong in edits:
+            if name == module:
+                assert right in text, f"{module} has changed: adapt the mutant"
+                text = text.replace(right, wrong)
+        return text
+
+    return edit
+
+
 @dataclass(frozen=True)
 class Mutant:
-    """seed: one that shows it. says: a part of that failure. edits: (module, right, wrong)."""
+    """seed: one that shows it. says: a part of that failure. edits: see `edited`."""
 
     seed: int
     says: str
     edits: tuple = ()
     guesses_locks: str = ""  # a pattern of the values that import takes for locks
-
-    def edit(self, module, text):
-        for name, right, wrong in self.edits:
-            if name == module:
-                assert right in text, f"{module} has changed: adapt the mutant"
-                text = text.replace(right, wrong)
-        return text
 
     def on_host(self):
         if not self.guesses_locks:
@@ -41,28 +47,34 @@ class Mutant:
 
 MUTANTS = {
     "sessions-without-epoch": Mutant(
-        1, "",
+        60,
+        "a client gets no command done",
         (
             ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
             ("raft.server.service", "elif head[:4] == node.epoch:", "elif False:"),
         ),
     ),
     "watches-without-epoch": Mutant(
-        1, "",
+        4,
+        "without Gone",
         (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
     ),
     "announces-on-trial": Mutant(
-        1, "", (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),)
+        1,
+        "announces on trial",
+        (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),),
     ),
     "overfull-node-preferred": Mutant(
-        1, "",
+        22,
+        "is made leader again and again",
         (
             ("raft.consensus.reconfig", " or peer.is_overfull", ""),
             ("raft.consensus.election", " and not self.overfull_sectors", ""),
         ),
     ),
     "apps-skip-the-room-check": Mutant(
-        1, "",
+        163,
+        "the store grows to",
         (
             (
                 "raft.consensus.leader",
@@ -72,19 +84,24 @@ MUTANTS = {
         ),
     ),
     "new-owner-needs-room": Mutant(
-        1, "",
+        12,
+        "no board takes over",
         (
             (
                 "raft.kv",
                 "            if old:\n",
-                '            if old and (kind == ADD or bytes(payload[end + 1 : -2]) in old):\n',
+                "            if old and (kind == ADD or bytes(payload[end + 1 : -2]) in old):\n",
             ),
         ),
     ),
-    "time-is-not-logged": Mutant(1, "", (("raft.node", "            self._log_time()\n", ""),)),
-    "cache-skips-expiring-writes": Mutant(
-        1, "", (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),)
+    "time-is-not-logged": Mutant(
+        8, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
     ),
-    "import-guesses-held-locks": Mutant(1, "", guesses_locks=r"\d+ \d+-\d+ \d+"),
-    "import-guesses-free-locks": Mutant(1, "", guesses_locks=r"\d+"),
-}  # fmt: skip
+    "cache-skips-expiring-writes": Mutant(
+        18,
+        "lacks the board's own write",
+        (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),),
+    ),
+    "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
+    "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),
+}

@@ -10,7 +10,7 @@ from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
 from tests.product import events, healing
-from tests.product.mutants import MUTANTS
+from tests.product.mutants import MUTANTS, edited
 from tests.product.plan import Plan
 from tests.product.run import Run, Violation
 
@@ -31,7 +31,7 @@ def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
     if not mutant:
         return _simulate(seed, trace, firmware, None)
     with MUTANTS[mutant].on_host():
-        return _simulate(seed, trace, firmware, MUTANTS[mutant].edit)
+        return _simulate(seed, trace, firmware, edited(MUTANTS[mutant].edits))
 
 
 def _simulate(seed, trace, firmware, edit):

@@ -26,6 +26,11 @@ PARTS = (
         "ten million steps under faults break nothing, and all heals",
         "tests.cluster.endless --steps 10000000 --seed 1",
     ),
+    Part(
+        "product",
+        "apps, clients, capacity, expiry and restores keep their promises together",
+        "tests.product --seeds 1-500",
+    ),
     Part("coverage", "each branch of the core is taken, or explained", "tests.cluster.coverage"),
     Part(
         "histories",

@@ -23,6 +23,8 @@ QUICK_TESTS = (
     "tests/firmware/wire/test_seal.py",
     "tests/processes/test_kill.py::test_no_acknowledged_write_is_lost_or_applied_twice[micropython",
     "tests/cluster/test_scripts.py",
+    "tests/product/test_product.py::test_a_few_seeds_pass",
+    "tests/host_tools/simulation/",
     "tests/lab/test_elections.py",
     "tests/host_tools/linker/test_modules.py",
     "tests/host_tools/bridge/test_service.py::test_commands_are_checked",

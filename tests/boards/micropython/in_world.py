@@ -23,8 +23,8 @@ sys.path[:] = [PROJECT, ".frozen"]
 
 import ffi  # type: ignore[import-not-found]  # noqa: E402
 
+from tests.boards.micropython import virtual_time  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
-from tests.cluster import virtual_time  # noqa: E402
 
 # As in tests/boards/world.py
 BEGIN, BIND, CLOSE, SEND, SLEEP, WAIT, READ, JOIN = range(8)

@@ -6,8 +6,8 @@ import pytest
 
 from board.radio import channels
 from board.radio.channels import GO, HAND_OVER, JOINED, JOINING, MOVE, MOVE_ALL, SEARCHING, Channels
+from host_tools.simulation.timeline import Timeline
 from tests.boards.station import AccessPoint, Station
-from tests.cluster.virtual_time import Timeline
 from tests.support.dice import Dice
 
 STEP_MS = 125

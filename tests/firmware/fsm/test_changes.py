@@ -380,3 +380,48 @@ def test_a_program_that_was_too_slow_is_told_and_goes_on_from_there() -> None:
 
     floor = machine.changes.floor
     assert asyncio.run(run()) == [floor, floor + 1]
+
+
+# Epochs
+
+
+def reply_to(machine, after, epoch):
+    """(status, index, the reply's epoch); None if the watch waits."""
+    machine.watching.ask(("one", after or 0, OWNERS), requests.watch(after, b"", epoch))
+    if not machine.replies:
+        return None
+    _, status, result = machine.replies.pop()
+    return status, struct.unpack_from("<I", result)[0], result[-4:]
+
+
+def test_a_watch_learns_the_epoch_and_is_gone_in_another_one():
+    machine = Machine()
+    machine.apply(put(b"a"), put(b"b"))
+
+    assert reply_to(machine, None, requests.ANY_EPOCH) == (OK, 2, machine.epoch)
+    assert reply_to(machine, 1, machine.epoch) == (OK, 2, machine.epoch)
+    assert reply_to(machine, 1, b"\4\3\2\x81") == (GONE, 2, machine.epoch)
+
+
+def test_a_node_that_knows_no_epoch_leaves_the_client_its_own():
+    machine = Machine()
+    machine.apply(put(b"a"))
+    known, machine.epoch = machine.epoch, b""
+
+    assert reply_to(machine, 0, known) == (OK, 1, known)
+
+
+def test_an_index_that_the_cluster_never_had_is_gone_once_a_read_has_confirmed_that():
+    machine = Machine()
+    machine.apply(put(b"a"))
+    machine.ask("lags", 2)
+    machine.ask("wiped", 100)
+    machine.watching.tick()
+    assert machine.answers() == []
+
+    machine.apply(put(b"b"))
+    for replies in machine.reads:
+        replies.append((OK, b""))
+    machine.watching.tick()
+
+    assert machine.answers() == [("wiped", GONE, 2)]

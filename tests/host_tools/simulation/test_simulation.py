@@ -1,0 +1,142 @@
+"""The engine: apps run unchanged, and boards fail as real ones do."""
+
+import sys
+import threading
+from contextlib import contextmanager
+from pathlib import Path
+from textwrap import dedent
+
+from host_tools.config.cluster import Cluster, Member
+from host_tools.folders import FIRMWARE
+from host_tools.simulation import Simulation
+
+HEAD = "import asyncio, time\nfrom raft import Node\nnode = Node.from_config()\n"
+
+
+@contextmanager
+def running(app, nodes=1, settings=None):
+    """Gives the simulation, and the (ms, board, line) that boards print."""
+    members = {id: Member(id, "auto", 7100, 7200) for id in range(1, nodes + 1)}
+    cluster = Cluster(Path("cluster.toml"), "demo", members, 100, (400, 800), app=settings or {})
+    lines = []
+    with Simulation(cluster, seed=1) as simulation:
+        for board in simulation.boards.values():
+            board.on_line = lambda board, line, ms: lines.append((ms, board.id, line))
+            board.deploy(simulation.config(board.id), app)
+            board.restore_power()
+        yield simulation, lines
+
+
+def app_of(folder, text):
+    folder.mkdir(exist_ok=True)
+    (folder / "mine.py").write_text(HEAD + dedent(text), encoding="utf-8")
+    return folder / "mine.py"
+
+
+def times_of(lines, text):
+    return [ms for ms, _, line in lines if text in line]
+
+
+def test_a_shipped_app_runs_unchanged_and_its_light_follows_the_leader():
+    app = FIRMWARE / "apps" / "leader_led.py"
+    with running(app, 3, {"name": "leader_led", "pin": 4}) as (simulation, _):
+
+        def lit():
+            return [board for board in simulation.boards.values() if board.pins.get(4)]
+
+        assert simulation.run(5, lit)
+        (first,) = lit()
+        first.cut_power()
+
+        assert simulation.run(5, lit)
+        assert [board.node.core.role_name() for board in lit()] == ["leader"]
+
+
+def test_an_app_has_its_own_modules_files_and_main_coroutine(tmp_path):
+    app = app_of(
+        tmp_path / "apps",
+        """
+        import utime
+        from helper import calls
+
+        async def main():
+            asyncio.create_task(node.serve())
+            total = await node.counter("boots").add()
+            with open("/boots.txt", "a") as file:
+                file.write("x")
+            calls.append(utime.ticks_ms())
+            with open("boots.txt") as file:
+                print("boot", total, file.read(), len(calls), __name__)
+
+        asyncio.run(main())
+        """,
+    )
+    app.with_name("helper.py").write_text("calls = []\n", encoding="utf-8")
+    with running(app) as (simulation, lines):
+        simulation.run(3)
+        simulation.boards[1].cut_power()
+        simulation.boards[1].restore_power()
+        simulation.run(3)
+
+    printed = [line for _, _, line in lines if line.startswith("boot")]
+    assert printed == ["boot 1 x 1 __main__", "boot 2 xx 1 __main__"]
+    assert "helper" not in sys.modules
+
+
+def test_a_power_cut_runs_no_finally_and_leaves_no_thread(tmp_path):
+    app = app_of(
+        tmp_path,
+        """
+        @node.task
+        async def work():
+            try:
+                print("begun")
+                await asyncio.sleep(100)
+            finally:
+                print("cleaned up")
+
+        node.run()
+        """,
+    )
+    threads = threading.active_count()
+    with running(app) as (simulation, lines):
+        simulation.run(2)
+        simulation.boards[1].cut_power()
+        simulation.run(1)
+
+        assert threading.active_count() == threads
+    assert times_of(lines, "begun") and not times_of(lines, "cleaned up")
+
+
+def test_the_watchdog_resets_a_board_whose_app_hangs_and_the_task_is_blamed(tmp_path):
+    app = app_of(
+        tmp_path,
+        """
+        @node.task
+        async def hang():
+            print("hangs")
+            while time.ticks_ms() >= 0:
+                time.sleep(0.5)
+
+        node.run()
+        """,
+    )
+    with running(app) as (simulation, lines):
+        simulation.run(12)
+
+    (blamed,) = [(ms, line) for ms, _, line in lines if " blamed " in line]
+    assert "cause=watchdog" in blamed[1] and "task=hang" in blamed[1]
+    assert 7000 < blamed[0] - times_of(lines, "hangs")[0] < 9000
+
+
+def test_an_update_that_fails_on_trial_is_rolled_back(tmp_path):
+    good = app_of(tmp_path / "good", "print('good')\nnode.run()")
+    bad = app_of(tmp_path / "bad", "print('bad')\n1 / 0")
+    with running(good) as (simulation, lines):
+        simulation.run(2)
+        simulation.boards[1].update(simulation.config(1), bad)
+        simulation.run(5)
+
+        with simulation.computer().client() as client:
+            assert client.statuses()[1]["gone_back"]
+    assert [line for _, _, line in lines if line in ("good", "bad")] == ["good", "bad", "good"]
