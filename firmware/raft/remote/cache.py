@@ -83,6 +83,7 @@ class Cache:
                 await self._keep_current()
         finally:
             self._has_failed = True
+            self.is_current = False  # it has only a part of the last changes
 
     async def _keep_current(self) -> None:
         if not self._prefixes:
