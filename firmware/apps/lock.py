@@ -1,14 +1,14 @@
 """A lock that one board at a time holds: whoever presses its button, one after the other.
 
-    "app": {"name": "lock", "pin": 4, "button": 0, "hold_ms": 2000, "ttl_s": 5}
+    "app": {"name": "lock", "pin": 4, "button": 0, "hold_ms": 2000, "ttl_s": 10}
 
-The LED is lit while the board holds the lock: put in its place what one board alone may do. Each
-time the lock is taken it gets a greater number. Hand that on with all you do: who is told to act
-(a pump, a server) refuses a number that is less than one it has seen, for that comes from a board
-which stood still and hasn't noticed yet that its time is over.
+The LED is a guarded output: it can be lit only while the board holds the lock. Each time the lock
+is taken it gets a greater number. Hand that on with all you do: who is told to act (a pump, a
+server) refuses a number that is less than one it has seen, for that comes from a board which stood
+still and hasn't noticed yet that its time is over.
 
-If the board that holds it dies, the lock is free `ttl_s` later. If it is cut off for so long, it
-loses the lock: what it does is broken off before another one can have it.
+If the board that holds it dies, the lock is free `ttl_s` later, which is at least 8. If it is cut
+off, it loses the lock: what it does is broken off before another one can have it.
 """
 
 import machine
@@ -18,11 +18,13 @@ from raft.interpreter import sleep_ms
 from raft.lock import LockLost
 
 TURN_MS = 20
+MIN_TTL_S = 8  # of a lock that has an output
 
 node = Node.from_config()
-led = machine.Pin(node.settings["pin"], machine.Pin.OUT)
+led = node.output(node.settings["pin"], lock="lock")
 button = machine.Pin(node.settings["button"], machine.Pin.IN, machine.Pin.PULL_UP)
 hold_ms = node.settings["hold_ms"]
+ttl_s = max(node.settings["ttl_s"], MIN_TTL_S)
 
 
 @node.task
@@ -30,7 +32,7 @@ async def take_turns():
     while True:
         if button.value() == 0:
             try:
-                async with node.lock("lock", node.settings["ttl_s"]) as number:
+                async with node.lock("lock", ttl_s) as number:
                     await act(number)
             except LockLost as e:
                 node.events("lock", error=e)
@@ -40,8 +42,8 @@ async def take_turns():
 
 async def act(number):
     """What is done while the board has the lock."""
-    node.events("lock", number=number, held=1)
     led.value(1)
+    node.events("lock", number=number, held=1)
     try:
         await sleep_ms(hold_ms)
     finally:  # broken off, too

@@ -3,6 +3,7 @@
 Loaded when it comes to that.
 """
 
+import asyncio
 import gc
 import sys
 import time
@@ -20,6 +21,8 @@ FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
 OUT_OF_TURN = b"-out of turn"
 UPDATE_BYTES = 18000  # of heap: what an update takes while it is loaded, and the node meanwhile
 
+_restarting = None  # the task of `restart`
+
 
 def end_well(how=WELL):
     """From now on no node runs in this life, and its end is no failure."""
@@ -30,8 +33,56 @@ def end_well(how=WELL):
         memory.memory(record)
 
 
-def admits_update(parts, order):
-    """Whether update.py may take this order. If not, its answer is OUT_OF_TURN.
+def interrupted(tasks, events, has_watchdog) -> None:
+    """Somebody has pressed Ctrl-C: end the jobs, and leave the board to the REPL.
+
+    tasks: the board's tasks.Tasks.
+    """
+    _note_end(tasks, WELL)
+    if tasks.node and not tasks.is_stopped:
+        try:
+            from micropython import kbd_intr
+
+            kbd_intr(-1)  # tools send several Ctrl-C; the REPL enables it again
+        except ImportError:
+            pass  # CPython
+        asyncio.run(tasks.stop())  # MicroPython continues all other tasks meanwhile
+    events("stopped")
+    if has_watchdog:
+        machine.WDT(timeout=LONG_MS)  # an ESP32's watchdog can't be stopped
+    end_thread()
+
+
+def restart(tasks, reset, how: int = WELL) -> None:
+    """End the jobs, and then call `reset`. Returns meanwhile, unless there are none."""
+    global _restarting
+    if _restarting:
+        return
+    _note_end(tasks, how)
+    if tasks.node and not tasks.is_stopped:
+        try:
+            _restarting = asyncio.create_task(_stop_and_reset(tasks, reset))
+            return
+        except (MemoryError, RuntimeError):  # the latter in CPython, if no event loop runs
+            pass
+    reset()
+
+
+async def _stop_and_reset(tasks, reset) -> None:
+    try:
+        await tasks.stop()
+    finally:
+        reset()
+
+
+def _note_end(tasks, how: int) -> None:
+    """As `end_well`, while tasks still run: each of their steps writes the record again."""
+    tasks.lives.record[END] = how
+    tasks.lives.note_running(b"")
+
+
+def answer_update(tasks, order):
+    """The answer to an order of raftctl (ota/update.py); None if it is to get none.
 
     Where a large app, or many keys, leave no heap for an update, the board restarts without the app
     first, and the host repeats its order. So it does while it runs a task that has reset it before.
@@ -39,19 +90,15 @@ def admits_update(parts, order):
     if "board.ota.update" not in sys.modules:
         # Not for a copy of the order that has ended the life before: this one is on trial.
         if order[5:6] != b"\0":  # BEGIN
-            return False
+            return OUT_OF_TURN
         unload("raft.server", "status")  # which the host has just asked for
         gc.collect()
-        is_at_risk = any([part.NAME == "probation" and part.is_trying for part in parts])
-        if is_at_risk or free_heap() < UPDATE_BYTES:
-            end_well(UPDATING)
-            machine.reset()
-    return True
+        is_at_risk = any([part.NAME == "probation" and part.is_trying for part in tasks.parts])
+        if is_at_risk or _restarting or free_heap() < UPDATE_BYTES:
+            return restart(tasks, machine.reset, UPDATING)
+    from board.ota.update import take
 
-
-def loosen():
-    """Leave whoever is at the REPL in peace for an hour: an ESP32's watchdog can't be stopped."""
-    machine.WDT(timeout=LONG_MS)
+    return take(tasks, order)
 
 
 def end_thread():

@@ -11,3 +11,4 @@ SUPERVISED, OWN = "+", "-"
 # In NVS: the identity of the flash log, a commit index, and the term of that entry (checkpoint.py)
 NAMESPACE, COMMIT_KEY, COMMIT_RECORD = "raft", "commit", "<III"
 CHANNEL_KEY = "channel"  # on which the board last had a leader (radio/channels.py)
+OUTPUTS_KEY = "outputs"  # the safe levels of guarded outputs (levels.py)

@@ -83,11 +83,7 @@ class Board:
         except KeyboardInterrupt:
             from board import halt
 
-            halt.end_well()
-            self._events("stopped")
-            if has_watchdog:
-                halt.loosen()
-            halt.end_thread()
+            halt.interrupted(self._tasks, self._events, has_watchdog or self._watchdog)
 
     def _try_to_live(self, folder):
         lives = self._lives
@@ -150,6 +146,15 @@ class Board:
 
         return start(self, self._lives, node, serve)
 
+    def guard_of(self, node):
+        """The outputs.Guard of an app that has outputs."""
+        if not node.make_lock:
+            from board.app.outputs import Guard
+
+            self._watchdog = Guard(self._tasks, self._settings)
+            node.make_lock = self._watchdog.make_lock
+        return self._watchdog
+
     async def serve(self, node, serve, begin):
         """serve: the driver's method of that name, which an app's node overrides."""
         try:
@@ -168,7 +173,7 @@ class Board:
         parts.append(self._lives)
         trial = self._lives.trial
         if trial:
-            trial.parts = parts
+            trial.tasks = tasks
             trial.wifi = self._wifi
             parts.append(trial)
             node.about["trial"] = True
@@ -195,7 +200,7 @@ class Board:
             led = Led(board, wifi)
             parts.append(led)
         if IS_CLIENT:
-            open_client(node, parts, self._lives.saved)
+            open_client(node, tasks, self._lives.saved)
         else:
             open_node(node)  # while the radio joins
         if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
@@ -228,7 +233,7 @@ class Board:
         if self._lives.is_updating:
             from board.ota.update import Update
 
-            parts.append(Update(parts, True))
+            parts.append(Update(tasks, True))
         if self._watchdog:
             self._watchdog.step()  # from now on it bites soon, whatever the program does
         if IS_CLIENT:
@@ -249,11 +254,7 @@ class Board:
     def _update(self, order):
         from board import halt  # here, for it takes heap only while there are such orders
 
-        if not halt.admits_update(self._tasks.parts, order):
-            return halt.OUT_OF_TURN
-        from board.ota.update import take
-
-        return take(self._tasks.parts, order)
+        return halt.answer_update(self._tasks, order)
 
 
 def is_halted(board, events):
@@ -294,9 +295,9 @@ def open_node(node):
     identity.restore_commit(node)
 
 
-def open_client(node, parts, saved: bytes) -> None:
+def open_client(node, tasks, saved: bytes) -> None:
     node.open(saved)
-    node.on_sleep = lambda ms: deep_sleep(node, parts, ms)
+    node.on_sleep = lambda ms: deep_sleep(node, tasks, ms)
 
 
 def configuration(folder, trial):
@@ -407,6 +408,9 @@ def made(folder, state, mark):
     """The board, with its node's code loaded; None if it is in safe mode. See `main`."""
     lives = None
     try:
+        from board import levels
+
+        levels.restore()  # first, because a relay may still be closed
         if IS_CLIENT:
             saved = woken()  # before Lives overwrites it
         lives = Lives()
@@ -428,6 +432,7 @@ def made(folder, state, mark):
         settings = configuration(folder, lives.trial)
         if settings is None:
             return None
+        levels.expire(settings.get("deployed", ""))
         collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
         return Board(settings, lives, wifi, mark if state == BACK else "")
     except KeyboardInterrupt:
@@ -447,6 +452,7 @@ def forget_start(objects):  # noqa: F811
     global configuration, forget_start, give_up, is_halted, load_node, made, open_node, radio
     global prepared, unchecked, writer
 
+    unload("board", "levels")
     if IS_CLIENT:
         pass  # it has loaded none of this
     else:

@@ -20,9 +20,11 @@ class Tasks:
     Each has `step()`, called every `EVERY` steps of STEP_MS, and a NAME. node: None until it is
     open. probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     excused_ms: what the node has taken of the running step of an app's task (watched.py).
+    on_stop: None, or a coroutine function that gives the node's locks back (raft/release.py).
     """
 
-    node = probation = scale = None
+    node = probation = scale = on_stop = None
+    is_stopped = False
     excused_ms = 0
     _untold = 0
 
@@ -54,8 +56,15 @@ class Tasks:
 
     async def stop(self):
         """Stop all of them, and let them put away what they have."""
-        for task in self._running:
-            task.stop()
+        if not self.is_stopped:
+            self.is_stopped = True
+            for task in self._running:
+                task.stop()
+            if self.on_stop:
+                try:
+                    await self.on_stop(self.node)
+                except Exception:  # such as no memory: it must not hide why the board stops
+                    pass
         await sleep_ms(LET_GO_MS)
 
     def failed(self, name, error):

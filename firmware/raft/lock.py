@@ -23,7 +23,11 @@ RETRY_MS = 200  # after the cluster could not be asked
 ASKS = 4  # times in `ttl_s` that it is asked for again
 MIN_TTL_S = 2  # the cluster's time is in whole seconds
 MAX_TTL_S = 3600
-CLOCK_SHARE = 16  # of its time that a holder leaves to clocks that go wrong
+CLOCK_SHARE = 10  # a holder leaves a tenth of its time to clocks that are off by 5 % each way
+CANCEL_MS = 500  # until a task that hasn't left its lost lock is cancelled again
+CANCELS = 4  # after so many the node fails, because only a reset ends such a task
+
+held: list = []  # each Lock from its `async with` on, until it is given back
 
 
 class LockLost(ClusterError):
@@ -34,10 +38,16 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
     """Run `function(fencing number)` under the lock, and again whenever the lock was lost."""
     while True:
         try:
-            async with Lock(node, key, ttl_s) as number:
+            async with (node.make_lock or Lock)(node, key, ttl_s) as number:
                 return await function(number)
         except LockLost as e:
             node.events("lock_lost", name=key.decode(), error=e)
+
+
+def _release(node):
+    from raft.release import release
+
+    return release(node, held)
 
 
 class Lock:
@@ -45,24 +55,59 @@ class Lock:
 
     ttl_s: how long it stays taken when its holder dies (2 to 3,600). When it can't be kept, the
     task that holds it is cancelled, and LockLost comes out of the `async with`: before it can be
-    another's, unless the task stands still, or the boards' clocks differ by more than a
-    sixteenth. Raises ValueError.
+    another's, unless the task stands still, or a board's clock is off by more than 5 %. Raises
+    ValueError.
+
+    holder: the task that is inside it, or waits for it. loss: None, or why it was lost.
     """
 
     def __init__(self, node, key, ttl_s):
         if not MIN_TTL_S <= ttl_s <= MAX_TTL_S:
             raise ValueError("a lock's ttl_s is %d to %d: %r" % (MIN_TTL_S, MAX_TTL_S, ttl_s))
         self.number = 0
-        self._node = node
-        self._key = key
+        self.node = node
+        self.key = key
         self._ttl_s = ttl_s
         # What another task, or this board before a restart, has taken isn't this one's.
-        self._owner = b"%d-%d" % (node.id, draw(1, (1 << 30) - 1))
+        self.owner = b"%d-%d" % (node.id, draw(1, (1 << 30) - 1))
         self._asked = ticks_ms()  # when it was had last, in ticks
-        self._problem = "the board stood still"  # what the last failure to keep it was
-        self._loss = None  # why it was lost
+        self.problem = "the board stood still, or no leader answered"  # why a renewal has failed
+        self.loss = self.holder = None
+        self._helpers = []  # the tasks that renew it and watch its time
 
     async def __aenter__(self):
+        self.holder = asyncio.current_task()
+        held.append(self)
+        try:
+            await self._take()
+            for helper in self._watch, self._keep:
+                self._helpers.append(asyncio.create_task(helper()))
+        except BaseException:  # if it was taken, it is free when its time is over
+            self.disarm()
+            self.holder = None
+            held.remove(self)
+            raise
+        return self.number
+
+    async def __aexit__(self, kind, error, traceback):
+        self.disarm()
+        task, self.holder = self.holder, None
+        if not (kind or self.loss):
+            return await self._give_back()
+        asyncio.create_task(self._give_back())  # no `finally` waits for the network
+        if self.loss and kind in (None, asyncio.CancelledError):
+            for outer in held:
+                if outer.loss and outer.holder is task:  # its cancellation must reach it
+                    raise asyncio.CancelledError
+            uncancel(task)
+            raise LockLost("lock %d of %s: %s" % (self.number, self.key.decode(), self.loss))
+
+    def disarm(self) -> None:
+        """Neither renew it nor watch it any longer."""
+        while self._helpers:
+            self._helpers.pop().cancel()
+
+    async def _take(self) -> None:
         told = None
         while True:
             try:
@@ -70,36 +115,28 @@ class Lock:
             except ClusterError as e:
                 if e.args != told:
                     told = e.args
-                    self._node.events("lock_failed", name=self._key.decode(), error=e)
+                    self.node.events("lock_failed", name=self.key.decode(), error=e)
                 await sleep_ms(RETRY_MS)
                 continue
+            if self.node.supervisor:
+                self.node.supervisor.on_stop = _release
             if not self.number:
                 await self._until_free(seconds)
-            elif self._left_ms() > 0:
-                break
-        self._holder = asyncio.current_task()  # and two that look after the lock meanwhile
-        self._watcher = asyncio.create_task(self._watch())
+            elif self.left_ms() > 0:
+                return
+
+    async def _give_back(self) -> None:
+        if self.node.is_stopped():
+            return  # release.py does it
         try:
-            self._keeper = asyncio.create_task(self._keep())
-        except MemoryError:  # nobody would give it back: it is free when its time is over
-            self._watcher.cancel()
-            raise
-        return self.number
+            await self.node.client().command(requests.unlock(self.key, self.owner))
+        except (ClusterError, OSError) as e:
+            if not self.loss:
+                self.node.events("lock_kept", name=self.key.decode(), error=e)
+        finally:
+            held.remove(self)
 
-    async def __aexit__(self, kind, error, traceback):
-        self._keeper.cancel()
-        self._watcher.cancel()
-        if self._loss:
-            if kind is None or kind is asyncio.CancelledError:
-                uncancel(self._holder)
-                raise LockLost("lock %d of %s: %s" % (self.number, self._key.decode(), self._loss))
-        elif not self._node.is_stopped():  # else it becomes free when its time is over
-            try:
-                await self._node.client().command(requests.unlock(self._key, self._owner))
-            except (ClusterError, OSError) as e:
-                self._node.events("lock_kept", name=self._key.decode(), error=e)
-
-    def _left_ms(self):
+    def left_ms(self):
         """How long it is certainly this task's."""
         # Less a second, for in whole ones the end may have come as soon as that.
         most = (self._ttl_s - 1) * 1000
@@ -108,8 +145,8 @@ class Lock:
     async def _ask(self):
         """(number, 0) if it is ours, (0, seconds until it is free) if not."""
         asked = ticks_ms()
-        command = requests.lock(self._key, self._owner, self._ttl_s)
-        found = requests.lock_result(await self._node.client().command(command))
+        command = requests.lock(self.key, self.owner, self._ttl_s)
+        found = requests.lock_result(await self.node.client().command(command))
         if found[0]:
             self._asked = asked
         return found
@@ -118,11 +155,11 @@ class Lock:
         """Wait until it should be; each time that it was asked for, or kept, costs an entry."""
         if IS_CLIENT:
             return await self._read_until_free(seconds)
-        node, began = self._node, ticks_ms()
-        seen = requests.own_value(node, self._key)
+        node, began = self.node, ticks_ms()
+        seen = requests.own_value(node, self.key)
         while ticks_diff(ticks_ms(), began) < 1000 * seconds:
             await sleep_ms(LOOK_MS)
-            value = requests.own_value(node, self._key)
+            value = requests.own_value(node, self.key)
             if value != seen:
                 seen, began = value, ticks_ms()
                 words = (value or b"").split()
@@ -134,7 +171,7 @@ class Lock:
         while ticks_diff(ticks_ms(), began) < 1000 * seconds:
             await sleep_ms(READ_MS)
             try:
-                answer = await self._node.client().query(requests.get_query(self._key))
+                answer = await self.node.client().query(requests.get_query(self.key))
             except ClusterError:
                 continue
             if b" " not in answer:
@@ -149,20 +186,24 @@ class Lock:
             try:
                 number, _ = await self._ask()
             except ValueError as e:  # somebody has put something else there
-                self._loss = e
+                self.loss = e
                 return
             except Exception as e:  # whatever it is, there may be time to try again
-                self._problem = repr(e)
+                self.problem = repr(e)
                 continue
             if number != self.number:
-                self._loss = "another one has it"
+                self.loss = "another one has it"
                 return
 
     async def _watch(self):
-        while not self._loss:
-            left_ms = self._left_ms()
+        while not self.loss:
+            left_ms = self.left_ms()
             if left_ms > 0:
                 await sleep_ms(min(left_ms, LOOK_MS))
             else:
-                self._loss = self._problem
-        self._holder.cancel()
+                self.loss = self.problem
+        for _ in range(CANCELS):  # until `disarm` cancels this task
+            self.holder.cancel()
+            await sleep_ms(CANCEL_MS)
+            uncancel(self.holder)
+        self.node.failed("lock", RuntimeError("a job outlives its lock: let CancelledError pass"))

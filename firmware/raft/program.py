@@ -35,6 +35,7 @@ class Node(Driver):
     """
 
     is_served = False  # whether the app has called `serve`
+    make_lock = None  # takes the place of lock.Lock once the app has an output
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None):
@@ -88,7 +89,7 @@ class Node(Driver):
         """The lock of that name, for `async with` (lock.Lock)."""
         from raft.lock import Lock
 
-        return Lock(self, _checked(name).encode(), ttl_s)
+        return (self.make_lock or Lock)(self, _checked(name).encode(), ttl_s)
 
     def exclusive(self, name, ttl_s=10):
         """A decorator: of all boards, the one that holds that lock runs the coroutine function.
@@ -102,6 +103,12 @@ class Node(Driver):
             return function
 
         return start
+
+    def output(self, pin: int, lock: str, safe: int = 0):
+        """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
+        if self.supervisor or self.is_served or not hosts:
+            raise RuntimeError("node.output() must come before node.run(), and run under main.py")
+        return hosts[0][0].guard_of(self).make_output(pin, _checked(lock).encode(), safe)
 
     def machine(self, name, machine):
         """Add a state machine of the program's own, before `run`; how to use it (custom.Machine).

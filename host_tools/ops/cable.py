@@ -41,7 +41,18 @@ CLIENT_WATCHDOG_MS = 60_000
 TLS, TLS_BYTES = "tls", 32_000
 
 # A watchdog that runs can't be stopped, and takes a longer time: it must not bite meanwhile.
-LOOSEN = "import machine\nmachine.WDT(timeout=3600000)"
+# Ctrl-C may have come before the firmware has put out the safe levels (firmware/board/levels.py).
+LOOSEN = """
+import esp32, machine
+record = bytearray(32)
+try:
+    esp32.NVS("raft").get_blob("outputs", record)
+    for entry in record[1 : 1 + record[0]]:
+        machine.Pin(entry & 127, machine.Pin.OUT, value=entry >> 7)
+except (OSError, ValueError):
+    pass
+machine.WDT(timeout=3600000)
+"""
 
 WAS_CLIENT = f"""
 import os

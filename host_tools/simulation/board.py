@@ -12,12 +12,13 @@ from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.flash import Flash
-from host_tools.simulation.hardware import HARD_RESET, PWRON_RESET
+from host_tools.simulation.hardware import DEEPSLEEP_RESET, HARD_RESET, PWRON_RESET
 from host_tools.simulation.loop import Halt
 from host_tools.simulation.network import Network
+from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
 
-BOOT_MS = 300  # from a reset to `main.py`
+BOOT_MS = 300
 TEAR_MS = 1000  # that a power cut waits for a write to tear
 CONFIG_FILES = "raft-node.json", "config.json"  # the latter for the first releases
 VERSIONS = "versions/a/", "versions/b/"  # as in firmware/board/versions.py
@@ -34,7 +35,7 @@ class Board:
 
     on_line: gets the board, each line that it prints, and the time. on_node: gets the board and its
     node, before that is opened. after_step: called after each callback of its event loop.
-    pins: the level of each pin that is driven.
+    boot_ms: from a reset to `main.py`.
     """
 
     def __init__(
@@ -60,11 +61,12 @@ class Board:
         self.flash = Flash(flash_kb, random)
         self.nvs: dict[str, dict[str, Any]] = {}
         self.rtc = b""
-        self.pins: dict[int, int] = {}
+        self.pins = Pins()
+        self.boot_ms = BOOT_MS
         self.boot: Boot | None = None
         self.is_on = False
         self._ended: list[Boot] = []
-        self._resets = 0
+        self._resets = self._deployments = 0
         self._unlinked_until = 0
         network.boards[self.host] = self
 
@@ -86,6 +88,7 @@ class Board:
         shutil.rmtree(self.files.locate("/versions"), ignore_errors=True)
         self.firmware.clear()
         self._install("", config, app, firmware)
+        self._restart()
 
     def update(
         self, config: Mapping[str, Any], app: Path | None = None, firmware: Path = FIRMWARE
@@ -96,6 +99,10 @@ class Board:
         folder = VERSIONS[running == VERSIONS[0]]
         self._install(folder, config, app, firmware)
         now.write_bytes(f"{folder}\n{NEW}\n{running}\nupdate".encode())
+        if self.node and self.boot and self.boot.can_stop():
+            self.boot.loop.call_soon(self.boot.stop_and_reset)
+        else:
+            self._restart()
 
     def _install(
         self, folder: str, config: Mapping[str, Any], app: Path | None, firmware: Path
@@ -107,9 +114,13 @@ class Board:
             shutil.copytree(app.parent, root / "apps", ignore=shutil.ignore_patterns("__pycache__"))
             self.app_module = f"apps.{app.stem}"
             config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
+        self._deployments += 1
+        config = {**config, "deployed": str(self._deployments)}
         is_early = not (firmware / "board" / "app").exists()
         (root / CONFIG_FILES[is_early]).write_text(json.dumps(config), "utf-8")
         self.firmware[folder.rstrip("/")] = firmware
+
+    def _restart(self) -> None:
         if self.is_on:
             self.rtc = b""  # a reset that is wanted counts as no crash
             self.reset()
@@ -133,7 +144,7 @@ class Board:
         self.is_on = False
         self.flash.on_tear = None
         self.rtc = b""
-        self.pins.clear()
+        self.pins.float_all(self.timeline.now)
 
     def cut_power_in_a_write(self) -> None:
         """During the next write to its flash, or after TEAR_MS if there is none."""
@@ -154,7 +165,16 @@ class Board:
         """Restart it, with the RTC's memory intact. after_ms: of deep sleep."""
         now = self.boot.loop.now() if self.boot else self.timeline.now
         self._end_boot()
-        self.timeline.at(now + after_ms + BOOT_MS, self._start, cause, self._resets)
+        if cause == DEEPSLEEP_RESET:
+            self.pins.float_all(now)
+        self.timeline.at(now + after_ms + self.boot_ms, self._start, cause, self._resets)
+
+    def interrupt(self, after_reads: int = 0) -> None:
+        """Press Ctrl-C. after_reads: if not 0, it strikes amid a step, at that read of the clock."""
+        if self.boot and after_reads:
+            self.boot.reads_until_interrupt = after_reads
+        elif self.boot:
+            self.boot.loop.call_soon(self.boot.press_ctrl_c)
 
     def stall(self, ms: int) -> None:
         """Its code stands still for that long. The watchdog doesn't."""

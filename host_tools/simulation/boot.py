@@ -33,7 +33,8 @@ class Boot:
     """cause: of the reset, as `machine.reset_cause` gives it. node: None until the board has one.
 
     sockets: that it has opened. is_saving: whether its radio saves power. has_link: whether it has
-    joined the network. watchdog_at: when the watchdog bites, if it isn't fed.
+    joined the network. watchdog_at: when the watchdog bites, if it isn't fed. timers: those that
+    run. is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
     """
 
     def __init__(self, board: Board, cause: int) -> None:
@@ -43,6 +44,10 @@ class Boot:
         self.sockets: list[Socket] = []
         self.is_saving = self.has_link = False
         self.watchdog_at: int | None = None
+        self.timers: dict[int, hardware.Timer] = {}
+        self.is_interruptible = True
+        self.reads_until_interrupt = 0
+        self._tasks: Any = None  # the firmware's, beside its node
         # Its own class, because the firmware replaces `create_task` there.
         self.loop: Loop = type("Loop", (Loop,), {})(board.timeline, self._on_error)
         self.loop.rate = board.clock_rate
@@ -81,6 +86,19 @@ class Boot:
             self._error = error
             self._resume()
 
+    def press_ctrl_c(self) -> None:
+        if self.is_interruptible:
+            raise KeyboardInterrupt
+
+    def can_stop(self) -> bool:
+        """Whether its firmware runs, and knows how to end its jobs before a reset."""
+        return self.loop.is_running_code and hasattr(self._tasks, "on_stop")
+
+    def stop_and_reset(self) -> None:
+        """As the firmware does at the end of an update."""
+        reset = self.importer.module("machine").reset
+        self.importer.module("board.halt").restart(self._tasks, reset)
+
     # What the stand-ins call
 
     def check(self) -> None:
@@ -109,6 +127,13 @@ class Boot:
             task.remove_done_callback(resume)
         return task.result()
 
+    def sleep(self, ms: int) -> None:
+        """As `block`, but the callbacks of timers run meanwhile."""
+        until = self.loop.now() + ms
+        while (due := min([timer.due for timer in self.timers.values()], default=until)) < until:
+            self.block(max(0, due - self.loop.now()))
+        self.block(max(0, until - self.loop.now()))
+
     def block(self, ms: int) -> None:
         """Run no other code for that long. Raises Halt if the board is reset meanwhile."""
         self.check()
@@ -122,6 +147,8 @@ class Boot:
             raise Halt
         else:
             self.loop.busy_until = until
+        for timer in [*self.timers.values()]:
+            timer.run_if_due()
 
     def write(self, text: str) -> int:
         """Its `sys.stdout.write`."""
@@ -191,8 +218,8 @@ class Boot:
             self.block(IMPORT_MS)
 
     def _noting_node(self, serve: Callable[..., Any]) -> Callable[..., Any]:
-        def noting(board: object, node: object, *more: object) -> Any:
-            self.node = node
+        def noting(board: Any, node: object, *more: object) -> Any:
+            self.node, self._tasks = node, board._tasks
             if self.board.on_node:
                 self.board.on_node(self.board, node)
             return serve(board, node, *more)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from types import ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -43,7 +44,7 @@ def _machine(boot: Boot) -> ModuleType:
         deepsleep=partial(reset, DEEPSLEEP_RESET), reset_cause=lambda: boot.cause,
         unique_id=lambda: bytes((2, 0, 0, 0, 0, boot.board.id)),
         RTC=lambda: SimpleNamespace(memory=memory), WDT=partial(Watchdog, boot),
-        Pin=type("Pin", (Pin,), {"_boot": boot}),
+        Timer=type("Timer", (Timer,), {"_boot": boot}), Pin=type("Pin", (Pin,), {"_boot": boot}),
     )  # fmt: skip
 
 
@@ -63,7 +64,56 @@ class Watchdog:
 
     def _bite(self, due: int) -> None:
         if self._boot.watchdog_at == due and not self._boot.loop.is_closed():
+            self._boot.loop.busy_until = due  # it ends a stall
             self._boot.board.reset(WDT_RESET)
+
+
+class Timer:
+    """Its callback runs between steps and in `time.sleep`, but not while `Boot.block` lasts."""
+
+    ONE_SHOT, PERIODIC = 0, 1
+    _boot: Boot
+
+    def __init__(self, id: int, **settings: Any) -> None:
+        self._id = id
+        self.due = 0
+        if settings:
+            self.init(**settings)
+
+    def init(
+        self, *, callback: Callable[[Timer], object], mode: int = PERIODIC, period: int = 1000
+    ) -> None:
+        self._boot.check()
+        self._callback, self._mode = callback, mode
+        self._period_ms = max(1, round(period / self._boot.loop.rate))
+        self._boot.timers[self._id] = self
+        self._schedule()
+
+    def deinit(self) -> None:
+        self._boot.timers.pop(self._id, None)
+
+    def run_if_due(self) -> None:
+        boot = self._boot
+        if self.due <= boot.loop.now() and boot.timers.get(self._id) is self:
+            self._schedule() if self._mode == self.PERIODIC else self.deinit()
+            try:
+                self._callback(self)
+            except (Exception, KeyboardInterrupt) as e:  # MicroPython prints it, and continues
+                boot.print_exception(e)
+
+    def _schedule(self) -> None:
+        self.due = self._boot.loop.now() + self._period_ms
+        self._boot.board.timeline.at(self.due, self._expire, self.due)
+
+    def _expire(self, due: int) -> None:
+        loop, timeline = self._boot.loop, self._boot.board.timeline
+        if due != self.due or loop.is_closed():
+            return
+        if loop.busy_until > timeline.now:
+            timeline.at(loop.busy_until, self._expire, due)
+        else:
+            with suppress(Halt):
+                self.run_if_due()
 
 
 class Pin:
@@ -83,7 +133,7 @@ class Pin:
         if level is None:
             return self._boot.board.pins.get(self._id, 1)
         self._boot.check()
-        self._boot.board.pins[self._id] = int(bool(level))
+        self._boot.board.pins.drive(self._id, int(bool(level)), self._boot.loop.now())
         return None
 
     __call__ = value

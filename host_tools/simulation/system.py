@@ -74,7 +74,11 @@ def _gc(boot: Boot) -> ModuleType:
 
 
 def _micropython(boot: Boot) -> ModuleType:
-    return module("micropython", **dict.fromkeys(("const", "native", "viper"), lambda same: same))
+    def kbd_intr(character: int) -> None:
+        boot.is_interruptible = character >= 0
+
+    decorators = dict.fromkeys(("const", "native", "viper"), lambda same: same)
+    return module("micropython", kbd_intr=kbd_intr, **decorators)
 
 
 def _os(boot: Boot) -> ModuleType:
@@ -150,6 +154,10 @@ def _time(boot: Boot) -> ModuleType:
 
     def ticks_ms() -> int:
         nonlocal reads, read_at
+        if boot.reads_until_interrupt:
+            boot.reads_until_interrupt -= 1
+            if not boot.reads_until_interrupt:
+                boot.press_ctrl_c()
         now = loop.time()
         reads, read_at = reads + 1 if now == read_at else 0, now  # type: ignore[assignment]
         if reads >= FREE_READS:
@@ -157,7 +165,7 @@ def _time(boot: Boot) -> ModuleType:
         return (first_ms + int(now * 1000 + 1e-6)) % period
 
     def sleep(seconds: float) -> None:
-        boot.block(math.ceil(seconds * 1000 / loop.rate))
+        boot.sleep(math.ceil(seconds * 1000 / loop.rate))
 
     return module(
         "time", ticks_ms=ticks_ms, ticks_us=lambda: ticks_ms() * 1000 % period,

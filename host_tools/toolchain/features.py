@@ -40,6 +40,7 @@ PARTS = {
     "counter": Part("raft.shared", "value", "get add", "name delta"),
     "lock": Part("raft.lock", "number", "", "name ttl_s"),
     "exclusive": Part("raft.lock", "", "", "name ttl_s"),
+    "output": Part("board.app.outputs", "value on off", "", "pin lock safe level"),
     "machine": Part("raft.custom", "local", "command query", "name machine payload"),
     "members": Part("raft.roster", "", "", ""),
     "client": Part(
@@ -107,6 +108,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     if is_derived:
         named |= usage.own
     parts = [name for name in PARTS if name in named]
+    if "output" in parts and not {"lock", "exclusive"} & named:
+        parts.remove("output")  # it is an attribute of the app's own
     if everything:
         named |= _api()
 

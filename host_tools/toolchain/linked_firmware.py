@@ -24,6 +24,7 @@ NODE = "raft.node"
 PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
+OUTPUTS = "board.app.outputs"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 
@@ -34,13 +35,13 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 # Only a program ever asks anything of objects of these.
 FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.feed",
+    "raft.feed", "raft.release",
 )  # fmt: skip
 HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's node, beside these
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.opening", DRIVER, "raft.remote.connection", "raft.remote.cache",
-    "raft.fsm.expiry",
+    "raft.fsm.expiry", OUTPUTS, "board.levels",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.feed", "raft.fsm.changes"
@@ -130,7 +131,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
 def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     """The sources of the firmware's pieces. Raises LinkError."""
     used = features or Features()
-    circle = (*FOR_PROGRAMS, BESIDE)
+    circle = (*FOR_PROGRAMS, OUTPUTS, BESIDE)
     circles: dict[str, tuple[str, ...]]
     circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
     if "client" not in used.attributes:  # then only the other parts ask by it

@@ -7,7 +7,8 @@ from host_tools.toolchain import constants
 from host_tools.toolchain.bytecode import Module
 from host_tools.toolchain.constants import UNKNOWN, Call
 
-OF_ONE_PIN = ("Pin", "Signal", "PWM", "ADC", "DAC", "TouchPad")  # which is their first argument
+# Their first argument is a pin; `output` is the node's method.
+OF_ONE_PIN = ("Pin", "Signal", "PWM", "ADC", "DAC", "TouchPad", "output")
 BUSES = ("I2C", "SoftI2C", "I2CTarget", "SPI", "SoftSPI", "UART", "I2S", "SDCard")
 LINES = ("scl", "sda", "sck", "mosi", "miso", "cs", "tx", "rx", "rts", "cts", "ws", "sd")
 
@@ -73,6 +74,5 @@ def _of_bus(call: Call, chip: str) -> Iterator[Use]:
 
 def _first(call: Call) -> frozenset[int]:
     """What its first argument may be."""
-    return constants.numbers(
-        call.arguments[0] if call.arguments else call.keywords.get("id", UNKNOWN)
-    )
+    named = call.keywords.get("pin" if call.name == "output" else "id", UNKNOWN)
+    return constants.numbers(call.arguments[0] if call.arguments else named)

@@ -89,6 +89,7 @@ if sys.implementation.name == "micropython":
         global _stopping
         hold_signals()
         _stopping = asyncio.create_task(_stop())
+        return _stopping
 
     def hold_signals():
         """Let SIGINT and SIGTERM wait. Returns whether they were held already."""

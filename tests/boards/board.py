@@ -97,8 +97,17 @@ def environment(chip: str, mac: str, address: str, reason: str) -> dict[str, str
 
 
 def lose_power(flash: Path) -> None:
-    """The RTC's memory of the board with that flash outlives resets, and not this."""
+    """The RTC's memory and the outputs of the board with that flash outlive resets, not this."""
     Path(f"{flash}.rtc").unlink(missing_ok=True)
+    Path(f"{flash}.pins").unlink(missing_ok=True)
+
+
+def level(flash: Path, pin: int) -> int | None:
+    """What the board with that flash puts out; None if the pin floats."""
+    try:
+        return int(Path(f"{flash}.pins").read_bytes()[pin : pin + 1])
+    except (FileNotFoundError, ValueError):
+        return None
 
 
 class Board:

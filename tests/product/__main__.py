@@ -3,6 +3,7 @@
 python -m tests.product --seeds 1-2000       on all cores
 python -m tests.product --seed 17 --trace    one seed, and all that happens
 python -m tests.product --minutes 10         fresh seeds
+python -m tests.product --pump --seeds 1-1000   a relay, and a job that misbehaves
 """
 
 import argparse
@@ -15,8 +16,8 @@ from functools import partial
 from pathlib import Path
 
 from host_tools.folders import FIRMWARE
-from tests.product.mutants import MUTANTS
-from tests.product.seeds import simulate
+from tests.product import pump, seeds
+from tests.product.mutants import MUTANTS, PUMP_MUTANTS
 from tests.support.options import at_least_1, range_of_seeds, write_figures
 from tests.support.pool import processes
 
@@ -32,14 +33,19 @@ def arguments():
     which.add_argument("--minutes", type=float, help="run fresh seeds for that long")
     parser.add_argument("--trace", action="store_true", help="with --seed: print what happens")
     parser.add_argument("--keep-going", action="store_true", help="also after a seed has failed")
-    parser.add_argument("--mutant", choices=MUTANTS, help="put that fault back")
+    parser.add_argument("--pump", action="store_true", help="simulate pump.py instead")
+    parser.add_argument("--mutant", choices=MUTANTS | PUMP_MUTANTS, help="put that fault back")
     parser.add_argument("--firmware", type=Path, default=FIRMWARE, help="of another checkout")
     parser.add_argument("--jobs", type=at_least_1, default=os.cpu_count(), help="processes")
     parser.add_argument("--json", type=Path, help="write the figures to this file")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.mutant and options.pump != (options.mutant in PUMP_MUTANTS):
+        parser.error(f"{options.mutant} goes {'without' if options.pump else 'with'} --pump")
+    return options
 
 
 def results(options):
+    simulate = pump.simulate if options.pump else seeds.simulate
     one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
     if not (options.seeds or options.minutes):
         yield one(options.seed, print if options.trace else None)
@@ -53,8 +59,8 @@ def results(options):
             time.monotonic() + 60 * options.minutes,
         )
         while time.monotonic() < end:
-            seeds = range(first, first := first + BATCH * options.jobs)
-            for result in pool.map(one, seeds):
+            batch = range(first, first := first + BATCH * options.jobs)
+            for result in pool.map(one, batch):
                 yield result
                 if time.monotonic() >= end:
                     break
@@ -67,11 +73,9 @@ def main():
         done.append(result)
         happened += result.happened
         if result.failure:
-            mutant = f" --mutant {options.mutant}" if options.mutant else ""
+            more = " --pump" * options.pump + f" --mutant {options.mutant}" * bool(options.mutant)
             print(f"seed {result.seed} failed {result.failure}")
-            print(
-                f"replay: python -m tests.product --seed {result.seed} --trace{mutant}", flush=True
-            )
+            print(f"replay: python -m tests.product --seed {result.seed} --trace{more}", flush=True)
             if not options.keep_going:
                 break
         if time.monotonic() - reported >= REPORT_S:
@@ -87,7 +91,8 @@ def main():
     print(f"{failed} failed" if failed else "no violation")
     figures = {"seeds": len(done), "violations": failed, "virtual_per_real": round(speed, 1)}
     figures |= {f"happened.{what.replace(' ', '_')}": n for what, n in happened.items()}
-    write_figures({f"product.{name}": n for name, n in figures.items()}, options.json)
+    subject = "pump" if options.pump else "product"
+    write_figures({f"{subject}.{name}": n for name, n in figures.items()}, options.json)
     return bool(failed)
 
 

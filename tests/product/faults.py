@@ -1,5 +1,8 @@
 """Faults that strike at random, while a run is stormy."""
 
+from tests.product.observers import RELAY
+
+STOP_MS = 1500
 PAUSE_MS = (100, 4000)  # for which a fault lasts
 
 
@@ -11,6 +14,7 @@ class Faults:
         self._random = run.simulation.random
         self._network = run.simulation.network
         self._timeline = run.simulation.timeline
+        self._interrupted = []
 
     def start(self):
         plan, network = self._run.plan, self._network
@@ -21,6 +25,9 @@ class Faults:
     def end(self):
         self._network.lost = self._network.doubled = self._network.late = 0
         self._network.cuts.clear()
+        for board, boot in self._interrupted:
+            if board.boot is boot:
+                board.cut_power()
         for board in self._run.installed:
             board.restore_power()
             if not board.is_in_range():
@@ -81,7 +88,18 @@ class Faults:
         board = self._any()
         # Stalls in a row would end in the watchdog, which takes the app for the cause.
         if board.boot and board.boot.loop.busy_until < self._timeline.now - 1000:
-            board.stall(self._begin("stalls", [board]))
+            if not board.pins.get(RELAY):  # and so would one with a closed relay: see pump.py
+                board.stall(self._begin("stalls", [board]))
+
+    def interrupt(self):
+        """Ctrl-C, and a reset when the board has come to its REPL."""
+        board = self._any()
+        boot = board.boot
+        if board.node and board.node.supervisor:
+            board.interrupt()
+            back_at = boot.loop.now() + STOP_MS + self._begin("interrupts", [board])
+            self._timeline.at(back_at, lambda: board.boot is boot and board.reset())
+            self._interrupted.append((board, boot))
 
     def lose_link(self):
         board = self._any()

@@ -4,6 +4,7 @@ import json
 
 from host_tools.client import ClusterError
 from tests.product import calls, events
+from tests.product.observers import relay_overlap, relay_periods
 from tests.product.plan import SLEEPER
 from tests.product.replicas import values_of
 
@@ -31,6 +32,10 @@ def check(run):
         _job_fails_over_in_a_full_store(run)
     elif not _workers(run):
         _lock_stays_expired(run)
+    boards = run.simulation.boards.values()
+    run.count("relays closed", len(relay_periods(boards, 0)))
+    if overlap := relay_overlap(boards, 0, run.simulation.now):
+        run.fail(overlap)
     for violation in run.history.violations():
         run.fail(f"the history isn't linearizable. {violation}")
     run.check()

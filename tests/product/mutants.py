@@ -105,3 +105,12 @@ MUTANTS = {
     "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
     "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),
 }
+
+# For pump.py: the app without a guard, and the guard without each of its parts
+_OUTPUT = 'node.output(26, lock="pump", safe=safe)'
+PUMP_MUTANTS = {
+    "unguarded": (("apps.pump", _OUTPUT, "machine.Pin(26, machine.Pin.OUT, value=safe)"),),
+    "watchdog-is-not-armed": (("board.app.outputs", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
+    "no-time-to-restart": (("board.app.outputs", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
+    "levels-are-not-restored": (("board.start", "levels.restore()", "pass"),),
+}

@@ -1,5 +1,8 @@
-"""Checks what watches report, and who does the exclusive job."""
+"""Checks what watches report, who does the exclusive job, and whose relay is closed."""
 
+from host_tools.simulation import pins
+
+RELAY = 26  # the pin
 STALLED_MS = 20  # after a stall, in which a job may run once more before it is cancelled
 
 
@@ -80,6 +83,18 @@ class Job:
                 f"board {board.id} works under lock {number}, and board {self.holder.id} under "
                 f"lock {self.number}"
             )
+
+
+def relay_periods(boards, safe):
+    return pins.periods({board.id: board.pins for board in boards}, RELAY, 1 - safe)
+
+
+def relay_overlap(boards, safe, now):
+    """A text if two boards have had their relay closed at the same instant, before now."""
+    overlap = pins.first_overlap([p for p in relay_periods(boards, safe) if p.start <= now])
+    if overlap:
+        first, second = overlap
+        return f"at {second.start} ms: boards {first.board} and {second.board} both drive the pump"
 
 
 def _short(change):

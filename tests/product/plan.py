@@ -20,7 +20,8 @@ EVENTS = {
     "fill": 0.4, "add": 0.2, "transfer": 0.2, "update": 0.15, "remove": 0.15, "reimport": 0.1,
     "restore": 0.2, "shrink": 0.15, "recover": 0.1,
 }  # fmt: skip
-MOST_SKEW = 0.03  # two clocks then differ by less than the sixteenth that locks allow
+MOST_SKEW = 0.03  # pump.py goes to the limit of locks, 5 %
+RELAY_TTL_S = 8
 
 
 class Plan:
@@ -60,6 +61,9 @@ class Plan:
             self.parts[SLEEPER] = ["sleeps"]
         skew = random.choice((0, MOST_SKEW))
         self.clock_rates = {id: 1 + random.uniform(-skew, skew) for id in self.parts}
+        self.has_relay = random.random() < 0.25
+        self.ttl_s = RELAY_TTL_S if self.has_relay else self.ttl_s
+        self.faults += some(("interrupt",), 0.25)
 
     def __str__(self):
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())
@@ -71,7 +75,8 @@ class Plan:
 
     def cluster(self):
         def app(id):
-            return {"name": "mixed", "parts": self.parts[id], "ttl_s": self.ttl_s}
+            settings = {"parts": self.parts[id], "ttl_s": self.ttl_s, "has_relay": self.has_relay}
+            return {"name": "mixed", **settings}
 
         nodes = {
             id: Member(

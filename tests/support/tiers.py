@@ -24,6 +24,8 @@ QUICK_TESTS = (
     "tests/processes/test_kill.py::test_no_acknowledged_write_is_lost_or_applied_twice[micropython",
     "tests/cluster/test_scripts.py",
     "tests/product/test_product.py::test_a_few_seeds_pass",
+    "tests/product/test_pump.py::test_a_few_seeds_pass",
+    "tests/product/test_pump.py::test_a_job_that_blocks",
     "tests/host_tools/simulation/",
     "tests/lab/test_elections.py",
     "tests/host_tools/linker/test_modules.py",

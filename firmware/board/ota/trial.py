@@ -18,7 +18,7 @@ MOST_S = 120  # for all of that: the network and the other nodes may take their 
 class Trial:
     """lives: a safe_mode.Lives. folder: of the version.
 
-    parts: those of the board's tasks, this one among them. wifi, node: None until there is one.
+    tasks: the board's, of whose parts this is one. tasks, wifi, node: None until there is one.
     has_app: whether the version has an app.
     """
 
@@ -26,9 +26,8 @@ class Trial:
     EVERY = 2  # steps: a quarter of a second
 
     def __init__(self, lives, folder):
-        self.parts = []
-        self.has_app = False
-        self.wifi = None
+        self.has_app = self._has_failed = False
+        self.tasks = self.wifi = None
         self.node = None
         self._lives = lives
         self._folder = folder
@@ -37,6 +36,8 @@ class Trial:
 
     def step(self):
         """Look whether all is well."""
+        if self._has_failed:
+            return
         now = ticks_ms()
         core = self.node.core if self.node else None
         if IS_CLIENT:
@@ -73,9 +74,14 @@ class Trial:
         """Keep that, and go back."""
         from board import halt
 
-        self.note(error)
-        halt.end_well()  # what comes now is no failure of the version before
-        safe_mode.restart()
+        if not self._has_failed:  # jobs may fail, too, while they are stopped
+            self._has_failed = True
+            self.note(error)
+        if self.tasks:
+            halt.restart(self.tasks, safe_mode.restart)
+        else:
+            halt.end_well()  # what comes now is no failure of the version before
+            safe_mode.restart()
 
     def _end(self):
         from board import versions
@@ -89,7 +95,7 @@ class Trial:
         self._lives.trial = None
         self._lives.record[HAS_APP] = self.has_app
         self._lives.note_running(b"")
-        self.parts.remove(self)
+        self.tasks.parts.remove(self)
         unload("board", "versions")
         unload("raft.server", "status")  # which the host's polls keep loaded
         from board.serial.introduction import memory

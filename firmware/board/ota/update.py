@@ -32,7 +32,7 @@ import sys
 from hashlib import sha256
 
 from board import versions
-from board.halt import OUT_OF_TURN, end_well
+from board.halt import OUT_OF_TURN, restart
 from board.ota.reuse import FOLDER_TYPE, create, fill, seal
 from raft.interpreter import NAME, free_heap, sleep_ms, ticks_diff, ticks_ms, unload
 
@@ -45,17 +45,18 @@ IDLE_MS = 60000  # without an order: nobody goes on with it
 MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest comes late
 
 
-def take(parts, order):
-    """The answer to an order. parts: see `Update`."""
+def take(tasks, order):
+    """The answer to an order. tasks: see `Update`."""
+    parts = tasks.parts
     for part in parts:
         if part.NAME == Update.NAME:
             return part.take(order)
-    parts.append(Update(parts))
+    parts.append(Update(tasks))
     return parts[-1].take(order)
 
 
 class Update:
-    """parts: of the board's beat, of which it is one until it is over.
+    """tasks: the board's tasks.Tasks; it is one of their parts until it is over.
 
     is_alone: the program is left out for it, and is to run again when nobody goes on.
     """
@@ -63,8 +64,8 @@ class Update:
     NAME = "update"
     EVERY = 2  # steps: a quarter of a second
 
-    def __init__(self, parts, is_alone=False):
-        self._parts = parts
+    def __init__(self, tasks, is_alone=False):
+        self._tasks = tasks
         self._is_alone = is_alone
         self._heard = ticks_ms()  # the latest order
         self._reusing = None  # the task of REUSE
@@ -87,12 +88,11 @@ class Update:
         if self._is_over or self._is_alone and is_idle:
             import machine
 
-            end_well()
-            machine.reset()
+            return restart(self._tasks, machine.reset)
         if is_idle:
             self._stop_reusing()
             self._close()
-            self._parts.remove(self)
+            self._tasks.parts.remove(self)
             for name in ("versions", "halt"):
                 unload("board", name)
             for name in ("reuse", "update"):

@@ -35,5 +35,7 @@ class Agent:
             status, result = messages.OK, json.dumps(node.describe()).encode()
         elif kind == messages.ADMIN and payload[:1] == UPDATE and node.on_update:
             status, result = messages.OK, node.on_update(payload)
+            if result is None:
+                return
         size = gate.reply(guest, number, status, 0, result)
         node.connection.endpoint.send(gate.frame(size), sender)

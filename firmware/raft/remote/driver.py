@@ -89,6 +89,11 @@ class Driver:
         if self._failure:
             raise self._failure
 
+    def reopen(self) -> None:
+        """Let it ask the cluster once more after `serve` has ended (release.py)."""
+        self.connection.open()
+        asyncio.create_task(self._listen())
+
     def stop(self) -> None:
         self._is_stopped = True
 

@@ -307,7 +307,8 @@ class Service:
         if client in self._clients or (client, False) in self.held:
             return  # a copy of one that waits
         if order[:1] == UPDATE and client[2][0].number == OWNER and self.node.on_update:
-            return self.reply(client, messages.OK, self.node.on_update(order))
+            answer = self.node.on_update(order)
+            return answer and self.reply(client, messages.OK, answer)
         from raft.server import admin
 
         admin.serve(self, self._core, client, order)

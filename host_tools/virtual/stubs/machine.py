@@ -117,6 +117,7 @@ class Pin:
     """A pin: an input is high, unless a file `pin-ID.low` lies in the working directory.
 
     levels: what is put out at each pin that is an output (int), or sent there (tuple of RGB).
+    on_change: None, or gets the id and the new level of an output.
     """
 
     IN = 1
@@ -125,19 +126,22 @@ class Pin:
     PINS = 49  # as ESP32-S3, which has most
 
     levels = {}
+    on_change = None
 
-    def __init__(self, id, mode=IN, pull=None):
+    def __init__(self, id, mode=IN, pull=None, *, value=None):
         if not 0 <= id < self.PINS:
             raise ValueError("invalid pin")
         self.id = id
         self._mode = mode
         if mode == self.OUT:
-            self.levels[id] = 0
+            self.value(self.levels.get(id, 0) == 1 if value is None else value)
 
     def value(self, level=None):
         """Put out a level, or tell it."""
         if level is not None:
-            self.levels[self.id] = int(level)
+            self.levels[self.id] = int(bool(level))
+            if Pin.on_change:
+                Pin.on_change(self.id, int(bool(level)))
         elif self._mode == self.OUT:
             return self.levels[self.id]
         else:
@@ -145,10 +149,13 @@ class Pin:
 
 
 class Timer:
-    """Never comes to call: a process that is a board ends where a board has its REPL."""
+    """Never calls back. So where a task blocks, a guarded output relies on the watchdog."""
 
     def __init__(self, id):
         pass
 
     def init(self, period, callback):
+        pass
+
+    def deinit(self):
         pass

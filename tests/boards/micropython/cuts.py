@@ -94,7 +94,7 @@ class Host:
     def __init__(self, flash):
         self.most = 0
         self._flash = flash
-        self._parts = []
+        self.parts = []  # as the tasks of a board have
         self._number = 0
         self._before = b""
 
@@ -102,12 +102,12 @@ class Host:
         self._number += 1
         order = b"\6" + struct.pack("<IB", self._number, what) + data
         before = self._flash.erases
-        answer = update.take(self._parts, order)
+        answer = update.take(self, order)
         self.most = max(self.most, self._flash.erases - before)
         assert answer[:1] == update.DONE, answer
-        assert update.take(self._parts, order) == answer, "what comes twice is done once"
+        assert update.take(self, order) == answer, "what comes twice is done once"
         if self._before:  # what comes late isn't done
-            assert update.take(self._parts, self._before)[:1] == update.FAILED
+            assert update.take(self, self._before)[:1] == update.FAILED
         self._before = order
         return answer[1:]
 

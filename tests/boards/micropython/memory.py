@@ -30,12 +30,13 @@ LOOK_MS = 250  # between two collections to find out what lives, unless the heap
 
 class Memory:
     """heap: bytes that Python has. left: in one piece beside it. lives: bytes in use in the heap,
-    as last seen, and most: that were ever seen. file: where these are written."""
+    as last seen, and most: that were ever seen. lent: to the stacks of threads. file: where
+    these are written; there what is lent counts as left, or a look would depend on its moment."""
 
     def __init__(self, file):
         self.heap = FIRST
         self.left = LARGEST
-        self.lives = self.most = 0
+        self.lives = self.most = self.lent = 0
         self.has_radio = False
         self._file = file
         self._looked = time.ticks_ms()
@@ -86,7 +87,7 @@ class Memory:
 
     def _tell(self):
         self._file.seek(0)
-        told = self.heap, self.left, self.lives, self.most, self._all
+        told = self.heap, self.left + self.lent, self.lives, self.most, self._all
         self._file.write("%8d %8d %8d %8d %8d\n" % told)
         self._file.flush()
 

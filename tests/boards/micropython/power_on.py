@@ -67,6 +67,7 @@ CAUSE = "RAFT_DESK_RESET"  # of stubs/machine.py
 LOAD_S = float(os.getenv("BOARD_LOAD_S") or 0)  # how long that takes a slow board
 NODE = "raft.node"  # the largest part of what is loaded
 FIRMWARE = ("raft", "board")  # packages whose import soon ends
+FLOATS = b"-"  # in place of a pin's level
 RTC_HEAD = 2  # bytes that tell how many follow
 SOFT, SOFT_RAW, INTERRUPTED = "soft", "soft, into the raw REPL", "a program was interrupted"
 
@@ -152,6 +153,31 @@ class Rtc:
         self._file.write(len(contents).to_bytes(RTC_HEAD, "little") + contents)
 
 
+class Latches:
+    """An ESP32's outputs keep their levels through resets: a byte for each pin, in a host's file."""
+
+    def __init__(self, pin):
+        path = sys.argv[1] + ".pins"
+        try:
+            self._file = open(path, "r+b")  # noqa: SIM115
+        except OSError:  # power has come
+            self._file = open(path, "w+b")  # noqa: SIM115
+            self.float_all()
+        self._file.seek(0)
+        for id, level in enumerate(self._file.read()):
+            if level != FLOATS[0]:
+                pin.levels[id] = int(chr(level))
+        pin.on_change = self.keep
+
+    def keep(self, id, level):
+        self._file.seek(id)
+        self._file.write(b"1" if level else b"0")
+
+    def float_all(self):
+        self._file.seek(0)
+        self._file.write(FLOATS * machine.Pin.PINS)
+
+
 def read_table(path):
     """The partitions of the chip (list), `vfs` among them though the table may not have it."""
     found = []
@@ -179,6 +205,8 @@ def named(label):
 
 def mount():
     """Exchange the host's files for those of the board."""
+    global latches
+    latches = Latches(machine.Pin)
     for name in os.listdir(STAND_INS):
         if name.endswith(".py"):
             path = "host_tools.virtual.stubs." + name[:-3]
@@ -255,6 +283,8 @@ def become_board():
 
 def let_interrupt(character):
     """In place of `micropython.kbd_intr`: -1 makes Ctrl-C a character like others."""
+    global is_interruptible
+    is_interruptible = character >= 0
     if character < 0:
         system.hold_signals()
     else:
@@ -263,10 +293,14 @@ def let_interrupt(character):
 
 def run_asyncio(coro):
     """In place of `asyncio.run`: Ctrl-C ends it between two steps of its tasks."""
-    system.stop_on_signals()
+    if not is_interruptible:
+        return plain_run(coro)
+    stopping = system.stop_on_signals()
     try:
         return plain_run(coro)
     finally:
+        if stopping is not asyncio.core.cur_task:  # which has raised KeyboardInterrupt
+            stopping.cancel()
         system.forget_interrupt()
         system.release_signals()
 
@@ -290,6 +324,8 @@ def contents(name):
 
 def run(code, name="<stdin>", kind="exec"):
     """Run it until Ctrl-C; what it raised, if anything. code: None for that of the file `name`."""
+    global is_interruptible
+    is_interruptible = True
     try:
         try:
             if code is None:
@@ -457,6 +493,7 @@ def deepsleep(ms):
     """In place of `machine.deepsleep`: all is off but the RTC, and then the board starts anew."""
     system.hold_signals()
     system.kill_after(0)
+    latches.float_all()
     time.sleep_ms(ms)
     system.forget_interrupt()
     os.putenv(WIFI, "")
@@ -521,12 +558,14 @@ def have_memory(file):
         stack = _thread.stack_size()  # which also resets it
         _thread.stack_size(stack)
         memory.left -= stack
+        memory.lent += stack
 
         def run():
             try:
                 function(*args)
             finally:
                 memory.left += stack
+                memory.lent -= stack
 
         _thread.start_new_thread(run, ())
 
@@ -542,6 +581,8 @@ def take_address(address):
 
 
 variables = {"__name__": "__main__"}
+latches = None
+is_interruptible = True
 LOCK = int(sys.argv[2])
 again = system.command(sys.argv[3:] + sys.argv)  # made while there is memory
 plain_run = asyncio.run

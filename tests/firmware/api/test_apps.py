@@ -17,7 +17,7 @@ NODES = 3
 PIN = 4
 BUTTON = 0
 PHASE_MS, HOLD_MS, TTL_S = 500, 400, 3
-AT_A_TIME_MS = 200  # so late may a line come; to the ms it is test_board_apps_cut_off.py's
+AT_A_TIME_MS = 200  # so late may a line come; tests/product checks the pins to the ms
 
 # The 32-bit MicroPython if there is one.
 INTERPRETER = launcher.interpreter_command(INTERPRETERS[-1])

@@ -226,7 +226,9 @@ def first_program() -> str:
     for page in ("README.md", "boards/SETUP.md", "firmware/PROGRAMS.md"):
         text = (FIRMWARE.parent / page).read_text(encoding="utf-8")
         found.update(
-            re.findall(r"^    from raft import Node\n(?:    .*\n|\n)+", text, re.MULTILINE)
+            re.findall(
+                r"^    import asyncio\n    from raft.*\n(?:    .*\n|\n)+", text, re.MULTILINE
+            )
         )
     (program,) = found
     return textwrap.dedent(program)
@@ -238,16 +240,15 @@ def test_the_first_program_of_the_readme_does_what_is_said_there(
 ) -> None:
     with running(tmp_path, interpreter, first_program()) as desk:
 
-        def greets(name: str) -> list[int]:
-            line = f"leader greets {name}"
-            return [node for node in NODES if line in desk.lines[node]]
+        def water(seconds: int) -> list[int]:
+            return [n for n in NODES if f"board {n} waters for {seconds}" in desk.lines[n]]
 
-        desk.until(lambda: greets("whoever"))
-        desk.raftctl("put", "settings/name", "Ada")
-        leader = desk.leader()
-        desk.kill(leader)
+        desk.until(lambda: water(20))
+        desk.raftctl("put", "settings/seconds", "5")
+        first = water(20)[0]
+        desk.running.pop(first).end(signal.SIGINT)
 
-        desk.until(lambda: set(greets("Ada")) - {leader})
+        desk.until(lambda: set(water(5)) - {first})
 
 
 @each_interpreter

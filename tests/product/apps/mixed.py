@@ -15,6 +15,7 @@ from raft.requests import ClusterError
 node = Node.from_config()
 parts, ttl_s = node.settings["parts"], node.settings["ttl_s"]
 own = str(node.id)
+relay = node.output(26, lock="pump") if node.settings["has_relay"] else None
 
 if "sleeps" in parts:
 
@@ -87,6 +88,8 @@ if "burst" in parts:
 async def pump(number, steps=1 << 30):
     for _ in range(steps):
         probe.pumps(number)
+        if relay:
+            relay.on()
         await asyncio.sleep(0.1)
 
 

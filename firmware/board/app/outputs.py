@@ -1,0 +1,196 @@
+"""Guarded outputs: pins that leave their safe level only while this board holds a lock.
+
+Three things bring a pin back, each where the one before can't:
+
+1. The lock does, when its job ends or it is lost.
+2. A hardware timer does, while a task blocks the event loop in Python code or in `time.sleep`.
+3. The watchdog resets a board that blocks in a call which runs no timer, such as `connect()`.
+   The next start then puts out the safe level (board/levels.py).
+
+So that even the third is in time, a guarded lock counts as lost SPARE_MS before another does.
+"""
+
+import machine
+
+from board.watchdog import START_MS
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.lock import Lock, LockLost
+
+RESTART_MS = 2500  # at most, from the watchdog's bite until levels.restore() has run
+TIMER_MS = 100
+GRACE_MS = 500  # for the timer, before the watchdog bites
+SPARE_MS = RESTART_MS + GRACE_MS
+MIN_TTL_S = 8  # with less, a lock would be lost whenever an election delays its renewal
+TIMERS = 2, 1, 0  # the first that the chip has; apps tend to take the lowest
+UNWATCHED_MS = 3600 * 1000  # the watchdog's timeout where the configuration has none
+LEAST_MS = 50  # of the watchdog's timeout
+
+
+class Output:
+    """Used like a `machine.Pin`. lock: the GuardedLock of that name while a task is inside it."""
+
+    def __init__(self, guard, number: int, key: bytes, safe: int) -> None:
+        self._guard = guard
+        self._pin = machine.Pin(number, machine.Pin.OUT, value=safe)  # the level is set first
+        self._safe = safe
+        self.number = number
+        self.key = key
+        self.lock = None
+        self.is_active = False
+
+    def value(self, level=None):
+        """Put out that level, or return the present one.
+
+        For any but the safe level, raises LockLost if the lock has just been lost, and
+        RuntimeError if this board doesn't hold it.
+        """
+        if level is None:
+            return self._safe ^ self.is_active
+        if bool(level) == self._safe:
+            return self.rest()
+        if not self.lock:
+            raise RuntimeError(
+                "pin %d can be switched on only under the lock %s"
+                % (self.number, self.key.decode())
+            )
+        self.is_active = True
+        self._guard.enforce()  # which arms the watchdog first, or calls `rest`
+        if self.is_active:
+            self._pin.value(not self._safe)
+        if not self.is_active:  # also if the timer has come between the last two lines
+            self.rest()
+            raise LockLost("pin %d stays off: its lock is lost" % self.number)
+
+    def __call__(self, level=None):
+        return self.value(level)
+
+    def on(self) -> None:
+        self.value(1)
+
+    def off(self) -> None:
+        self.value(0)
+
+    def rest(self) -> None:
+        self._pin.value(self._safe)
+        self.is_active = False
+
+
+class GuardedLock(Lock):
+    """A lock that has outputs."""
+
+    def __init__(self, guard, node, key: bytes, ttl_s: int) -> None:
+        if ttl_s < MIN_TTL_S:
+            raise ValueError(
+                "the lock %s has an output, so its ttl_s must be at least %d: a board that hangs "
+                "has to restart before the lock expires" % (key.decode(), MIN_TTL_S)
+            )
+        super().__init__(node, key, ttl_s)
+        self._guard = guard
+
+    async def __aenter__(self):
+        # A reset on trial starts the version before, which may not know the pin's safe level.
+        while self._guard.tasks.lives.trial:
+            await sleep_ms(TIMER_MS)
+        number = await super().__aenter__()
+        self._guard.attach(self)
+        return number
+
+    def disarm(self) -> None:
+        self._guard.detach(self)
+        super().disarm()
+
+    def left_ms(self) -> int:
+        return super().left_ms() - SPARE_MS
+
+
+class Guard:
+    """A board's outputs. It takes the place of watchdog.Watchdog, because a chip has only one.
+
+    tasks: the board's tasks.Tasks. settings: its configuration. node: None until it is open.
+    """
+
+    NAME = "watchdog"
+    EVERY = 4  # steps: half a second
+
+    def __init__(self, tasks, settings) -> None:
+        self.tasks = tasks
+        self.node = None
+        self._deployed = settings.get("deployed", "")
+        self._timeout_ms = settings.get("board", {}).get("watchdog_ms", UNWATCHED_MS)
+        self._allowed_ms = START_MS  # from the time of `_fed` on
+        self._fed = ticks_ms()
+        self._outputs: list = []
+        for number in TIMERS:
+            try:
+                self._timer = machine.Timer(number)
+                break
+            except ValueError:
+                pass
+
+    def make_output(self, number: int, key: bytes, safe: int) -> Output:
+        """Raises ValueError."""
+        from board import levels  # here, so that nothing keeps it when it is unloaded
+
+        if not isinstance(number, int) or safe not in (0, 1):
+            raise ValueError("node.output() takes the number of a pin, and safe=0 or safe=1")
+        if [output for output in self._outputs if output.number == number]:
+            raise ValueError("pin %d is an output already" % number)
+        output = Output(self, number, key, int(safe))
+        levels.remember(number, int(safe), self._deployed)
+        self._outputs.append(output)
+        return output
+
+    def make_lock(self, node, key: bytes, ttl_s: int) -> Lock:
+        for output in self._outputs:
+            if output.key == key:
+                return GuardedLock(self, node, key, ttl_s)
+        return Lock(node, key, ttl_s)
+
+    def attach(self, lock) -> None:
+        """The lock was taken."""
+        for output in self._outputs:
+            if output.key == lock.key:
+                output.rest()
+                output.lock = lock
+        if not self.tasks.is_stopped:
+            self._timer.init(period=TIMER_MS, callback=self.enforce)
+
+    def detach(self, lock) -> None:
+        """It is about to be given back."""
+        for output in self._outputs:
+            if output.lock is lock:
+                output.rest()
+                output.lock = None
+        if not [output for output in self._outputs if output.lock]:
+            self._timer.deinit()
+        self.enforce()
+
+    def step(self) -> None:
+        """Feed the watchdog if the node's clock runs."""
+        node = self.node
+        allowed_ms = self._timeout_ms if node else START_MS
+        if not node or node.has_ticked or allowed_ms != self._allowed_ms:
+            self._fed = ticks_ms()
+            self._allowed_ms = allowed_ms
+        if node:
+            node.has_ticked = False
+        self.enforce()
+
+    def enforce(self, timer=None) -> None:
+        """Switch off what has lost its lock, and let the watchdog bite in time for the others.
+
+        The timer calls this in the middle of any task, so it must not touch asyncio.
+        """
+        ms = self._allowed_ms - ticks_diff(ticks_ms(), self._fed)
+        for output in self._outputs:
+            if output.is_active:
+                lock = output.lock
+                left_ms = lock.left_ms()
+                if left_ms <= 0:
+                    lock.loss = lock.loss or lock.problem  # a late renewal must not undo this
+                if lock.loss or self.tasks.is_stopped:
+                    output.rest()
+                else:
+                    ms = min(ms, left_ms + GRACE_MS)
+        if ms >= LEAST_MS:  # else it is about to bite, and to set it again would feed it
+            machine.WDT(timeout=ms)

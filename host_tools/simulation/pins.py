@@ -1,0 +1,63 @@
+"""The levels that a board drives, and their history."""
+
+import math
+from collections.abc import Iterator, Mapping
+from itertools import pairwise
+from typing import NamedTuple
+
+
+class Period(NamedTuple):
+    """In ms of the timeline. end: infinite while it lasts."""
+
+    start: float
+    end: float
+    board: int
+
+
+class Pins(dict[int, int]):
+    """The level of each pin that is driven. As on an ESP32, a reset changes none.
+
+    changes: (time, pin, level) in order; the level is None where the pin floats from then on.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.changes: list[tuple[int, int, int | None]] = []
+
+    def drive(self, pin: int, level: int, time: int) -> None:
+        if self.get(pin) != level:
+            self[pin] = level
+            self.changes.append((time, pin, level))
+
+    def float_all(self, time: int) -> None:
+        """The power is gone. Code that blocks runs ahead of time: undo what it does later."""
+        while self.changes and self.changes[-1][0] > time:
+            self.changes.pop()
+        self.changes += [(time, pin, None) for pin in self]
+        self.clear()
+
+
+def periods(boards: Mapping[int, Pins], pin: int, level: int) -> list[Period]:
+    """When the boards with these ids have driven that level, by start."""
+    return sorted(
+        Period(start, end, id) for id in boards for start, end in _spans(boards[id], pin, level)
+    )
+
+
+def first_overlap(ordered: list[Period]) -> tuple[Period, Period] | None:
+    """Two periods of different boards that share an instant."""
+    return next(
+        ((a, b) for a, b in pairwise(ordered) if b.start <= a.end and a.board != b.board), None
+    )
+
+
+def _spans(pins: Pins, pin: int, level: int) -> Iterator[tuple[float, float]]:
+    start = None
+    for time, changed, new in pins.changes:
+        if changed == pin and start is None and new == level:
+            start = time
+        elif changed == pin and start is not None and new != level:
+            yield start, time
+            start = None
+    if start is not None:
+        yield start, math.inf
