@@ -7,7 +7,7 @@ is taken it gets a greater number. Hand that on with all you do: who is told to 
 server) refuses a number that is less than one it has seen, for that comes from a board which stood
 still and hasn't noticed yet that its time is over.
 
-If the board that holds it dies, the lock is free `ttl_s` later, which is at least 8. If it is cut
+If the board that holds it dies, the lock is free `ttl_s` later, which is at least 10. If it is cut
 off, it loses the lock: what it does is broken off before another one can have it.
 """
 
@@ -18,7 +18,7 @@ from raft.interpreter import sleep_ms
 from raft.lock import LockLost
 
 TURN_MS = 20
-MIN_TTL_S = 8  # of a lock that has an output
+MIN_TTL_S = 10  # of a lock that has an output
 
 node = Node.from_config()
 led = node.output(node.settings["pin"], lock="lock")

@@ -49,7 +49,7 @@ async def take_turns():
         phase = crossing.local("phase", 1)
         if phase % 2 == 0 and phase // 2 % len(roads) == mine:
             try:
-                async with node.lock("green", ttl_s=8):
+                async with node.lock("green"):
                     await show_green(phase)
             except ClusterError:
                 pass

@@ -34,7 +34,7 @@ async def deep_sleep(node, tasks, ms: int) -> None:
     if not tasks.on_stop:
         _sleep(node, ms)
     # The app uses locks. Their jobs have to end first, and the caller may be one of them.
-    asyncio.create_task(_stop_and_sleep(node, tasks, ms))
+    asyncio.create_task(_stop_and_sleep(node, tasks, ms))  # noqa: RUF006
     while True:
         await sleep_ms(POLL_MS)
 

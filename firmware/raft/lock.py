@@ -73,7 +73,7 @@ class Lock:
         self._asked = ticks_ms()  # when it was had last, in ticks
         self.problem = "the board stood still, or no leader answered"  # why a renewal has failed
         self.loss = self.holder = None
-        self._helpers = []  # the tasks that renew it and watch its time
+        self._helpers = []  # the tasks that renew it, watch its time, and give it back
 
     async def __aenter__(self):
         self.holder = asyncio.current_task()
@@ -94,7 +94,8 @@ class Lock:
         task, self.holder = self.holder, None
         if not (kind or self.loss):
             return await self._give_back()
-        asyncio.create_task(self._give_back())  # no `finally` waits for the network
+        # In the background, so that no `finally` waits for the network
+        self._helpers.append(asyncio.create_task(self._give_back()))
         if self.loss and kind in (None, asyncio.CancelledError):
             for outer in held:
                 if outer.loss and outer.holder is task:  # its cancellation must reach it
@@ -103,7 +104,7 @@ class Lock:
             raise LockLost("lock %d of %s: %s" % (self.number, self.key.decode(), self.loss))
 
     def disarm(self) -> None:
-        """Neither renew it nor watch it any longer."""
+        """Stop all of its helpers."""
         while self._helpers:
             self._helpers.pop().cancel()
 

@@ -14,9 +14,9 @@ from raft.wire.messages import OK, STALE, WRITE
 from raft.wire.udp import Endpoint
 
 JOBS_MS = 300  # for cancelled jobs to leave their locks
-OWN_MS = 300  # for the board's own node to get the locks given back
+OWN_MS = 600  # for the board's own node to get the locks given back
 TRANSFER_MS = 200  # for another node to take over as the leader
-TOTAL_MS = 1200  # raftctl waits 1.5 s for a prompt after Ctrl-C
+TOTAL_MS = 2500  # enough for an election; raftctl waits 4.5 s for a prompt after Ctrl-C
 POLL_MS = 10
 RESEND_MS = 100
 

@@ -170,7 +170,7 @@ class Board:
         self.timeline.at(now + after_ms + self.boot_ms, self._start, cause, self._resets)
 
     def interrupt(self, after_reads: int = 0) -> None:
-        """Press Ctrl-C. after_reads: if not 0, it strikes amid a step, at that read of the clock."""
+        """Press Ctrl-C. after_reads: if not 0, it comes amid a step, at that read of the clock."""
         if self.boot and after_reads:
             self.boot.reads_until_interrupt = after_reads
         elif self.boot:

@@ -2,7 +2,7 @@
 
 from tests.product.observers import RELAY
 
-STOP_MS = 1500
+STOP_MS = 2800
 PAUSE_MS = (100, 4000)  # for which a fault lasts
 
 

@@ -21,7 +21,7 @@ EVENTS = {
     "restore": 0.2, "shrink": 0.15, "recover": 0.1,
 }  # fmt: skip
 MOST_SKEW = 0.03  # pump.py goes to the limit of locks, 5 %
-RELAY_TTL_S = 8
+RELAY_TTL_S = 10
 
 
 class Plan:

@@ -28,7 +28,7 @@ DEEDS = (
 FAULTS = "cut_power", "reset", "isolate", "lose_link", "stall", "interrupt", "deploy", "update"
 STORM_S = 40
 FAULT_MS = 500, 15000  # that a fault lasts, and between two
-BOOT_MS = 300, 2200  # with the imports of main.py, less than outputs.RESTART_MS
+BOOT_MS = 300, 2800  # with the imports of main.py, less than outputs.RESTART_MS
 HEAL_S = 400  # an app that has reset its board may be left out for five minutes
 
 
@@ -91,11 +91,11 @@ class Pump:
     def interrupt(self, board, ms):
         """Somebody stays at the REPL for that long."""
         board.interrupt(after_reads=self._random.choice((0, self._random.randint(1, 50))))
-        self._after(2000 + ms, board.reset)
+        self._after(3000 + ms, board.reset)
 
     def deploy(self, board, ms):
         board.interrupt()
-        self._after(2000 + ms, board.deploy, self.simulation.config(board.id), *self._version)
+        self._after(3000 + ms, board.deploy, self.simulation.config(board.id), *self._version)
 
     def update(self, board, ms):
         if board.node and "trial" not in board.node.about:
@@ -139,7 +139,7 @@ def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
         share = random.choice((0.2, 0.5, 1))
         return [one for one in choices if random.random() < share] or [random.choice(choices)]
 
-    safe, ttl_s = random.randrange(2), random.choice((8, 10))
+    safe, ttl_s = random.randrange(2), random.choice((10, 10, 15))
     described = cluster(random.choice((3, 3, 3, 4)), random.random() < 0.4, safe=safe, ttl_s=ttl_s)
     with Simulation(described, seed) as simulation:
         pump = Pump(simulation, safe, trace, firmware)

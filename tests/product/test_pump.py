@@ -200,7 +200,7 @@ def test_a_job_that_blocks_is_overruled_by_the_timer_or_else_the_watchdog(
         pump.simulation.run(20)
 
         first, second = relay_periods(pump.boards, safe)
-        assert first.end - first.start < (5700 + 400 if resets else 5300) and second.board
+        assert first.end - first.start < (5100 + 400 if resets else 5000) and second.board
         assert len(said(pump, "restarted after=watchdog")) == resets
         assert all(board.pins.changes[0][2] == safe for board in pump.boards)  # no glitch
 
@@ -302,7 +302,7 @@ def test_cleanup_does_not_wait_for_a_network_that_is_gone(tmp_path):
     "program, says",
     [
         ("relay.on()", "only_under_the_lock_pump"),
-        ("node.lock('pump', ttl_s=7)", "ttl_s_must_be_at_least_8"),
+        ("node.lock('pump', ttl_s=9)", "ttl_s_must_be_at_least_10"),
         ("node.output(26, 'other')", "is_an_output_already"),
         ("node.output(machine.Pin(27), 'pump')", "the_number_of_a_pin"),
         ("[node.output(pin, 'pump') for pin in range(8)]", "at_most_8"),

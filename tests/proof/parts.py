@@ -31,6 +31,9 @@ PARTS = (
         "apps, clients, capacity, expiry and restores keep their promises together",
         "tests.product --seeds 1-500",
     ),
+    Part(
+        "pump", "no two boards drive a guarded output at once", "tests.product --pump --seeds 1-200"
+    ),
     Part("coverage", "each branch of the core is taken, or explained", "tests.cluster.coverage"),
     Part(
         "histories",

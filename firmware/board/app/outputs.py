@@ -12,15 +12,15 @@ So that even the third is in time, a guarded lock counts as lost SPARE_MS before
 
 import machine
 
-from board.watchdog import START_MS
+from board.watchdog import START_MS, Watchdog
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.lock import Lock, LockLost
 
-RESTART_MS = 2500  # at most, from the watchdog's bite until levels.restore() has run
+RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
 TIMER_MS = 100
-GRACE_MS = 500  # for the timer, before the watchdog bites
+GRACE_MS = 300  # for the timer, before the watchdog bites
 SPARE_MS = RESTART_MS + GRACE_MS
-MIN_TTL_S = 8  # with less, a lock would be lost whenever an election delays its renewal
+MIN_TTL_S = 10  # with less, a lock would be lost whenever an election delays its renewal
 TIMERS = 2, 1, 0  # the first that the chip has; apps tend to take the lowest
 UNWATCHED_MS = 3600 * 1000  # the watchdog's timeout where the configuration has none
 LEAST_MS = 50  # of the watchdog's timeout
@@ -133,8 +133,9 @@ class Guard:
 
         if not isinstance(number, int) or safe not in (0, 1):
             raise ValueError("node.output() takes the number of a pin, and safe=0 or safe=1")
-        if [output for output in self._outputs if output.number == number]:
-            raise ValueError("pin %d is an output already" % number)
+        for output in self._outputs:
+            if output.number == number:
+                raise ValueError("pin %d is an output already" % number)
         output = Output(self, number, key, int(safe))
         levels.remember(number, int(safe), self._deployed)
         self._outputs.append(output)
@@ -157,11 +158,13 @@ class Guard:
 
     def detach(self, lock) -> None:
         """It is about to be given back."""
+        other = None
         for output in self._outputs:
             if output.lock is lock:
                 output.rest()
                 output.lock = None
-        if not [output for output in self._outputs if output.lock]:
+            other = other or output.lock
+        if not other:
             self._timer.deinit()
         self.enforce()
 
@@ -174,6 +177,8 @@ class Guard:
             self._allowed_ms = allowed_ms
         if node:
             node.has_ticked = False
+            # No more outputs are made, and the board's own watchdog is replaced: free that code.
+            Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None  # type: ignore[assignment, method-assign]
         self.enforce()
 
     def enforce(self, timer=None) -> None:

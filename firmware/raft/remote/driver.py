@@ -92,7 +92,7 @@ class Driver:
     def reopen(self) -> None:
         """Let it ask the cluster once more after `serve` has ended (release.py)."""
         self.connection.open()
-        asyncio.create_task(self._listen())
+        asyncio.create_task(self._listen())  # noqa: RUF006
 
     def stop(self) -> None:
         self._is_stopped = True

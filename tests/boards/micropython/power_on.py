@@ -154,7 +154,7 @@ class Rtc:
 
 
 class Latches:
-    """An ESP32's outputs keep their levels through resets: a byte for each pin, in a host's file."""
+    """An ESP32's outputs keep their levels through resets: a byte for each, in a host's file."""
 
     def __init__(self, pin):
         path = sys.argv[1] + ".pins"

@@ -78,7 +78,7 @@ async def leaves_a_task():
             except (LockLost, RuntimeError):
                 pass
 
-    asyncio.create_task(switch())
+    asyncio.create_task(switch())  # noqa: RUF006
 
 
 async def resets():
