@@ -110,7 +110,7 @@ class Guard:
     """
 
     NAME = "watchdog"
-    EVERY = 4  # steps: half a second
+    EVERY = 1  # step: while a long log is applied, steps are far apart
 
     def __init__(self, tasks, settings) -> None:
         self.tasks = tasks
