@@ -410,7 +410,7 @@ def made(folder, state, mark):
     try:
         from board import levels
 
-        levels.restore()  # first, because a relay may still be closed
+        levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
         if IS_CLIENT:
             saved = woken()  # before Lives overwrites it
         lives = Lives()

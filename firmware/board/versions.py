@@ -48,6 +48,9 @@ def note(folder, state, other, mark):
 
 def enter():
     """Let what is imported from now on be that of the version to take; gives what `now` does."""
+    from board import levels
+
+    levels.restore()  # before the node's code is loaded: a relay may still be closed
     folder, state, other, mark = now()
     has_failed = state == TRIED
     try:
@@ -62,7 +65,7 @@ def enter():
         folder, state, other = other, BACK, folder
     if folder:
         sys.path[:0] = [folder[:-1], folder + "lib"]
-    for module in ("board.versions", "board"):  # the package is another one there
+    for module in ("board.levels", "board.versions", "board"):  # the package is another one there
         sys.modules.pop(module, None)
     return folder, state, other, mark
 

@@ -112,5 +112,7 @@ PUMP_MUTANTS = {
     "unguarded": (("apps.pump", _OUTPUT, "machine.Pin(26, machine.Pin.OUT, value=safe)"),),
     "watchdog-is-not-armed": (("board.app.outputs", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
     "no-time-to-restart": (("board.app.outputs", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
-    "levels-are-not-restored": (("board.start", "levels.restore()", "pass"),),
+    "levels-are-not-restored": tuple(
+        (module, "levels.restore()", "pass") for module in ("board.versions", "board.start")
+    ),
 }
