@@ -58,7 +58,7 @@ async def release(node, held: list) -> None:
     else:
         if not node.is_stopped():
             await attempt(_submit, OWN_MS)
-        if unlocks:  # the node has crashed, or Ctrl-C has interrupted one of its steps
+        if unlocks and node.others():  # it has crashed, or Ctrl-C has interrupted a step
             await attempt(_ask_peers, TOTAL_MS - ticks_diff(ticks_ms(), began))
         elif node.core.leading:  # the successor would have to wait for an election
             node.do(_transfer, node.core)

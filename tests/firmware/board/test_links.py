@@ -42,9 +42,9 @@ class Pair:
         return Process([*self._interpreter, *run, *self._interpreter])
 
     def until_led(self) -> None:
-        """Both have told so, and that the leader's entry and their announcements are committed."""
+        """Both have told so, and that a no-op, the table and their announcements are committed."""
         for node in self.nodes.values():
-            node.until(lambda node=node: stat(node).get("applied") == "3")  # type: ignore[misc]
+            node.until(lambda node=node: stat(node).get("applied") == "4")  # type: ignore[misc]
 
 
 def stat(node: Process) -> dict[str, str]:
