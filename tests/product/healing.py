@@ -179,8 +179,9 @@ def _job_fails_over_in_a_full_store(run):
     run.note(f"board {holder.id} has the lock, and dies")
     run.uninstall(holder)
     run.count("failovers in a full store")
+    # A preferred node may take over meanwhile, and continues from the time of the last entry.
     run.expect(
-        run.plan.ttl_s + 2 * LATE_S,
+        2 * (run.plan.ttl_s + LATE_S),
         lambda: run.job.number == number and "no board takes over the job of a dead one",
     )
 
