@@ -4,22 +4,20 @@ Loaded when it comes to that.
 """
 
 import asyncio
-import gc
 import sys
 import time
 
 import machine
 
-from board.safe_mode import CRASHES, END, RETRY, UPDATING, WELL
+from board.safe_mode import CRASHES, END, RETRY, WELL
 from board.tasks import STEP_MS
-from raft.interpreter import free_heap, print_exception, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
 
 HELD_MS = 500  # the button
 THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
 LONG_MS = 3600 * 1000
 FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
-OUT_OF_TURN = b"-out of turn"
-UPDATE_BYTES = 18000  # of heap: what an update takes while it is loaded, and the node meanwhile
+OUT_OF_TURN = b"-out of turn"  # the answer to an order of raftctl (ota/update.py)
 
 _restarting = None  # the task of `restart`
 
@@ -79,26 +77,6 @@ def _note_end(tasks, how: int) -> None:
     """As `end_well`, while tasks still run: each of their steps writes the record again."""
     tasks.lives.record[END] = how
     tasks.lives.note_running(b"")
-
-
-def answer_update(tasks, order):
-    """The answer to an order of raftctl (ota/update.py); None if it is to get none.
-
-    Where a large app, or many keys, leave no heap for an update, the board restarts without the app
-    first, and the host repeats its order. So it does while it runs a task that has reset it before.
-    """
-    if "board.ota.update" not in sys.modules:
-        # Not for a copy of the order that has ended the life before: this one is on trial.
-        if order[5:6] != b"\0":  # BEGIN
-            return OUT_OF_TURN
-        unload("raft.server", "status")  # which the host has just asked for
-        gc.collect()
-        is_at_risk = any([part.NAME == "probation" and part.is_trying for part in tasks.parts])
-        if is_at_risk or _restarting or free_heap() < UPDATE_BYTES:
-            return restart(tasks, machine.reset, UPDATING)
-    from board.ota.update import take
-
-    return take(tasks, order)
 
 
 def end_thread():

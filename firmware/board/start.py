@@ -252,9 +252,9 @@ class Board:
         forget_start([self, tasks, node] + parts + ([wifi] if wifi else []))
 
     def _update(self, order):
-        from board import halt  # here, for it takes heap only while there are such orders
+        from board.ota.orders import answer  # here: it takes heap only while there are orders
 
-        return halt.answer_update(self._tasks, order)
+        return answer(self._tasks, order)
 
 
 def is_halted(board, events):

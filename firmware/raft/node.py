@@ -169,7 +169,7 @@ class Node:
         self.endpoint = Endpoint(port, self.codec.buf, heads)
         self._clients = Endpoint(client_port)
         self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
-        self.core.admit = self.service.admit
+        self.core.admit = self.service.admit  # type: ignore[assignment]
         # Of other nodes, those that were members too; None: not known yet
         self.addresses = {peer: None for peer in places if peer != self.id}
         # Where nodes listen to clients, as far as that is known

@@ -178,7 +178,7 @@ class Guard:
         if node:
             node.has_ticked = False
             # No more outputs are made, and the board's own watchdog is replaced: free that code.
-            Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None  # type: ignore[assignment, method-assign]
+            Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None
         self.enforce()
 
     def enforce(self, timer=None) -> None:

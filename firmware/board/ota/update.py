@@ -95,7 +95,7 @@ class Update:
             self._tasks.parts.remove(self)
             for name in ("versions", "halt"):
                 unload("board", name)
-            for name in ("reuse", "update"):
+            for name in ("orders", "reuse", "update"):
                 unload("board.ota", name)
 
     def take(self, order):

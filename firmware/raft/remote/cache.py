@@ -136,7 +136,7 @@ class Cache:
         connection = self._connection
         for _ in range(3 * len(connection.addresses) + 2):
             nodes = sorted(connection.addresses)
-            node, reply = nodes and nodes[self._turn % len(nodes)], None
+            node, reply = nodes[self._turn % len(nodes)] if nodes else 0, None
             epoch = b"" if node == self._old_node else self._epoch
             if node:
                 request = requests.watch(after, self._common, epoch)

@@ -20,10 +20,9 @@ The limit only decides what a leader proposes. What is committed is applied what
 
 import gc
 
-from raft.fsm.sessions import ANNOUNCEMENT_BYTES
+from raft.fsm.sessions import ANNOUNCEMENT_BYTES, IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
 from raft.kv import SLACK_BYTES, TABLE
-from raft.server.service import IS_LEGACY
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.messages import COMMAND, RESCUE
 from raft.wire.seal import UNMARKED_BELOW

@@ -10,6 +10,7 @@ highest bit is always set, so that no translated session id is a log index. The 
 the cluster may have had leaders of earlier versions, whose untranslated ids stay valid.
 """
 
+from raft.fsm.sessions import IS_LEGACY
 from raft.kv import TABLE
 from raft.refusals import Refused
 from raft.server.capacity import (
@@ -23,7 +24,6 @@ from raft.server.capacity import (
     record_in,
     with_record,
 )
-from raft.server.service import IS_LEGACY
 from raft.wire.messages import COMMAND, NOOP
 
 UNKNOWN_ROOM = 1 << 29  # bytes; no limit

@@ -4,7 +4,7 @@ import gc
 import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
-from raft.fsm.sessions import HEADER_BYTES, OPEN, SESSION_S, STAMP_BYTES, entry
+from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, unload
 from raft.refusals import Full
 from raft.wire import messages
@@ -20,7 +20,6 @@ MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a v
 # Of the request by which a node opens a session for its app (opening.py). Other clients start at a
 # random number.
 NODES_REQUEST = 1
-IS_LEGACY = 0x40  # in an epoch's last byte: see publisher.py
 
 _STATUS = {
     NotLeader: messages.NOT_LEADER,

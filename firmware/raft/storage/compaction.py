@@ -197,7 +197,7 @@ class Compaction:
 
             forget("raft.storage", "read_back")
             self._pieces = read_back(self._store, self._machine)
-        if next(self._pieces):
+        if next(self._pieces):  # type: ignore[arg-type]
             return None
         self._restoring = self._pieces = None
         self.restored = True
