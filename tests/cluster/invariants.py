@@ -421,13 +421,13 @@ class Life:
 
     def _watched_read(self, token: object) -> None:
         self._read(token)
-        self.reads[token] = (len(self.watch.committed), self.watch.tick())
+        self.reads[_hashable(token)] = (len(self.watch.committed), self.watch.tick())
 
     def _watched_confirmed(self, reads: list[tuple[object, int]]) -> None:
         # Stricter than what clients can see, who may not have asked in just that moment.
         core = self.core
         for token, index in reads:
-            committed, begun = self.reads[token]
+            committed, begun = self.reads[_hashable(token)]
             if index < committed:
                 raise Violation("node %d confirms a read of a past state" % core.node)
             if core.role == LEADER:
@@ -707,3 +707,10 @@ class Life:
 def configurations(log: list[tuple[int, int, bytes]]) -> list[tuple[int, bytes]]:
     """(index, data) of each configuration in a log that begins with entry 1."""
     return [(i + 1, entry[2]) for i, entry in enumerate(log) if entry[1] == CONFIG]
+
+
+def _hashable(token: object) -> object:
+    """The token of a node's own read has a list for the answer."""
+    if isinstance(token, tuple):
+        return tuple([_hashable(part) for part in token])
+    return id(token) if isinstance(token, list) else token
