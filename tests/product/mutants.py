@@ -102,6 +102,9 @@ MUTANTS = {
         "lacks the board's own write",
         (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),),
     ),
+    "overfull-node-keeps-reads": Mutant(
+        309, "a read fails", (("raft.server.service", " or self._core.overfull_sectors)", ")"),)
+    ),
     "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
     "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),
 }

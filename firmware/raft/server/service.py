@@ -320,7 +320,8 @@ class Service:
             return self.reply(client, messages.BAD)
         if how == messages.LOCAL:
             return self._read_here(client, query)
-        if how == messages.LEADER and self._core.role != LEADER:
+        # An overfull node applies nothing, so reads would pile up here and make it BUSY for good.
+        if (how == messages.LEADER or self._core.overfull_sectors) and self._core.role != LEADER:
             return self.reply(client, messages.NOT_LEADER)
         token = (client, query)
         if token in self._reads:
