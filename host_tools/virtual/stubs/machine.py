@@ -147,6 +147,12 @@ class Pin:
         else:
             return int("pin-%d.low" % self.id not in os.listdir())
 
+    def on(self):
+        self.value(1)
+
+    def off(self):
+        self.value(0)
+
 
 class Timer:
     """Never calls back. So where a task blocks, a guarded output relies on the watchdog."""

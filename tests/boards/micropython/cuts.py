@@ -18,10 +18,12 @@ import vfs
 PROJECT = __file__[: __file__.rindex("/tests/")]
 sys.path[:] = [PROJECT, PROJECT + "/firmware", ".frozen"]
 
-from host_tools.virtual.stubs import machine  # noqa: E402
+from host_tools.virtual.stubs import esp32, machine  # noqa: E402
 
 sys.modules["machine"] = machine
+sys.modules["esp32"] = esp32
 
+import board.levels  # noqa: E402
 from board import versions  # noqa: E402
 from board.ota import reuse, update  # noqa: E402
 
@@ -139,6 +141,7 @@ def start():
     path = sys.path[:]
     folder = versions.enter()[0]
     sys.path[:] = path
+    sys.modules["board"] = board  # the host's files are out of reach by now
     sys.modules["board.versions"] = versions
     with open(folder + "config.json") as f:
         found = NEW if f.read() == "new" else OLD

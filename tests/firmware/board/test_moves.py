@@ -105,6 +105,7 @@ def test_boards_find_each_other_and_follow_one_that_has_moved(boards: Boards) ->
             assert sorted(event["ip"] for event in facts(process, "found")) == [
                 boards.at[peer] for peer in NODES if peer != node
             ]
+            process.until(lambda process=process: process.events("wifi_up"))  # type: ignore[misc]
 
         # when somebody claims to be one of them, or makes noise
         disturb(boards)
