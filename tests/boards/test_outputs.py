@@ -56,7 +56,7 @@ def desk(tmp_path, request):
 
 
 def levels(desk):
-    return [level(desk.board.flash, pin) for pin in (GUARDED, PLAIN)]
+    return [level(desk.board.flash.path, pin) for pin in (GUARDED, PLAIN)]
 
 
 @pytest.mark.parametrize("desk", ["long = true"], indirect=True)
