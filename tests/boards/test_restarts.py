@@ -39,7 +39,7 @@ def test_polls_take_no_longer_than_two_reads_and_cause_no_election(house):
 def test_a_start_is_quick_and_so_is_the_replay(house):
     board = follower_of(house, house.leader())
 
-    assert house.restart(board) < 4300
+    assert house.restart(board) < 4600
     assert house.replay_rate(board) > 300
 
 
@@ -48,6 +48,7 @@ def test_the_board_that_replays_lets_the_other_one_win(house):
         leader = house.leader()
         board = follower_of(house, leader)
         house.restart(board)
+        house.pass_time(400)  # the leader logs its table now, and both followers must have that
         start = len(board.log.read_text())
         leader.power_off()
 

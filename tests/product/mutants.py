@@ -55,7 +55,7 @@ MUTANTS = {
         ),
     ),
     "watches-without-epoch": Mutant(
-        4,
+        19,
         "without Gone",
         (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
     ),
@@ -73,7 +73,7 @@ MUTANTS = {
         ),
     ),
     "apps-skip-the-room-check": Mutant(
-        163,
+        226,
         "the store grows to",
         (
             (
@@ -95,7 +95,7 @@ MUTANTS = {
         ),
     ),
     "time-is-not-logged": Mutant(
-        8, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
+        15, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
     ),
     "cache-skips-expiring-writes": Mutant(
         18,

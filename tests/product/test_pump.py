@@ -6,9 +6,9 @@ from contextlib import contextmanager
 import pytest
 
 from host_tools.simulation import Simulation
-from tests.product.mutants import PUMP_MUTANTS
+from tests.product.mutants import PUMP_MUTANTS, edited
 from tests.product.observers import RELAY, relay_overlap, relay_periods
-from tests.product.pump import CLIENT, Pump, cluster, simulate
+from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster, simulate
 
 SEARCHED = 100  # seeds
 HEAD = """
@@ -82,11 +82,30 @@ def test_a_few_seeds_pass(seed):
     assert result.happened["relays closed"]
 
 
-@pytest.mark.parametrize("name", PUMP_MUTANTS)
-def test_without_the_guard_or_a_part_of_it_two_relays_are_closed(name):
-    failures = (simulate(seed, mutant=name).failure for seed in range(1, SEARCHED))
+def test_without_the_guard_two_relays_are_closed():
+    failures = (simulate(seed, mutant="unguarded").failure for seed in range(1, SEARCHED))
 
     assert any("both drive the pump" in failure for failure in failures)
+
+
+@pytest.mark.parametrize("mutant", [None, *PUMP_MUTANTS])
+def test_each_part_of_the_guard_is_needed_when_a_board_hangs_and_its_app_fails_afterwards(mutant):
+    with Simulation(cluster(), 1) as simulation:
+        pump = Pump(simulation, 0)
+        for board in pump.boards:
+            board.edit, board.boot_ms = edited(PUMP_MUTANTS.get(mutant, ())), BOOT_MS[1]
+            board.clock_rate = 1.05 if board.id == 1 else 0.95
+        pump.start()
+        while until(pump, pump.holder).id == 1:  # the fast clock is to be the leader's
+            pump.interrupt(pump.holder(), 0)
+            simulation.run(10)
+        holder = settled_holder(pump, leads=False)  # an election would delay its successor
+        holder.files.locate("/apps/pump.py").write_text("raise OSError")
+
+        holder.stall(60_000)
+        simulation.run(20)
+
+        assert bool(relay_overlap(pump.boards, 0, simulation.now)) == bool(mutant)
 
 
 STOPS = {
