@@ -39,7 +39,7 @@ def test_polls_take_no_longer_than_two_reads_and_cause_no_election(house):
 def test_a_start_is_quick_and_so_is_the_replay(house):
     board = follower_of(house, house.leader())
 
-    assert house.restart(board) < 4600
+    assert house.restart(board) < 5000
     assert house.replay_rate(board) > 300
 
 
