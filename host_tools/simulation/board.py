@@ -123,7 +123,7 @@ class Board:
     def _restart(self) -> None:
         if self.is_on:
             self.rtc = b""  # a reset that is wanted counts as no crash
-            self.reset()
+            self.press_reset()
 
     def erase(self) -> None:
         """Erase its log and NVS, as `raftctl erase` does. The board must have no power."""
@@ -168,6 +168,13 @@ class Board:
         if cause == DEEPSLEEP_RESET:
             self.pins.float_all(now)
         self.timeline.at(now + after_ms + self.boot_ms, self._start, cause, self._resets)
+
+    def press_reset(self) -> None:
+        """Reset it from outside: now, also while its code blocks."""
+        if self.boot:
+            self.boot.loop.busy_until = 0
+        self.pins.undo_after(self.timeline.now)
+        self.reset()
 
     def interrupt(self, after_reads: int = 0) -> None:
         """Press Ctrl-C. after_reads: if not 0, it comes amid a step, at that read of the clock."""

@@ -29,10 +29,19 @@ class Pins(dict[int, int]):
             self[pin] = level
             self.changes.append((time, pin, level))
 
-    def float_all(self, time: int) -> None:
-        """The power is gone. Code that blocks runs ahead of time: undo what it does later."""
+    def undo_after(self, time: int) -> None:
+        """The board stops then. Code that blocks runs ahead of time, and may have gone further."""
         while self.changes and self.changes[-1][0] > time:
-            self.changes.pop()
+            pin = self.changes.pop()[1]
+            level = next((new for _, at, new in reversed(self.changes) if at == pin), None)
+            if level is None:
+                self.pop(pin, None)
+            else:
+                self[pin] = level
+
+    def float_all(self, time: int) -> None:
+        """The power is gone, or the board sleeps."""
+        self.undo_after(time)
         self.changes += [(time, pin, None) for pin in self]
         self.clear()
 

@@ -73,7 +73,7 @@ class Pump:
         self._after(ms, board.restore_power)
 
     def reset(self, board, ms):
-        board.reset()
+        board.press_reset()
 
     def isolate(self, board, ms):
         network = self.simulation.network
@@ -91,7 +91,7 @@ class Pump:
     def interrupt(self, board, ms):
         """Somebody stays at the REPL for that long."""
         board.interrupt(after_reads=self._random.choice((0, self._random.randint(1, 50))))
-        self._after(3000 + ms, board.reset)
+        self._after(3000 + ms, board.press_reset)
 
     def deploy(self, board, ms):
         board.interrupt()
