@@ -64,7 +64,8 @@ def send_to_others(leading) -> None:
         must = leading._since(peer.sent_at) >= (
             leading.core.heartbeat_ms * DEAD_BEATS if is_silent else beat_ms
         )
-        news = peer.told < commit and peer.state == REPLICATE
+        # News gets no reply, so it must not put off the heartbeat that reopens a full window.
+        news = peer.told < commit and peer.state == REPLICATE and peer.may_send()
         if not (must or news) and not (peer.next <= commit and peer.may_send()):
             continue
         if leading._send_to_who_is_behind(peer, number, must, news):
