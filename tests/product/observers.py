@@ -73,7 +73,8 @@ class Job:
 
     def works(self, board, number):
         loop = board.boot.loop
-        if number > self.number:
+        # The step after a stall may be under a lock of the cluster before a restore.
+        if number > self.number and (self.holder or loop.now() > loop.busy_until + STALLED_MS):
             self._count("jobs started")
             self.number, self.holder = number, board
         if (number, board) == (self.number, self.holder):
