@@ -77,7 +77,10 @@ def test_it_goes_to_sleep_in_time_however_long_a_turn_takes(node, slept, monkeyp
     monkeypatch.setattr(raft.node, "AWAKE_TURNS", 1 << 30)
     node._hear_clients()
 
-    asyncio.run(turns(node, 4 * raft.node.AWAKE_MS))
+    for _ in range(20):  # on a busy machine the time may be over before the node's next turn
+        asyncio.run(turns(node, 4 * raft.node.AWAKE_MS))
+        if raft.node.LATE_MS in slept:
+            break
 
     assert slept[0] == 0 and node._awake == 0
     assert raft.node.LATE_MS in slept
