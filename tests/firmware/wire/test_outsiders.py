@@ -67,6 +67,9 @@ def payload_of(dice: Dice) -> bytes:
 def changed_by(role: int, leads: bool) -> "set[str]":
     """What requests of all kinds by a client with that role change at a node."""
     victim = Victim(LEADER if leads else FOLLOWER)
+    if leads:  # it takes commands once it has applied its first entry, and knows the epoch
+        victim.hear(0, victim.peers[3].frame(messages.APPEND_REPLY, 1, fuzz.TERM + 1, 7, ctx=1))
+        victim.node.epoch = b"\1\2\3\x84"
     guest = Guest(victim, role)
     dice = Dice(role)
     before = victim.state()

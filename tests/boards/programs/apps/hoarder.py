@@ -12,7 +12,7 @@ kept = []
 
 @node.task
 async def hoard():
-    kept.extend(bytearray(1000) for _ in range(30))
+    kept.extend(bytearray(1000) for _ in range(26))
     await sleep_ms(5000)
     node.events("hoarded")
 

@@ -26,6 +26,7 @@ async def steps(told):
         told(number)
     await table.set("long", "x" * 900)
     told(len(await table.get("long")), len(table["long"]), await table.delete("long"))
+    await sleep_ms(3000)  # the long values of other boards would push a change out of the history
     watch = node.client().watch(b"visits%d" % node.id)
     await sleep_ms(500)
     node.task(lambda: visits.add(-1))
