@@ -10,7 +10,7 @@ from host_tools.config.boards import MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
 from host_tools.folders import FIRMWARE
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import linker, qstr_order
-from host_tools.toolchain.bytecode import Module, apart
+from host_tools.toolchain.bytecode import SHORT, Module, apart
 from host_tools.toolchain.compiler import compiled, names_of
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.features import PARTS, Features
@@ -237,6 +237,8 @@ def ordered(name: str, source: str) -> str:
     """The same module with its names in an order in which its functions take less heap."""
     module = Module(compiled(name, source))
     texts = names_of(module)
+    if len(texts) <= SHORT:
+        return source  # all come first
     return qstr_order.with_first(
         source, [texts[at] for at in qstr_order.first(module) if texts[at]]
     )

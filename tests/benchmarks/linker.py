@@ -27,6 +27,7 @@ PASSES = {
     "unused": {"linker.passes.dead_code.drop": nothing},
     "naming": {"linker.passes.mangle._free": lambda *_: (f"name_{i}" for i in range(10_000))},
     "inlining": {"linker.passes.inline.inline": nothing},
+    "relocating": {"linker.passes.relocate.relocate": nothing},
     "texts": {"linker.passes.error_codes.take_out": lambda program: ([], [])},
     "members": {"linker.passes.shared_names.owners": lambda *_: {}},
     "layers": {"linker.passes.flatten.merge": nothing},

@@ -26,6 +26,7 @@ from host_tools.toolchain.linker.passes import (
     inline,
     inline_expr,
     private_names,
+    relocate,
     shared_names,
     slots,
 )
@@ -98,6 +99,7 @@ def link(
     devirtualize.tell_apart(program, kept, rom | asked)
     owners = shared_names.owners(program, rom | asked)
     inline_expr.shorten(program, rom | roots | asked)
+    relocate.relocate(program, rom | roots | asked)
     inline.inline(program, rom | roots | asked, seldom)
     comprehensions.unroll(program)
     dead_code.drop(program, roots, circles, asked)

@@ -1,6 +1,7 @@
 """Puts functions that are called from one place there: each costs some 40 bytes beside its code.
 
-Only where the program does the same afterwards, and no call becomes dearer (slots.py).
+Only where the program does the same afterwards, and no call becomes dearer (slots.py). Code that is
+loaded on demand keeps short functions, since the heap may have no long piece by then.
 """
 
 import ast
@@ -18,6 +19,7 @@ from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
 INNER = "w%d__"  # variables of comprehensions in what was put somewhere
+MAX_LAZY_SIZE = 90  # by `_size`, of a function that is loaded on demand: about 240 bytes
 
 # The part of a statement that is evaluated first, and from which a call may be taken
 PARTS = {
@@ -45,6 +47,12 @@ def _would_be_loaded(program: Program, found: Candidate) -> bool:
         program.pieces[program.home[name]].is_lazy for name in (found.module, *found.callers)
     ]
     return is_lazy[0] and not all(is_lazy)
+
+
+def _size(code: ast.AST) -> int:
+    """Roughly, how many instructions it becomes."""
+    counted = ast.Name, ast.Attribute, ast.Constant, ast.Call, ast.stmt
+    return sum(isinstance(node, counted) for node in walk(code))
 
 
 class _Inliner:
@@ -100,6 +108,8 @@ class _Inliner:
         while at < len(body):
             is_last = ends and at == len(body) - 1
             found = self._replaced(body[at], is_last)
+            if found and self._is_too_long(function, found[1]):
+                found = None
             if found and replace(function, body, at, found[1], self._module in self._seldom):
                 moved = self._ready.pop(found[0])  # and once more: there may be another call
                 moved.forget()
@@ -108,6 +118,10 @@ class _Inliner:
                 for inner in bodies(body[at]):
                     self._go_through(function, inner, is_last and isinstance(body[at], ast.If))
                 at += 1
+
+    def _is_too_long(self, function: Function, more: list[ast.stmt]) -> bool:
+        is_lazy = self._program.pieces[self._program.home[self._module]].is_lazy
+        return is_lazy and _size(function) + sum(map(_size, more)) > MAX_LAZY_SIZE
 
     def _replaced(self, node: ast.stmt, is_last: bool) -> Replaced | None:
         """The name of a function that a statement calls, and what can stand for that statement."""
