@@ -31,6 +31,23 @@ def test_the_cluster_goes_on_and_returns_to_udp(outage, tmp_path):
         assert max(pauses.values()) < 30_000, pauses
 
 
+def test_a_look_for_an_absent_router_takes_one_scan_and_looks_become_rare(tmp_path):
+    with site_in(tmp_path, lost=0) as site:
+        start(site)
+        site.router.is_on = False
+        site.run(60_000)
+        looks = {board.id: "" for board in site.boards}
+
+        for _ in range(400):
+            site.run(250)
+            for board in site.boards:
+                is_away = board.station.channel != site.router.channel or board.station.is_joining
+                looks[board.id] += "x" if is_away else " "
+
+        lengths_ms = [250 * len(look) for own in looks.values() for look in own.split()]
+        assert 2 <= len(lengths_ms) <= 5 and max(lengths_ms) <= 3750, lengths_ms
+
+
 def test_a_board_alone_and_without_a_network_runs_its_app_on_its_own_copy(tmp_path):
     with site_in(tmp_path, link=WIFI, lost=0) as site:
         start(site)

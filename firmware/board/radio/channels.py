@@ -32,7 +32,7 @@ SECOND = 8  # steps
 DWELL = 2  # on each channel of a search
 ALONE = 3 * SECOND  # without a leader: at least so long before it acts by itself
 FIRST_PATIENCE, MAX_PATIENCE = 20 * SECOND, 640 * SECOND  # the same, on an access point
-FIRST_PAUSE, MAX_PAUSE = 2 * SECOND, 32 * SECOND  # between two looks of one board
+FIRST_PAUSE, MAX_PAUSE = 8 * SECOND, 64 * SECOND  # from the end of a look to the board's next
 TURN = 10 * SECOND  # between two looks in the cluster: to scan, join, listen and come back
 
 
@@ -56,7 +56,7 @@ class Channels:
     def step(self, joined: int, is_led: bool, answers: int) -> None:
         """joined: the channel of its access point, or 0. is_led: it leads, or hears its leader.
         answers: how many peers have answered since the last step."""
-        self._wait -= self._wait > 0
+        self._wait -= self._wait > 0 and self.state != JOINING
         self._turn -= self._turn > 0
         self._alone += 1
         state = self.state

@@ -11,7 +11,7 @@ from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
 POLL_MS = 250
 STABLE_MS = 1000  # it counts as up only after it has stayed up that long
 ATTEMPT_MS = 15000  # for joining and DHCP
-SEARCH_MS = 6000  # the same, while the access point wasn't found
+SEARCH_MS = 3000  # for one scan and associating, while the access point wasn't found
 RETRY_MS = 500  # a pause, doubled from one attempt to the next (retry.py)
 WEAK_DBM = -70
 WEAK_MS = 60000  # until it first looks for a better access point: those of a mesh start slowly
@@ -147,6 +147,8 @@ class Wifi:
                 if ticks_diff(now, up_since) >= STABLE_MS:
                     return True
             else:
+                if self._look():
+                    limit_ms = ATTEMPT_MS  # it has associated, and waits for an address
                 has_failed = up_since is not None or wlan.status() not in (CONNECTING, before)
                 if has_failed or ticks_diff(now, begun) >= limit_ms:
                     return False
@@ -161,10 +163,12 @@ class Wifi:
                 self.on_address()
 
     def _look(self):
+        """Note the signal; whether there is one."""
         try:
             self.facts["rssi"] = self.wlan.status("rssi")
         except OSError:
-            pass  # the link went away a moment ago
+            return False
+        return True
 
     def step(self):
         """Say `alone` whenever the link is there, and none of the other nodes is heard.
