@@ -22,6 +22,7 @@ Reply = tuple[int, int, int, int, bytes]  # see Caller.read
 
 FIRST_PAUSE_S = 0.25  # between two questions; more than a round trip
 LAST_PAUSE_S = 2.0
+JITTER_PERCENT = 50
 CAUSES = (
     'where `host` is "auto", a firewall such as ufw may drop the replies to broadcasts, and '
     "WSL2's NAT the broadcasts: `raftctl up` notes the addresses of boards on USB, or give them "
@@ -94,7 +95,8 @@ class Finder:
         return bool(self._missed & self._missing)
 
     def _start(self, now: float, is_hurried: bool) -> None:
-        self._due = now + self._pause
+        # With jitter: many clients miss the same node at the same time.
+        self._due = now + self._pause * draw(100, 100 + JITTER_PERCENT) / 100
         self._pause = min(2 * self._pause, LAST_PAUSE_S)
         targets = self._targets if self._missing else self._usual_targets
         self._missed, self._missing = self._missing, set(self.ports)
@@ -122,6 +124,8 @@ class Finder:
         if (number, status) != (self._question, messages.STALE) or node not in self._missing:
             return 0
         self._missing.remove(node)
-        self._pause = FIRST_PAUSE_S
-        self._due = min(self._due, now + FIRST_PAUSE_S)
+        # The replies of nodes that were never missed say nothing about the one that is.
+        if node in self._missed or not self._missing:
+            self._pause = FIRST_PAUSE_S
+            self._due = min(self._due, now + FIRST_PAUSE_S)
         return node
