@@ -2,6 +2,7 @@
 
 from binascii import crc32
 
+from raft.fsm.changes import has_prefix
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.wire.messages import MAX_NUMBER
 
@@ -35,16 +36,21 @@ class Feed:
     async def __anext__(self):
         while True:
             while self._found:
-                key, value = self._found.pop(0)
+                change = self._changes().read(self._found.pop(0))
+                if not change:  # the app was so slow that the value has left the flash
+                    self._after = -1
+                    break
+                _, key, value = change
                 if value is None:
                     self._reported.pop(key, None)
                 else:
                     self._reported[key] = _checksum(value)
                 try:
-                    value = None if value is None else self._decoded(bytes(value))
+                    value = None if value is None else self._decoded(value)
                     return key[len(self._prefix) :].decode(), value
                 except UnicodeError:
                     pass  # another client's key: those of a dict are text
+            self._found = []
             self._look()
             if not self._found:
                 await sleep_ms(LOOK_MS)
@@ -55,6 +61,11 @@ class Feed:
             if hasattr(result, "send"):  # a coroutine
                 await result
 
+    def _changes(self):
+        if IS_CLIENT:
+            return self._node.cached().changes
+        return self._node.changes
+
     def _look(self) -> None:
         node = self._node
         if IS_CLIENT:
@@ -62,7 +73,7 @@ class Feed:
         if not node.core or not node.compaction.restored:
             return
         if self._after >= node.changes.floor:
-            self._found = [change[1:] for change in node.changes.since(self._after, self._prefix)]
+            self._found = node.changes.since(self._after, self._prefix)
         elif self._after >= 0 or node.age_ms() < MAX_NUMBER:
             self._find_all(self._after < 0 or self._after < node.store.snapshot.index)
         else:
@@ -76,24 +87,23 @@ class Feed:
     def _look_at(self, cache) -> None:
         if cache.is_current:
             if cache.store is self._store and self._after >= cache.changes.floor:
-                changes = cache.changes.since(self._after, self._prefix)
-                self._found = [change[1:] for change in changes]
+                self._found = cache.changes.since(self._after, self._prefix)
             else:
                 self._store = cache.store
                 self._find_all(self._after < 0)
             self._after = cache.index
 
     def _find_all(self, even_unchanged: bool) -> None:
-        values: dict = {key: None for key in self._reported}
+        found = {key: (-1, bytes((len(key),)) + key) for key in self._reported}
         for record in (
             self._store if IS_CLIENT else self._node.sessions.machine.default
         ).snapshot():
-            key = record[1 : 1 + record[0]]  # see kv.py
-            if key.startswith(self._prefix):
-                values[key] = memoryview(record)[1 + record[0] :]  # no copy of the whole store
-                if not even_unchanged and self._reported.get(key) == _checksum(values[key]):
-                    del values[key]
-        self._found = [(key, values[key]) for key in sorted(values)]
+            if has_prefix(record, self._prefix):
+                _, key, value = self._changes().read((1, record))
+                found[key] = 1, record  # no copy of the whole store
+                if not even_unchanged and self._reported.get(key) == _checksum(value):
+                    del found[key]
+        self._found = [found[key] for key in sorted(found)]
 
 
 def _checksum(value) -> int:

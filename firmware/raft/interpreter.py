@@ -85,10 +85,26 @@ if sys.implementation.name == "micropython":
         """Whether somebody has cancelled the task; nobody counts here."""
         return False
 
+    _handlers: list = []
+    _plain_wait = _core._io_queue.wait_io_event
+
+    def _wait(ms):
+        """An ESP32's `poll` raises EIO, which would end the event loop, while waiting datagrams
+        have all of the radio's memory. Reading them frees it."""
+        try:
+            _plain_wait(ms)
+        except OSError:
+            time.sleep_ms(1)
+            for handle in _handlers:
+                handle()
+
     def serve(endpoint, handle):
         """Await it: calls `handle()` whenever `endpoint.socket` has something to read; for ever."""
         # MicroPython's asyncio has streams and no datagrams; its queue takes any socket
         # (extmod/asyncio/stream.py waits the same way).
+        if sys.platform == "esp32":  # where a node ends only with a reset
+            _core._io_queue.wait_io_event = _wait
+            _handlers.append(handle)
         while True:
             yield _core._io_queue.queue_read(endpoint.socket)
             handle()

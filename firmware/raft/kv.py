@@ -29,9 +29,12 @@ Queries, and their answers:
     LOCKS   u8 3, as KEYS                          the same of the keys that are locks
 """
 
+from binascii import crc32
 from hashlib import sha256
 
+from raft.blobs import BLOB_BYTES, SHORT_VALUE, of_extent, size_of
 from raft.fsm.machines import BROKEN
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
 
 PUT = 1
 DELETE = 2
@@ -54,7 +57,9 @@ DIGEST = 2
 
 KEY_RAM_BYTES = 40  # what a key costs in RAM beside its record
 NUMBERS_BYTES = 24  # most that a number takes more in the store than in its command
-MAX_ANSWER = 1024  # bytes of keys in one answer to KEYS
+MAX_ANSWER = 160 if SMALL_HEAP else 1024  # bytes of keys in one answer to KEYS
+BUCKET_BYTES = 256  # of the capacity, for each bucket of the index
+MAX_BUCKETS = 2040
 TABLE = b"\0"  # the head of the empty key
 # Every node holds this much more than its capacity: commands are admitted while others are under
 # way, and counters and locks grow in a full store.
@@ -67,26 +72,38 @@ _YES = b"\1"
 
 
 class KeyValue:
-    """max_bytes: how much RAM its contents may take, by its own estimate (`used`).
+    """max_bytes: how much RAM its contents may take, by its own estimate.
+
+    used: what they take if all are in RAM. outside: how much of that is long values, which a board
+    leaves in its flash (`blobs`, or None). flash_bytes: how much of those needn't be counted,
+    because every member either does so or has the RAM.
 
     The leader refuses commands that would lead beyond (`room_for`); what is committed is
     applied on every node, whatever its own limit. on_change(head, record): called with what a
     command changes; record: None if the key was removed. expiry: None, or the deadlines of its
     keys (expiry.py). outdated: 0, or a member that may not know those (capacity.py).
-    locks: the records that a LOCK or UNLOCK has used since they were last written otherwise, each
+    locks: the heads that a LOCK or UNLOCK has used since they were last written otherwise, each
     with the cluster time until which it is held (counters.py).
     """
 
     def __init__(self, max_bytes):
         self.max_bytes = max_bytes
-        self.used = self.outdated = 0
-        self.on_change = self.expiry = None
-        # A record is what a snapshot's chunk is, and never changed: one object takes less heap
-        # than a key and a value. Its head is the key with its length, by whose hash it is found,
-        # or behind others with that hash.
-        self._records = {}
+        self.used = self.outside = self.flash_bytes = self.outdated = 0
+        self.on_change = self.expiry = self.blobs = None
+        # A record is what a snapshot's chunk is, or a blob for that: one object takes less heap
+        # than a key and a value. Its head is the key with its length, whose hash chooses a bucket.
+        # Buckets are small tuples, so no table grows, and a snapshot only copies this list.
+        self._buckets = [()] * (min(max_bytes // BUCKET_BYTES, MAX_BUCKETS) + 6 | 1)
         self.locks = {}
         self._restores_locks = 0
+
+    def counted(self, flash_bytes: int) -> int:
+        """The bytes of RAM that a member needs which has that much flash for long values."""
+        return self.used - min(self.outside, flash_bytes)
+
+    def free(self) -> int:
+        """For keys and short values, in bytes."""
+        return self.max_bytes - self.counted(self.flash_bytes)
 
     def is_valid(self, payload):
         """Whether `payload` is a well-formed command."""
@@ -101,128 +118,152 @@ class KeyValue:
         kind, end = payload[0], 2 + payload[1]
         if kind == DELETE or kind == UNLOCK:
             return True
-        if self.used + KEY_RAM_BYTES + len(payload) + NUMBERS_BYTES <= self.max_bytes:
+        free = self.free()
+        if KEY_RAM_BYTES + len(payload) + NUMBERS_BYTES <= free:
             return True  # without the garbage of a look-up
-        old = self.get(bytes(payload[1:end]))
-        if kind > CAS:
-            needed = len(payload) - end + NUMBERS_BYTES
-            if old:
-                is_at_limit = SLACK_BYTES - LOCKS_BYTES < self.used - self.max_bytes <= SLACK_BYTES
-                return kind == ADD or b" " in old or not is_at_limit
-        else:
-            needed = len(payload) - _value_at(payload)
-        needed += KEY_RAM_BYTES + end if old is None else -len(old)
-        return needed <= 0 or self.used + needed <= self.max_bytes
+        old = self.record(bytes(payload[1:end]))
+        if kind > CAS and old and size_of(old) >= end:
+            is_at_limit = SLACK_BYTES - LOCKS_BYTES < -free <= SLACK_BYTES
+            return kind == ADD or b" " in old[end - 1 :] or not is_at_limit
+        return self._needed(payload, old) <= max(0, free)
+
+    def _needed(self, payload, old) -> int:
+        """By how much `free` would fall if the command replaced the record `old`, or None."""
+        size = len(payload) - _value_at(payload) + NUMBERS_BYTES * (payload[0] > CAS)
+        before = size_of(old) - 1 - old[0] if old else -KEY_RAM_BYTES - 2 - payload[1]
+        outside = min(self.outside + outside_of(size) - outside_of(before), self.flash_bytes)
+        return size - before - outside + min(self.outside, self.flash_bytes)
 
     def growth(self, payload: bytes) -> int:
-        """By how many bytes `payload` would make it grow, at most, unless it always has room."""
+        """By how many bytes `payload` may lower `free`, unless it always has room.
+
+        It is an upper bound, whatever other keys are changed before.
+        """
         at = _value_at(payload)
         if not at or payload[0] in (DELETE, UNLOCK):
             return 0
         end = 2 + payload[1]
-        old = self.get(payload[1:end])
+        old = self.record(payload[1:end])
         size = len(payload) - at + (NUMBERS_BYTES if payload[0] > CAS else 0)
         if old is None:
             return KEY_RAM_BYTES + end + size
-        return 0 if payload[0] > CAS else max(0, size - len(old))
+        before = size_of(old) - 1 - old[0]
+        in_ram = size - outside_of(size) - before + outside_of(before) if self.flash_bytes else 0
+        return 0 if payload[0] > CAS else max(0, size - before, in_ram)
 
     def apply(self, payload, now):
         """Apply one command at `now` (s); returns its result."""
         at = _value_at(payload)
         if not at:
             return BROKEN
-        kind = payload[0]
-        if kind == PUT:
-            record = bytes(payload[1:])
-            self.change(record[: at - 1], record)
-            return _NOTHING
-        end = 2 + payload[1]
+        kind, end = payload[0], 2 + payload[1]
         head = bytes(payload[1:end])
         if kind > CAS:
             from raft.fsm.counters import calculate  # here: only who uses them pays the heap
 
             return calculate(self, kind, head, bytes(payload[at:]), now)
-        old = self.get(head)
-        if old is None if kind == DELETE else not _is_expected(bytes(payload[end:at]), old):
+        if kind == DELETE:
+            if self.record(head) is None:
+                return _NO
+            self.change(head, None)
+        elif kind == PUT or _is_expected(bytes(payload[end:at]), self._seen(head)):
+            self.change(head, self._new_record(head, payload[at:]))
+        else:
             return _NO
-        self.change(head, None if kind == DELETE else head + bytes(payload[at:]))
-        return _YES
+        return _NOTHING if kind == PUT else _YES
+
+    def _new_record(self, head: bytes, value):
+        """value: the end of the command that is being applied."""
+        if self.blobs and len(value) > SHORT_VALUE:
+            return of_extent(head, value, self.blobs.end - len(value))
+        return head + bytes(value)
+
+    def _seen(self, head: bytes):
+        """As `get`, but without a copy of a long value in the heap."""
+        record = self.record(head)
+        if type(record) is bytearray:
+            return self.blobs.see(record)
+        return record and record[len(head) :]
 
     def mirror(self, key: bytes, value) -> None:
         """Take over a change of another store. value: None if the key was removed."""
         head = bytes((len(key),)) + key
         if value is not None:
             self.change(head, head + value)
-        elif self.get(head) is not None:
+        elif self.record(head):
             self.change(head, None)
 
     def get(self, head):
         """The value of the key with that head, or None."""
         record = self.record(head)
-        return record and record[len(head) :]
+        if IS_CLIENT:
+            pass  # it has no blobs
+        elif type(record) is bytearray:
+            record = self.blobs.load(record)
+        return record and bytes(record[len(head) :])
 
     def record(self, head: bytes):
         """The same with the head in front, as it is stored."""
-        return self._records.get(self._place(head))
+        for record in self._buckets[self._bucket(head)]:
+            if record.startswith(head):
+                return record
+        return None
 
-    def _place(self, head):
-        """Where the record with that head is; or, if there is none, where it belongs."""
-        records, place = self._records, hash(head)
-        while place in records and not records[place].startswith(head):
-            place += 1
-        return place
+    def _bucket(self, head: bytes) -> int:
+        # CPython's hash differs from run to run, and so would the snapshots of a seeded simulation.
+        return (crc32(head) if IS_CPYTHON else hash(head)) % len(self._buckets)
 
     def change(self, head: bytes, record) -> None:
         """Store the record with that head; None removes it."""
-        place = self._place(head)
-        self.locks.pop(self._records.get(place), None)
-        if record is None:
-            self._remove(place)
-        else:
-            self._store(place, record)
+        self.locks.pop(head, None)
+        self._store(head, record)
         if self.expiry:
             self.expiry.discard(head)
         if self.on_change:
             self.on_change(head, record)
 
-    def _store(self, place, record):
-        old = self._records.get(place)
-        self.used += len(record) + (KEY_RAM_BYTES if old is None else -len(old))
-        self._records[place] = record
+    def _store(self, head: bytes, record) -> None:
+        at, bucket = self._bucket(head), ()
+        for other in self._buckets[at]:
+            if other.startswith(head):
+                self._count(other, -1)
+            else:
+                bucket += (other,)
+        if record:
+            self._count(record, 1)
+            bucket += (record,)
+        self._buckets[at] = bucket
 
-    def _remove(self, place):
-        records = self._records
-        self.used -= KEY_RAM_BYTES + len(records.pop(place))
-        # Those behind it may belong there.
-        while place + 1 in records:
-            place += 1
-            record = records.pop(place)
-            records[self._place(_head(record))] = record
+    def _count(self, record, sign: int) -> None:
+        size = size_of(record)
+        self.used += sign * (KEY_RAM_BYTES + size)
+        if record[0]:  # the table stays in RAM
+            self.outside += sign * outside_of(size - 1 - record[0])
 
     def snapshot(self):
-        """An iterator of chunks (bytes) that make up the contents as they are now."""
-        records = list(self._records.values())
+        """An iterator of the records as they are now."""
         if self.locks:
-            from raft.fsm.counters import put_locks_last
+            from raft.fsm.counters import with_locks_last
 
-            put_locks_last(self, records)
-        return iter(records)
+            return with_locks_last(self._buckets[:], self.locks.copy(), self.record(TABLE))
+        return records_in(self._buckets[:])
 
     def reset(self):
         """Forget everything."""
-        self._records.clear()
+        for at in range(len(self._buckets)):
+            self._buckets[at] = ()
         self.locks.clear()
-        self.used = self._restores_locks = 0
+        self.used = self.outside = self._restores_locks = 0
 
     def restore(self, chunk):
         """Take in one chunk of a snapshot."""
-        self._store(self._place(_head(chunk)), chunk)
+        self._store(head_in(chunk), chunk)
         if not chunk[0]:
             self._restores_locks = chunk == TABLE
         elif self._restores_locks:
             from raft.fsm.counters import mark_lock
 
-            mark_lock(self, chunk)
+            mark_lock(self, head_in(chunk))
 
     def query(self, payload):
         """Answer one query, or None if it is malformed."""
@@ -236,11 +277,21 @@ class KeyValue:
             return None
         from raft.fsm.listing import page  # here: few clusters are asked for their keys
 
-        return page(self._records.values() if payload[0] == KEYS else self.locks, payload)
+        return page(records_in(self._buckets) if payload[0] == KEYS else self.locks, payload)
 
 
-def _head(record):
-    return record[: 1 + record[0]]
+def records_in(buckets: list):
+    for bucket in buckets:
+        yield from bucket
+
+
+def outside_of(value_bytes: int) -> int:
+    """How much RAM a board saves by leaving a value of that length in its flash."""
+    return value_bytes - BLOB_BYTES if value_bytes > SHORT_VALUE else 0
+
+
+def head_in(record) -> bytes:
+    return bytes(record[: 1 + record[0]])
 
 
 def _value_at(payload):

@@ -3,6 +3,7 @@
 import asyncio
 
 from raft import interpreter
+from raft.blobs import Blobs
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready, Refused
 from raft.consensus.replication import OTHERS_PACE_MS
 from raft.fsm.machines import Machines
@@ -19,6 +20,7 @@ from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
     WAKES_LATE,
+    forget,
     sleep_ms,
     ticks_diff,
     ticks_ms,
@@ -42,6 +44,8 @@ from raft.wire.udp import Endpoint, resolve
 
 STATE_KB = 24  # RAM for the state machine's contents
 SMALL_STATE_KB = 8  # without PSRAM, unless the program leaves less (room_kb in config.json)
+FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
+MAX_FLASH_KB = 120
 WATCH_KB = 1 if SMALL_HEAP else 4  # RAM for its latest changes
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
@@ -55,6 +59,7 @@ LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRT
 AWAKE_MS, AWAKE_TURNS = 25, 300
 APPLY_BURST = 16  # entries applied before anything else has its turn
 APPLY_BYTES = 512 if SMALL_HEAP else 1024  # of them that are read at one time
+REVIEW_BYTES = 7000  # of heap, to load capacity.py and publisher.py
 PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
 NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
@@ -70,8 +75,9 @@ class Node:
     that bring another version (board/ota/update.py). idle: None, or an iterator that takes a step
     whenever nobody waits for the node (board/heap.py). Raises ConfigError.
 
-    own_max_bytes: its room for keys and values; `own_kv.max_bytes` is that of member `smallest`.
-    `review` is due in `review_in` ticks (0: never), and when the store exceeds `review_above`.
+    own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
+    `smallest`. own_flash_bytes: its room for long values besides.
+    `review` is due in `review_in` ticks (0: never), and when `counted` exceeds `review_above`.
     relief: None, or what it keeps while a member is overfull (overfull.py).
 
     epoch: of the cluster (4 bytes); empty while it isn't known. is_mixed: whether a leader of an
@@ -83,6 +89,7 @@ class Node:
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     is_mixed = False
+    own_flash_bytes = 0
     recovered_in = 0  # the term in which `raftctl recover` has made it the leader
 
     def __init__(self, config, machine=None, events=None):
@@ -154,6 +161,8 @@ class Node:
             self.dead_ms if dead.get("remove") else 0, dead.get("least", LEAST_VOTERS),
         )  # fmt: skip
         self.compaction = Compaction(self.store, self.core, self.sessions)
+        if SMALL_HEAP:
+            self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
         if HAS_PSRAM:
             from raft.server.admission import Admission
 
@@ -167,7 +176,7 @@ class Node:
         _, port, client_port = places[self.id]
         heads = messages.heads_of(self.id, keys)
         self.endpoint = Endpoint(port, self.codec.buf, heads)
-        self._clients = Endpoint(client_port)
+        self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"")
         self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
         self.core.admit = self.service.admit  # type: ignore[assignment]
         # Of other nodes, those that were members too; None: not known yet
@@ -176,6 +185,25 @@ class Node:
         self.clients = {self.id: resolve(udp.OWN, client_port)}
         self.greeter = Greeter(self, self.seal, self._clients, places, self.addresses, self.clients)
         tell(self, stranger, interpreter.NAME)
+
+    def _use_blobs(self, partition, flash_bytes: int) -> None:
+        """Leave long commands and values in the flash; of the values as many as its log allows."""
+        blobs = Blobs(self.store, partition, self.codec.view, self.failed)
+        self.store.blobs = self.codec.blobs = self.own_kv.blobs = blobs
+        if self.changes:  # its app has asked for them already
+            self.changes.blobs = blobs
+        machines, in_ram = self.sessions.machine, self.sessions.max_bytes
+        if machines.default is self.own_kv:
+            machines.has_blobs = True
+            flash_bytes -= flash_bytes % FLASH_STEP_BYTES
+            while flash_bytes and sectors_needed(in_ram + flash_bytes) > self.store.sectors:
+                flash_bytes -= FLASH_STEP_BYTES
+            self.own_flash_bytes = flash_bytes
+            self.compaction.reserve(in_ram + flash_bytes)
+
+    def counted(self) -> int:
+        """What the store's contents take of `own_max_bytes`."""
+        return self.own_kv.counted(self.own_flash_bytes)
 
     def age_ms(self):
         """How old its copy of the state may be, in ms: see `Core.age_ms`."""
@@ -213,7 +241,7 @@ class Node:
         if self.changes is None:
             from raft.fsm.changes import Changes
 
-            self.changes = Changes(self._watch_kb * 1024, self.applied)
+            self.changes = Changes(self._watch_kb * 1024, self.applied, self.own_kv.blobs)
             self.sessions.machine.default.on_change = self.changes.add
 
     def stop(self):
@@ -356,6 +384,7 @@ class Node:
         self._drive()
         self.greet()
         self.has_ticked = True
+        self.service.pace -= self.service.pace > 0
         if self.service.watching:
             self.service.watching.tick()
         if self.core.due_ms() >= self._heartbeat_ms // 2:
@@ -366,6 +395,8 @@ class Node:
                 self.greeter.look()
             self._teller.report()
             self.service.rest()
+            if SMALL_HEAP and not self.core.log.coming:
+                forget("raft.consensus", "snapshot_in")
 
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
@@ -442,6 +473,8 @@ class Node:
                         continue
                 if self.core.step(m) or self.applied < self.core.commit:
                     is_stirred = True
+                    if SMALL_HEAP and (self.store.blobs.is_borrowed or self.core.log.chunks):
+                        taken = MAX_BURST  # another read would overwrite them
                     if hurries and self._has_answer() and self.endpoint.is_empty():
                         break  # what is left in the socket comes next
             else:
@@ -478,8 +511,9 @@ class Node:
             if self.applied < core.commit and not (ready.save or ready.entries or ready.chunks):
                 self._apply()  # who waits for a result goes before the news of the commit
             # A leader's entries travel while it writes them itself. Its term, if new, goes
-            # to flash before anybody hears of it.
-            if ready.early and not ready.save:
+            # to flash before anybody hears of it, and so does a command in the datagrams' buffer.
+            writes_first = ready.save or SMALL_HEAP and self.store.blobs.is_borrowed
+            if ready.early and not writes_first:
                 self._send(ready.early)
             if ready.save or ready.entries or ready.chunks:
                 self.store.write(ready)
@@ -488,7 +522,7 @@ class Node:
                     self.compaction.restored = False
                     core.overfull_sectors = core.delay_ms = 0
                 has_written = True
-            if ready.early and ready.save:
+            if ready.early and writes_first:
                 self._send(ready.early)
             if ready.after:
                 self._send(ready.after)
@@ -539,10 +573,7 @@ class Node:
                 if self._apply_one(self.applied + 1, core.log.entry(self.applied + 1)):
                     return
                 continue
-            try:
-                entries = core.log.slice(self.applied + 1, APPLY_BYTES, 0)
-            except MemoryError:
-                entries = core.log.slice(self.applied + 1, 0, 0)  # one at a time
+            entries = core.log.slice(self.applied + 1, APPLY_BYTES, 0)
             while entries and self.applied < last and not core.overfull_sectors:
                 if self._apply_one(self.applied + 1, entries.pop(0)):
                     return
@@ -554,16 +585,21 @@ class Node:
         term, kind, data = logged
         result, is_news = b"", len(data) == ANNOUNCEMENT_BYTES
         if kind == messages.COMMAND:
-            result = self.sessions.apply(index, data)
+            result = self.sessions.apply(index, self._command_in(data))
         elif kind == messages.NOOP and data and data != self.own_kv.record(TABLE):
             self.own_kv.restore(data)  # the leader's table (publisher.py)
             is_news = True
         self.applied = index
         self.service.applied(index, term, result)
-        if is_news or self.own_kv.used > self.review_above:
+        if is_news or self.counted() > self.review_above:
             self.review(data)
             return SMALL_HEAP
         return False
+
+    def _command_in(self, data):
+        if SMALL_HEAP and type(data) is bytearray:
+            return self.store.blobs.begin_to_apply(data)
+        return data
 
     def _restore(self):
         index = self.compaction.restore()
@@ -572,15 +608,17 @@ class Node:
             if self.changes:
                 self.changes.reset(index)
             self.events("restored", index=index)
-        if index or self.own_kv.used > self.review_above:
+        if index or self.counted() > self.review_above:
             self.review(b"")
 
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
+        if SMALL_HEAP:
+            self.service.make_room(REVIEW_BYTES)
         try:
             from raft.server.capacity import review
         except MemoryError:
-            if self.own_kv.used <= self.own_max_bytes:
+            if self.counted() <= self.own_max_bytes:
                 raise
             self.own_kv.reset()
             return self.review(False)
@@ -600,10 +638,10 @@ def forget_start():  # noqa: F811
     global forget_start
     for made in (
         Node, Store, Seal, Key, Codec, Gate, Core, Log, Compaction, Greeter, Service, Sessions,
-        Machines, KeyValue, Teller, Ready, Reader,
+        Machines, KeyValue, Teller, Ready, Reader, Blobs,
     ):  # fmt: skip
         made.__init__ = None  # type: ignore[assignment, method-assign]
-    Node.open = Snapshot.copy = None  # type: ignore[assignment, method-assign]
+    Node.open = Node._use_blobs = Snapshot.copy = None  # type: ignore[assignment, method-assign]
     Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
     Sessions.max_bytes = Machines.max_bytes = None  # type: ignore[assignment, method-assign]
     forget_start = None  # type: ignore[assignment]

@@ -24,19 +24,25 @@ class Watch:
         return self
 
     async def __anext__(self):
-        while not self._found:
+        while True:
             if IS_CLIENT:
                 cache = self._node.cached()
+                changes = cache.changes
+            else:
+                changes = self._node.changes
+            change = self._found and changes.read(self._found.pop(0))
+            if change:
+                self.after = change[0]
+                return change
+            self._found = []
+            if IS_CLIENT:
                 while not cache.is_current:
                     await sleep_ms(WATCH_MS)
                 if self.after is None:
                     self.after = cache.index
-                changes = cache.changes
                 if self._logs not in (None, cache.logs):
                     self.after = -1
                 self._logs = cache.logs
-            else:
-                changes = self._node.changes
             if self.after < changes.floor:
                 self.after = changes.floor
                 raise Gone(changes.floor)
@@ -44,6 +50,3 @@ class Watch:
             if not self._found:
                 self.after = max(self.after, self._node.applied)
                 await sleep_ms(WATCH_MS)
-        change = self._found.pop(0)
-        self.after = change[0]
-        return change

@@ -217,6 +217,8 @@ class Request(Question):
         if self._pace is None:
             self._pace = Pace(asks.round_trips[self.kind].wait_s)
             self.asked_at = now
+            # A call keeps at least half of its time for the reply.
+            self._pace.send_at = min(asks.quiet_until, (now + self.deadline) / 2)
         if not asks.leader:
             asks.search.suspect(now)
             return self.deadline
@@ -226,7 +228,7 @@ class Request(Question):
             self._pace.trust()
         if now >= self._pace.send_at:
             if self.copies:
-                asks.search.suspect(now)
+                asks.search.suspect(max(now, asks.may_be_replaced_at()))
             else:
                 asks.give_number(self, asks.leader)
                 self._began = now
@@ -265,6 +267,7 @@ class Request(Question):
             self.in_doubt = True
         self.copies = 0
         self._pace.refused(asks.now())
+        self._pace.send_at = max(self._pace.send_at, asks.quiet_until)
         asks.busy += status == messages.BUSY
         self.problem = PROBLEMS.get(status, "")
         if status in (messages.NOT_LEADER, messages.LOST):

@@ -54,7 +54,8 @@ class Exchange:
     round_trips: by the kind of request.
     busy: how often a leader had too much to do, or nodes knew too many sessions. now: the clock
     (monotonic, s). names: of hosts. hints: where else nodes may be. pid: of the process that may
-    use it. renewals: see `renew`. It asks once it has been opened. Raises SecretsError.
+    use it. quiet_until: when the leader wants the next request, if it has set a pace. renewals: see
+    `renew`. It asks once it has been opened. Raises SecretsError.
     """
 
     def __init__(
@@ -92,6 +93,7 @@ class Exchange:
         self.leader = 0
         self.round_trips: defaultdict[int, RoundTrips] = defaultdict(RoundTrips)
         self.busy = 0
+        self.quiet_until = 0.0
         self.wake_at = math.inf
         self.search = Search(UNMEASURED_S)
         self._turn = self._randint(0, 255)  # of the nodes to be asked who leads
@@ -235,10 +237,24 @@ class Exchange:
                 self._say_again(node, number)
         else:  # from wherever: a machine may answer from another one of its addresses
             self._heard[node] = self._seen[node] = self.now()
+            if node == self.leader:
+                self._take_pace(int.from_bytes(data[6:8], "little") >> messages.PACE_SHIFT)
             if number in self._numbers:
                 self._numbers[number].hear(self, node, number, status, hint, result)
 
+    def _take_pace(self, pace: int) -> None:
+        """With jitter, or the clients of one batch would all come back at the same time."""
+        ms = pace * messages.PACE_MS
+        self.quiet_until = self.now() + self._randint(ms // 2, 3 * ms // 2) / 1000 if ms else 0.0
+
     # For questions
+
+    def may_be_replaced_at(self) -> float:
+        """From when on a missing reply may mean that another node has been elected."""
+        shortest_ms, longest_ms = self.cluster.election_ms
+        if self.quiet_until:  # the leader has said that it loses datagrams
+            return self.quiet_until + longest_ms / 1000
+        return self._heard.get(self.leader, -math.inf) + shortest_ms / 1000
 
     def give_number(self, question: Question, node: int = 0) -> None:
         """One that no question had before, for what is sent to that node."""

@@ -77,6 +77,33 @@ def state_of(statuses: Mapping[int, Mapping[str, Any]]) -> tuple[int, int] | Non
     return (newest["state"][0], newest["state"][1]) if newest else None
 
 
+@dataclass(frozen=True)
+class Usage:
+    """The store, in bytes (firmware/raft/kv.py).
+
+    used: by all keys and values. outside: the part of that which boards leave in their flash. ram,
+    flash: the cluster's room in either.
+    """
+
+    used: int
+    outside: int
+    ram: int
+    flash: int
+
+    def in_ram(self, flash: int) -> int:
+        """What a member with that much room in flash holds in RAM."""
+        return self.used - min(self.outside, flash)
+
+
+def usage_of(statuses: Mapping[int, Mapping[str, Any]]) -> Usage | None:
+    """None if no node tells."""
+    if not (newest := _fullest(statuses)):
+        return None
+    used, limit = newest["state"]
+    outside, flash = newest.get("long_values", (0, 0))  # earlier versions have none
+    return Usage(used, outside, limit - min(outside, flash), flash)
+
+
 def _fullest(statuses: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any] | None:
     """The status with the newest state; of equals, the one with the lowest limit."""
     told = [status for status in statuses.values() if "state" in status]

@@ -34,7 +34,7 @@ class _Recorder(Machines):
     """A key-value store, and which command it has applied how often."""
 
     def __init__(self) -> None:
-        super().__init__(kv.KeyValue(0))  # the limit is a leader's concern
+        super().__init__(kv.KeyValue(1 << 20))  # the limit is a leader's concern
         self.applied: Counter[bytes] = Counter()
 
     def apply(self, payload: memoryview, now: int) -> bytes:

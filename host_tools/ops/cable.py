@@ -120,7 +120,8 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     if member.is_client:
         return config
     if "small_heap" in config["board"]:
-        config["room_kb"] = built(config).budget.room_kb
+        plan = built(config).budget
+        config |= {"room_kb": plan.room_kb, "flash_kb": plan.flash_kb}
     elif kind.state_kb != NODE_STATE_KB:
         config["state_kb"] = kind.state_kb
     return config

@@ -7,14 +7,14 @@ The nodes keep to the smallest member's room by themselves (firmware/raft/server
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from host_tools.client import operations
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.pending import ClusterError, Each, Question, Steps
-from host_tools.client.status import state_of
+from host_tools.client.status import usage_of
 from host_tools.config import boards
 from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES, RAFT
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed
@@ -28,7 +28,7 @@ from host_tools.ops.boot_check import DeployError
 from host_tools.raftlib import admin, capacity, draw, messages
 from host_tools.text import size
 from host_tools.toolchain import building
-from host_tools.toolchain.budget import USUAL_ROOM_KB
+from host_tools.toolchain.budget import FLASH_KB, USUAL_ROOM_KB
 from host_tools.toolchain.errors import BuildError
 
 LEAST_BYTES = 1024
@@ -46,10 +46,11 @@ class TooSmall(Exception):
 
 @dataclass(frozen=True)
 class Room:
-    """For keys and values. is_small: the node has a small heap."""
+    """For keys and values. is_small: the node has a small heap. flash: for long values besides."""
 
     bytes: int
     is_small: bool
+    flash: int = 0
 
 
 class Rooms(Asking):
@@ -60,9 +61,8 @@ class Rooms(Asking):
 
     def reserve(self, node: int, room: Room) -> None:
         """Announce a node's room on its behalf. Raises ClusterError."""
-        data = capacity.announcement(
-            draw(0, 65535), capacity.SMALL * room.is_small, node, room.bytes
-        )
+        flags = capacity.SMALL * room.is_small | room.flash >> capacity.FLASH_SHIFT
+        data = capacity.announcement(draw(0, 65535), flags, node, room.bytes)
         self._run(operations.change(self._asks, admin.RESERVE, record=data))
 
     def compact(self, node: int) -> None:
@@ -94,12 +94,13 @@ def planned(described: Cluster, member: Member) -> Room:
     with suppress(BuildError):  # `deploy` will say what is wrong with the app
         if app := described.app_of(member):
             room_kb = building.build(app["name"], board).budget.room_kb
-    return Room(room_kb * 1024, True)
+    return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
 
 
-def configured(config: Mapping[str, Any]) -> int:
-    """The room that a board gets with that configuration, in bytes."""
-    return int(config.get("room_kb") or config.get("state_kb", NODE_STATE_KB)) * 1024
+def configured(config: Mapping[str, Any]) -> Room:
+    """What a board gets with that configuration."""
+    room_kb = config.get("room_kb") or config.get("state_kb", NODE_STATE_KB)
+    return Room(room_kb * 1024, "room_kb" in config, config.get("flash_kb", 0) * 1024)
 
 
 def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force: bool) -> None:
@@ -126,7 +127,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     if measured.bytes < min(before.bytes, PSRAM_BYTES) and not force:
         others = statuses(described, described.nodes.keys() - {member.id})
         try:
-            shrinks(others, member.id, planned(described, member).bytes)
+            shrinks(others, member.id, planned(described, member))
         except TooSmall as e:
             raise DeployError(f"{repl.port} has less memory than before; {e}") from e
 
@@ -159,14 +160,15 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
     Raises TooSmall, ClusterError, FileError.
     """
     with Rooms(described, min(timeout, ASK_S)) as asks:
-        state = state_of(asks.statuses([told.leader] if told.leader else told.nodes))
-        if state is None:
+        usage = usage_of(asks.statuses([told.leader] if told.leader else told.nodes))
+        if usage is None:
             return  # the leader is of an earlier version, or has no key-value store
-        used, limit = state
+        used, limit = usage.used, usage.ram
         # If it runs it knows best; that isn't worth waiting for where any node has room.
         own = asks.statuses([member.id]).get(member.id, {}) if used > LEAST_BYTES else {}
         room = planned(described, member)
-        room = Room(own.get("room", room.bytes), room.is_small)
+        room = replace(room, bytes=own.get("room", room.bytes))
+        used = usage.in_ram(room.flash)
         # A full store may be a little beyond its limit, which every node holds.
         if used > room.bytes + (capacity.SLACK_BYTES if room.bytes >= limit else 0):
             more = "use a board with PSRAM" if member.mac else "raise its `state_kb`"
@@ -174,7 +176,7 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
                 f"node {member.id} has room for {size(room.bytes)} of keys and values, and "
                 f"the cluster holds {size(used)}: delete some (`raftctl keys`), or {more}"
             )
-        if room.bytes < limit or room.is_small:
+        if room.bytes < limit + usage.flash or room.is_small:
             asks.timeout = timeout
             with suppress(ClusterError):  # the node announces it itself, as soon as it runs
                 asks.reserve(member.id, room)
@@ -189,18 +191,21 @@ def statuses(described: Cluster, nodes: Iterable[int]) -> Statuses:
         return {}
 
 
-def shrinks(told: Statuses, node: int, room: int) -> bool:
-    """Whether a deployment with that room (bytes) leaves the member less than it has.
+def shrinks(told: Statuses, node: int, room: Room) -> bool:
+    """Whether a deployment with that room leaves the member less than it has.
 
     Raises TooSmall if that is less than the cluster holds, too.
     """
-    state = state_of(told)
-    if state is None or room >= told.get(node, {}).get("room", state[1]):
+    usage = usage_of(told)
+    if usage is None:
         return False
-    if room < state[0]:
+    keeps_ram = room.bytes >= told.get(node, {}).get("room", usage.ram)
+    if keeps_ram and room.bytes + room.flash >= usage.ram + usage.flash:
+        return False
+    if room.bytes < (used := usage.in_ram(room.flash)):
         raise TooSmall(
-            f"it would have room for {size(room)} of keys and values, and the cluster holds "
-            f"{size(state[0])}: delete some (`raftctl keys`), let the app import less, or go "
+            f"it would have room for {size(room.bytes)} of keys and values, and the cluster holds "
+            f"{size(used)}: delete some (`raftctl keys`), let the app import less, or go "
             "on with --force"
         )
     return True

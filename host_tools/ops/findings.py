@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from host_tools.client.status import _fullest, members_of, state_of
+from host_tools.client.status import _fullest, members_of, usage_of
 from host_tools.raftlib import Store
 from host_tools.text import duration, failed, size
 
@@ -87,7 +87,8 @@ def shortages(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     if status is None or status["state"][0] < NEARLY_FULL * status["state"][1]:
         return []
     used, most = status["state"]
-    rooms = {most, *(other.get("room", most) for other in statuses.values())}
+    ram = most - min(status.get("long_values", (0, 0)))
+    rooms = {ram, *(other.get("room", ram) for other in statuses.values())}
     whose = f", the room of node {status.get('smallest', status['node'])}" * (len(rooms) > 1)
     return [
         f"keys and values take {size(used)} of {size(most)}{whose}: a full store refuses new keys "
@@ -97,18 +98,16 @@ def shortages(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
 
 def overfull(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, tuple[str, str]]:
     """Of each node that was handed more than it can hold: what is wrong, and the remedy."""
-    state = state_of(statuses)
+    usage = usage_of(statuses)
     found = {}
     for node, status in statuses.items():
         if status.get("overfull"):
             room = size(status["room"])
             what = f"it was handed more than its {room} of keys and values, and applies nothing"
-            if state is None:
+            if usage is None:
                 remedy = "give a node more room (a smaller app, `state_kb`), and restart it"
-            elif state[0] > status["room"]:
-                remedy = (
-                    f"delete {size(state[0] - status['room'])} (`raftctl keys`), and it recovers"
-                )
+            elif (excess := usage.in_ram(usage.flash) - status["room"]) > 0:
+                remedy = f"delete {size(excess)} (`raftctl keys`), and it recovers"
             else:
                 remedy = "they fit again, and it recovers as soon as another node leads"
             found[node] = what, remedy

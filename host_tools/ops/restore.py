@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from host_tools.client import Client, NotCommitted, Refused, snapshot
 from host_tools.client.locks import marked
-from host_tools.client.status import state_of
+from host_tools.client.status import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing
@@ -175,16 +175,24 @@ class Import:
         statuses = self._client.statuses([self._client.leader])
         if not statuses:
             raise NotCommitted("the leader has not told its room; nothing was changed; try again")
-        if not (state := state_of(statuses)):
+        if not (usage := usage_of(statuses)):
             return False
-        used, limit = state
-        needed, deadlines = 0, len(self._ttls)
+        used, outside = usage.used, usage.outside
+        needed = limit = 0
+        deadlines = len(self._ttls)
         for step in self.steps:
             had_code = deadlines > 0
             deadlines += _expires(step.new) - _expires(step.old)
             code = expiry.CODE_BYTES * ((deadlines > 0) - had_code)
-            if step.needs:
-                needed = max(needed, used + step.needs + max(0, code))
+            room = usage.ram + min(outside, usage.flash)
+            outside += _outside(step.new) - _outside(step.old)
+            # The first deadline of a key is judged as if its value stayed in RAM.
+            gets_deadline = _expires(step.new) and not _expires(step.old)
+            gain = 0 if gets_deadline else usage.ram + min(outside, usage.flash) - room
+            more = step.needs + max(0, code) if step.needs else step.growth
+            wanted = used + more
+            if more > gain and wanted - room - gain > needed - limit:
+                needed, limit = wanted, room + gain
             used += step.growth + code
         if needed > limit:
             raise Refused(
@@ -219,6 +227,10 @@ def _size(key: bytes, entry: Entry | None) -> int:
     deadline = expiry.DEADLINE_RAM_BYTES + head if _expires(entry) else 0
     size: int = kv.KEY_RAM_BYTES + head + len(entry.value) + deadline
     return size
+
+
+def _outside(entry: Entry | None) -> int:
+    return int(kv.outside_of(len(entry.value))) if entry else 0
 
 
 def _order(step: Step) -> tuple[bool, int, bytes]:

@@ -19,9 +19,10 @@ NAME = 8  # of an app, beside its text: its place among globals or attributes
 # MicroPython adds a table when it has so many names outside its ROM (seen on real firmware).
 TABLES = {620: 5_000, 1270: 10_000}
 PASSING_NAMES = 100  # of the firmware's parts that are loaded for a moment; names are never freed
-RESERVE = 14_000  # for what many clients at once make the node remember, and for gaps
-LEAST_RESERVE = 10_240  # with less, garbage alone makes the heap grow (raft/interpreter.py)
+RESERVE = 11_300  # for many clients at once, for code that is loaded on demand, and for garbage
+LEAST_RESERVE = 7_500  # the same without many clients
 IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (firmware/README.md)
+FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, 8  # for keys and values
 
 MORE_MEMORY = (
@@ -64,6 +65,11 @@ class Budget:
         most = min(USUAL_ROOM_KB + max(0, self.heap - HEAP) // 2048, boards.NODE_STATE_KB)
         left = self.free - self.full_reserve
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
+
+    @property
+    def flash_kb(self) -> int:
+        """For long values besides, which stay in the flash log. A chosen room is the whole."""
+        return 0 if self.chosen_kb else FLASH_KB
 
     @property
     def full_reserve(self) -> int:

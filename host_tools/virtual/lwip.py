@@ -83,8 +83,10 @@ class Socket:
         self._look()
         return self._is_closed or len(self._waiting) > 0
 
-    def recvfrom(self, most):
-        datagram, sender = self._read()
+    def recvfrom(self, most, flags=0):
+        """flags: MSG_PEEK, or 0."""
+        is_peek = flags and self.is_readable() and self._waiting and self._waiting[0][0]
+        datagram, sender = self._waiting[0] if is_peek else self._read()
         return datagram[:most], sender
 
     def recv_into(self, buf):

@@ -45,18 +45,18 @@ def count() -> None:
     import raft.server.status
     from raft.wire.udp import Endpoint
 
-    send, status = Endpoint.send, raft.server.status.status
+    send, parts = Endpoint.send, raft.server.status.parts
 
     def counted_send(self, data, address):  # type: ignore[no-untyped-def]
         self.bytes += len(data)
         send(self, data, address)
 
-    def counted_status(node):  # type: ignore[no-untyped-def]
-        return {**status(node), "bytes": node.endpoint.bytes, "cpu_s": time.process_time()}
+    def counted_parts(node):  # type: ignore[no-untyped-def]
+        return [*parts(node), {"bytes": node.endpoint.bytes, "cpu_s": time.process_time()}]
 
     Endpoint.bytes = 0  # type: ignore[attr-defined]
     Endpoint.send = counted_send  # type: ignore[method-assign]
-    raft.server.status.status = counted_status
+    raft.server.status.parts = counted_parts
 
 
 if __name__ == "__main__":

@@ -1,12 +1,13 @@
 """An hour of boards that were deployed: whether their memory will do, and nothing is lost.
 
     python -m tests.boards.hour --minutes 60 --seed 1
-    python -m tests.boards.hour --app everything --more-keys 22 --scarce
+    python -m tests.boards.hour --app everything --scarce --full
 
 The boards go through the faults and checks of tests/cluster/scenario.py. Five clients write once a
-second each, and every minute 24 new clients come at once: 29 keys of 100 bytes, which with 22 more
-are about 8 KB. Time is virtual (world.py), and one seed decides everything. The exit status is 1 if
-a check fails, a heap has grown more than once, or a radio had too little memory left.
+second each, and every minute 24 new clients come at once. Values have 100 bytes; with `--full` they
+have all lengths, and other keys fill the store. Time is virtual (world.py), and one seed decides
+everything. The exit status is 1 if a check fails, a heap has grown more than once, or a radio had
+too little memory left.
 """
 
 import argparse
@@ -15,9 +16,10 @@ import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count, cycle
 from pathlib import Path
 
-from host_tools.client import Client, ClusterError
+from host_tools.client import Client, ClusterError, NotCommitted
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.model import BOTH, WIFI
 from host_tools.ops import cable
@@ -38,8 +40,10 @@ START_MS = 5000  # of the boards, until somebody writes
 WRITERS = 5
 EVERY_MS = 1000  # a write of each
 VALUE_BYTES = 100
+LENGTHS = 1024, 16, 61, 300, 700, 60, 190  # of values, with `--full`
 BURST = 24
 FIRST_BURST_MS = 15_000
+FILL_MS = 25_000  # when all clients have their keys, as far as there is room
 BURSTS_MS = 60_000  # from one to the next
 ROUTER_MS, OFF_MS = 480_000, 30_000  # with `--link both`: the router works, and is off
 STEP_MS = 1000
@@ -70,10 +74,12 @@ class Hour:
         dice = Dice(options.seed * 65536)
         self._faults = Faults(world.air, dice, self.boards, (PORT, CLIENT_PORT), options.pace)
         self._is_over = False
+        self._fills = options.full
         self._callers: list[Caller] = []
 
-        def counters(name: bytes, count: int) -> list[Counter]:
-            return [Counter(checker, b"%s-%d" % (name, i), VALUE_BYTES) for i in range(count)]
+        def counters(name: bytes, keys: int) -> list[Counter]:
+            lengths = cycle(LENGTHS if options.full else [VALUE_BYTES])
+            return [Counter(checker, b"%s-%d" % (name, i), next(lengths)) for i in range(keys)]
 
         self._writers = counters(b"writer", WRITERS)
         self._others = counters(b"other", options.more_keys)
@@ -87,6 +93,8 @@ class Hour:
             watched.board.power_on()
         timeline.at(START_MS, self._begin)
         timeline.at(FIRST_BURST_MS, self._burst)
+        if self._fills:
+            timeline.at(FILL_MS, self._call, self._fill)
         print(ROW.format(*HEAD))
         while timeline.now < ms and not self.problems():
             timeline.run_until(min(ms, timeline.now + LOOK_MS))
@@ -163,6 +171,18 @@ class Hour:
             for counter in self._others:
                 self._count_up(counter, client)
 
+    def _fill(self) -> None:
+        """With long values until the flash has no room for them, then with short ones."""
+        keys = (f"filler-{number}" for number in count())
+        with Client(self._file) as client:
+            for length in (max(LENGTHS), min(LENGTHS)):
+                while not self._is_over:
+                    try:
+                        client.put(next(keys), bytes(length))
+                    except ClusterError as e:
+                        if is_full(e):
+                            break
+
     def _write(self, counter: Counter) -> None:
         with Client(self._file) as client:
             while not self._is_over:
@@ -176,8 +196,10 @@ class Hour:
                 counter.check_mismatch(client.get(counter.key))
             counter.acknowledge()
             self.acknowledged += 1
-        except ClusterError:
+        except ClusterError as e:
             self.refused += 1
+            if is_full(e):
+                counter.withdraw()
 
     def _burst(self) -> None:
         if not self._is_over:
@@ -221,6 +243,10 @@ class Hour:
         counter.check_copy(node, found)
 
 
+def is_full(error: ClusterError) -> bool:
+    return isinstance(error, NotCommitted) and "no memory left" in str(error)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description="Boards on a virtual clock; see the module's text")
     parser.add_argument("--minutes", type=float, default=60, help="of virtual time")
@@ -232,6 +258,7 @@ def main() -> int:
     parser.add_argument("--room-kb", type=int, default=0, help="as in cluster.toml")
     parser.add_argument("--link", choices=(WIFI, BOTH), default=WIFI)
     parser.add_argument("--json", type=Path, help="write all figures there")
+    parser.add_argument("--full", action="store_true", help="a full store, values of all lengths")
     parser.add_argument("--scarce", action="store_true", help="with a heap that can't grow")
     options = parser.parse_args()
     building.PLACES = (FIRMWARE, PROGRAMS)

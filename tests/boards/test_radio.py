@@ -97,3 +97,46 @@ def test_a_status_is_computed_once_for_all_copies_that_wait(
     house.do(work)
 
     assert replies == [1, 1]
+
+
+def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
+    """How many writes they get done in LOAD_MS, once all have found the leader."""
+    timeline = house.world.timeline
+    start = timeline.now + LOAD_MS
+    house.written = 0
+    timeline.at(start, sent.clear)
+
+    def write(key: str) -> None:
+        with Client(house.described.path, 30) as client:
+            while timeline.now < start + LOAD_MS:
+                client.put(key, bytes(64))
+                house.written += start <= timeline.now < start + LOAD_MS
+
+    writers = [Caller(house.world, write, f"key-{number}") for number in range(clients)]
+    while not all(writer.is_done for writer in writers):
+        timeline.run_until(timeline.now + SETTLE_MS)
+    return house.written
+
+
+def test_more_clients_do_not_mean_fewer_writes(house, sent, monkeypatch):
+    monkeypatch.setattr(world, "READ_MS", SLOW_READ_MS)
+    of_few = crowd(house, CLIENTS, sent)
+
+    of_many = crowd(house, 3 * CLIENTS, sent)
+
+    assert of_many > 0.8 * of_few
+    assert sent["broadcast"] + sent["read"] < of_many / 4  # the reads are probes
+
+
+def test_boards_serve_clients_while_their_poll_fails(tmp_path):
+    house = Greenhouse(tmp_path, 3, {}, program=world.IN_WORLD.with_name("failing_poll.py"))
+    try:
+        house.write()
+        house.world.timeline.run_until(house.world.timeline.now + LOAD_MS)
+        house.is_over = True
+        statuses = house.statuses()
+    finally:
+        house.end()
+
+    assert house.written > 100 and not house.refused
+    assert [(status["restarts"], status["term"]) for status in statuses.values()] == [(0, 1)] * 3

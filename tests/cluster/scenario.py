@@ -155,6 +155,11 @@ class Counter:
         if not self._is_retry or found != self._value_of(self._attempted):
             self._report("the leader", found)
 
+    def withdraw(self):
+        """The last attempt has had no effect."""
+        if not self._is_retry:
+            self._attempted = self.acknowledged
+
     def acknowledge(self):
         self.acknowledged = self._attempted
 

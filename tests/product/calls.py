@@ -94,7 +94,7 @@ class Caller:
             next(self._values),
         )
         if kind == "long":
-            return PUT, key, (value.ljust(random.choice((300, 1024))),), None
+            return PUT, key, (value.ljust(random.choice((61, 150, 300, 1024))),), None
         if kind == "expiring":
             return PUT, key, (value,), random.randint(1, 3)
         if kind == CAS:

@@ -89,8 +89,8 @@ MUTANTS = {
         (
             (
                 "raft.kv",
-                "            if old:\n",
-                "            if old and (kind == ADD or bytes(payload[end + 1 : -2]) in old):\n",
+                "if kind > CAS and old and size_of(old) >= end:",
+                "if old and (kind == ADD or kind > CAS and bytes(payload[end + 1 : -2]) in old):",
             ),
         ),
     ),
@@ -109,6 +109,9 @@ MUTANTS = {
         1227,
         "reports neither changes nor Gone",
         (("raft.consensus.upkeep", "REPLICATE and peer.may_send()", "REPLICATE"),),
+    ),
+    "snapshots-leave-values-behind": Mutant(
+        1, "", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
     ),
     "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
     "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),

@@ -64,6 +64,8 @@ class Plan:
         self.has_relay = random.random() < 0.25
         self.ttl_s = RELAY_TTL_S if self.has_relay else self.ttl_s
         self.faults += some(("interrupt",), 0.25)
+        # For long values on small heaps, beside `room_kb`. The node that shrinks has none.
+        self.long_kb = 8 * (random.random() < 0.5 and "shrink" not in self.events)
 
     def __str__(self):
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())
@@ -71,7 +73,8 @@ class Plan:
     @property
     def flash_kb(self):
         """As little as the nodes accept, so that their logs wrap round soon."""
-        return 4 * sectors_needed(SESSIONS_BYTES + 1024 * (max(self.room_kb.values()) + 4))
+        most_kb = max(self.room_kb.values()) + self.long_kb + 4
+        return 4 * sectors_needed(SESSIONS_BYTES + 1024 * most_kb)
 
     def cluster(self):
         def app(id):

@@ -53,7 +53,7 @@ class Replicas:
 
         def checked_apply(index, entry):
             is_new = index > self.logs[-1].last
-            before = is_new and (dict(node.own_kv._records), node.own_kv.used)
+            before = is_new and (records_of(node), node.own_kv.used)
             result = apply_one(index, entry)
             if node.applied == index:  # else it has dropped its state
                 self._compare(node)
@@ -83,12 +83,14 @@ class Replicas:
             return  # another node will be the first to keep its state
         log.last = index
         self._count("entries")
-        old = {id(record) for record in before.values()}
-        keys = {key_of(record) for record in store._records.values()}
-        changes = [(key_of(r), r[1 + r[0] :]) for r in store._records.values() if id(r) not in old]
-        changes += [(key_of(r), None) for r in before.values() if key_of(r) not in keys]
+        old, records = {id(record) for record in before}, records_of(node)
+        keys = {key_of(record) for record in records}
+        changes = [(key_of(r), value_of(node, r)) for r in records if id(r) not in old]
+        changes += [(key_of(r), None) for r in before if key_of(r) not in keys]
         log.changes += [(index, key, value) for key, value in changes if key]
-        self._limits.append(store.max_bytes)
+        self._limits.append(
+            store.used + store.free() if hasattr(store, "free") else store.max_bytes
+        )
         limit = max(self._limits)
         if store.used > max(limit + kv.SLACK_BYTES, used_before + GROWTH_BYTES):
             self._fail(f"the store grows to {store.used} bytes, with a capacity of {limit}")
@@ -97,9 +99,9 @@ class Replicas:
 def state_of(node):
     store, sessions = node.own_kv, node.sessions
     return {
-        "keys and values": frozenset(record for record in store._records.values() if record[0]),
+        "keys and values": frozenset(values_of(node).items()),
         "announcements": store.get(b"\0"),
-        "locks": frozenset(getattr(store, "locks", {}).items()),
+        "locks": frozenset((key_of(r), until) for r, until in getattr(store, "locks", {}).items()),
         "deadlines": frozenset(store.expiry.deadlines.items() if store.expiry else ()),
         "bytes in use": store.used,
         "sessions": frozenset(sessions._sessions.values()),
@@ -108,8 +110,20 @@ def state_of(node):
 
 
 def values_of(node):
-    return {key_of(r): r[1 + r[0] :] for r in node.own_kv._records.values() if r[0]}
+    return {key_of(r): value_of(node, r) for r in records_of(node) if r[0]}
+
+
+def records_of(node):
+    store = node.own_kv
+    if hasattr(store, "_records"):  # of a release
+        return list(store._records.values())
+    return [record for bucket in store._buckets for record in bucket]
+
+
+def value_of(node, record):
+    whole = record if type(record) is bytes else node.own_kv.blobs.load(record)
+    return bytes(whole[1 + record[0] :])
 
 
 def key_of(record):
-    return record[1 : 1 + record[0]]
+    return bytes(record[1 : 1 + record[0]])

@@ -94,6 +94,7 @@ class Run:
         config = self.simulation.config(board.id)
         if not board.member.is_client:
             config["state_kb"] = self.room_kb[board.id] + more_kb
+            config["flash_kb"] = self.plan.long_kb
         return config, APP, self._firmware
 
     @contextmanager

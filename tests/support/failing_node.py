@@ -4,7 +4,6 @@ import asyncio
 
 from raft.node import Node
 from raft.server.events import Events
-from raft.wire.udp import Endpoint
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.solo import SECTORS
@@ -62,31 +61,3 @@ def close(node):  # type: ignore[no-untyped-def]
     """What `serve` does at its end."""
     node.endpoint.close()
     node._clients.close()
-
-
-class FragmentedSocket:
-    """Has a datagram, and a heap that gives no more than `most` bytes in one piece.
-
-    asked: for how many, each time.
-    """
-
-    def __init__(self, datagram: bytes, most: int) -> None:
-        self.asked: list[int] = []
-        self._datagram = datagram
-        self._most = most
-
-    def recvfrom(self, most: int):  # type: ignore[no-untyped-def]
-        self.asked.append(most)
-        if most > self._most:
-            raise MemoryError
-        return self._datagram[:most], ("127.0.0.1", 1)
-
-    def close(self) -> None:
-        pass
-
-
-def endpoint_in(socket: FragmentedSocket) -> Endpoint:
-    endpoint = Endpoint(None)
-    endpoint.close()
-    endpoint.socket = socket  # type: ignore[assignment]
-    return endpoint

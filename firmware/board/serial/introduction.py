@@ -40,6 +40,8 @@ def memory(node):
     if IS_CLIENT:
         return free_heap() or 0, 0
     store = node.sessions.machine.default if node else None
+    if hasattr(store, "flash_bytes"):
+        return free_heap() or 0, max(0, store.free())
     return free_heap() or 0, max(0, store.max_bytes - store.used) if hasattr(store, "used") else 0
 
 

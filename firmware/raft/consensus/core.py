@@ -217,7 +217,9 @@ class Core(Following):
         elif kind == VOTE:
             self._handle_vote(m)
         elif kind == SNAPSHOT:
-            self._handle_snapshot(m)
+            from raft.consensus.snapshot_in import receive
+
+            receive(self, m)
         elif kind == PRE_VOTE_REPLY or kind == VOTE_REPLY:
             self._handle_vote_reply(m)
         elif kind == TRUST:
@@ -302,7 +304,9 @@ class Core(Following):
             r.entries = ()
             self.log.stable(self.commit)
             if r.installed:
-                self._take_members()
+                from raft.consensus.snapshot_in import installed
+
+                installed(self)
             if self.leading:
                 self.leading.advance_commit()
                 return self.commit != r.commit

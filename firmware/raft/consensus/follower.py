@@ -163,31 +163,48 @@ class Following(Voting):
             return
         if log.installed:
             return  # first that one has to be durable
+        coming = self._coming_of(m)
+        if coming and m.offset == coming.next:
+            if not self._can_take(m):
+                return
+            if not log.add_to_snapshot(m.data):
+                coming = None  # from the beginning once more
+            elif log.installed:
+                self._accept_snapshot(m)
+                return
+        self._tell_held(m, coming.next if coming else 0)
+
+    def _coming_of(self, m):
+        """The snapshot that a piece belongs to, if its first one has come; else None."""
+        log = self.log
         coming = log.coming
         if coming is None or (
             coming.index != m.index or coming.term != m.log_term
             or coming.size != m.size or coming.crc != m.crc
         ):  # fmt: skip
-            coming = None
-            if m.offset == 0:
-                log.begin_snapshot(m.index, m.log_term, m.size, m.crc)
-                coming = log.coming
-        if coming and m.offset == coming.next:
-            if not log.has_room(len(m.data), FOLLOWER_RESERVE - self.overfull_sectors):
-                return
-            if m.offset + len(m.data) >= coming.size and log.durable < log.last:
-                return  # entries that were acknowledged just now have to be durable before
-            if not log.add_to_snapshot(m.data):
-                coming = None  # from the beginning once more
-            elif log.installed:
-                if not log.keeps:
-                    self.members_index = 0  # what was behind is gone; see `_take_members`
-                self._know_commit(max(m.index, self.commit))
-                self._accept(m, m.index)
-                return
+            if m.offset:
+                return None
+            log.begin_snapshot(m.index, m.log_term, m.size, m.crc)
+        return log.coming
+
+    def _can_take(self, m) -> bool:
+        """Whether the next piece of a snapshot may be added now."""
+        log = self.log
+        if not log.has_room(len(m.data), FOLLOWER_RESERVE - self.overfull_sectors):
+            return False
+        # Entries that were acknowledged just now have to be durable before the last piece.
+        return m.offset + len(m.data) < m.size or log.durable >= log.last
+
+    def _accept_snapshot(self, m) -> None:
+        if not self.log.keeps:
+            self.members_index = 0  # what was behind is gone; see `_take_members`
+        self._know_commit(max(m.index, self.commit))
+        self._accept(m, m.index)
+
+    def _tell_held(self, m, held: int) -> None:
         reply = self.new(self.after, SNAPSHOT_REPLY, m.src)
         reply.index = m.index
-        reply.log_term = coming.next if coming else 0
+        reply.log_term = held
         reply.ctx = m.ctx
 
     def _handle_trust(self, m):

@@ -4,6 +4,7 @@ One object for one term's leadership, of which `core.Core` is the rest of the no
 figures as there.
 """
 
+from raft.blobs import size_of
 from raft.consensus.progress import REPLICATE
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reconfig import Reconfiguring
@@ -325,7 +326,7 @@ class Leading(Reconfiguring):
 
     def _count_committed(self, first, last):
         while first <= last:
-            self.uncommitted -= len(self.log.entry(first)[2])
+            self.uncommitted -= size_of(self.log.entry(first)[2])
             first += 1
 
     def _leave(self):

@@ -26,7 +26,7 @@ class Reads:
         # The lease: a round on its way, when it was sent, and whether leases may be given
         if MAY_LEASE:
             self._probe = self._probe_at = self._lease_until = 0
-        self._has_lease = False
+            self._has_lease = False
         self._gives_leases = core.lease
 
     def _since(self, time):

@@ -5,7 +5,7 @@ Sections and figures as in core.py.
 
 from raft.consensus.progress import Progress
 from raft.consensus.replication import Sending
-from raft.interpreter import SMALL_HEAP, unload
+from raft.interpreter import MAY_LEASE, SMALL_HEAP, unload
 from raft.refusals import Busy, Refused
 from raft.wire.messages import TRANSFER
 
@@ -98,7 +98,9 @@ class Reconfiguring(Sending):
         self.successor = node
         self._handing_since = self.clock
         # Its election takes no notice of any lease; nor does one that begins later, by a copy.
-        self._gives_leases = self._has_lease = False
+        self._gives_leases = False
+        if MAY_LEASE:
+            self._has_lease = False
         self._hand_over()
 
     def _hand_over(self):

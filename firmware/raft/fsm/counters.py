@@ -14,7 +14,7 @@ A setting can look like a lock, so the store also remembers which keys are locks
 import struct
 
 from raft.fsm.machines import BROKEN
-from raft.kv import ADD, LOCK, TABLE
+from raft.kv import ADD, LOCK, TABLE, head_in, records_in
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
@@ -33,25 +33,25 @@ def calculate(kv, kind: int, head: bytes, operand: bytes, now: int) -> bytes:
     if new is not None:
         kv.change(head, head + new)
     if kind != ADD and (new or old):
-        mark_lock(kv, kv.record(head))
+        mark_lock(kv, head)
     return result
 
 
-def mark_lock(kv, record: bytes) -> None:
-    """Remember that this record of the store is a lock, if its value can be one."""
-    parsed = _lock(record[1 + record[0] :])
+def mark_lock(kv, head: bytes) -> None:
+    """Remember that this key of the store is a lock, if its value can be one."""
+    parsed = _lock(kv.get(head))
     if parsed:
-        kv.locks[record] = parsed[2]
+        kv.locks[head] = parsed[2]
 
 
-def put_locks_last(kv, records: list) -> None:
-    """Arrange all records of the store for a snapshot, as kv.py describes."""
-    table = kv.record(TABLE)
-    if table:  # else an earlier version would keep the empty one, and write it anywhere
-        records[:] = [record for record in records if record[0] and record not in kv.locks]
-        records.append(TABLE)
-        records.extend(kv.locks)
-        records.append(table)
+def with_locks_last(buckets: list, locks: dict, table):
+    """The records for a snapshot, in the order that kv.py describes. table: its record, or None."""
+    for are_locks in (False, True):
+        for record in records_in(buckets):
+            if record[0] and (head_in(record) in locks) == are_locks:
+                yield record
+        if table:  # else an earlier version would keep the empty one, and write it anywhere
+            yield table if are_locks else TABLE
 
 
 def add(old, operand):

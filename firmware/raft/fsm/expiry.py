@@ -68,7 +68,7 @@ class Expiry:
         if _head(payload) in self.deadlines:
             return kv.room_for(payload[SECONDS_BYTES:])
         needed = KEY_RAM_BYTES + len(payload) + _cost(_head(payload), not self.deadlines)
-        return kv.used + needed <= kv.max_bytes
+        return needed <= kv.free()
 
     def apply(self, payload, now: int) -> bytes:
         kv, command = self._kv, payload[SECONDS_BYTES:]

@@ -38,8 +38,8 @@ def page(records, query):
     return bytes(answer)
 
 
-def _key(record: bytes) -> bytes:
-    return record[1 : 1 + record[0]]
+def _key(record) -> bytes:
+    return bytes(record[1 : 1 + record[0]])
 
 
 def keys_answer(answer):

@@ -22,7 +22,13 @@ class NoMachine(Exception):
 
 
 class Machines:
-    """One state machine made of several, of which `default` has the empty name."""
+    """One state machine made of several, of which `default` has the empty name.
+
+    has_blobs: `default` is a store whose chunks may be blobs (raft/blobs.py). Those have no name in
+    front of them.
+    """
+
+    has_blobs = False
 
     def __init__(self, default):
         self.default = default
@@ -91,7 +97,7 @@ class Machines:
 
     def snapshot(self):
         named = self._named
-        return _chunks([(name, named[name].snapshot()) for name in named])
+        return _chunks([(name, named[name].snapshot()) for name in named], self.has_blobs)
 
     def reset(self):
         for machine in self._named.values():
@@ -99,7 +105,10 @@ class Machines:
 
     def restore(self, chunk):
         """Take in one chunk. Raises NoMachine."""
-        self._known(chunk).restore(_part(chunk))
+        if type(chunk) is bytearray:
+            self.default.restore(chunk)
+        else:
+            self._known(chunk).restore(_part(chunk))
 
 
 def _has_name(payload):
@@ -114,8 +123,9 @@ def _part(payload):
     return payload[1 + payload[0] :]
 
 
-def _chunks(snapshots):
+def _chunks(snapshots, has_blobs):
     for name, chunks in snapshots:
         head = bytes((len(name),)) + name
         for chunk in chunks:
-            yield head + chunk
+            is_blob = has_blobs and not name and type(chunk) is bytearray
+            yield chunk if is_blob else head + chunk

@@ -87,6 +87,9 @@ def restamped(data, stamp):
 
     Its time may have stood still meanwhile, and must not leap by the old stamp.
     """
+    if type(data) is memoryview:  # a long one, in its datagram
+        struct.pack_into("<I", data, 0, stamp)
+        return data
     return struct.pack("<I", stamp) + data[STAMP_BYTES:]
 
 
@@ -97,7 +100,7 @@ def is_distinct(data):
 
 def head_of(data):
     """What all copies of a command have in common, and no other command has, of an entry's data."""
-    return data[STAMP_BYTES:_PAYLOAD]
+    return bytes(data[STAMP_BYTES:_PAYLOAD])
 
 
 class Sessions:

@@ -83,7 +83,11 @@ def execute(core, order):
         return _add(core, rest)
     if len(rest) != 1 or not REMOVE <= op <= TRANSFER:
         raise Senseless
-    node = rest[0]
+    return _execute_for(core, op, rest[0])
+
+
+def _execute_for(core, op: int, node: int) -> int:
+    """REMOVE, PROMOTE or TRANSFER."""
     if op == TRANSFER:
         if node in core.peers and core.peers[node].is_overfull:
             raise Refused("node %d is overfull, and can't lead: see `raftctl status`" % node)

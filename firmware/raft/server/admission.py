@@ -10,7 +10,7 @@ from raft.fsm.machines import EXPIRING, NO_NAME
 from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, SMALL_SESSIONS, STAMP_BYTES
 from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES, SLACK_BYTES
 from raft.refusals import Busy
-from raft.server.capacity import OVERFULL, SMALL
+from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
 from raft.wire.messages import COMMAND, MAX_DATA
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES
@@ -49,11 +49,12 @@ class Admission:
                 flags, room = rooms[member]
                 peer.window = SMALL_WINDOW_BYTES if flags & SMALL else WINDOW_BYTES
                 # One that can't be completed would fill the member's flash log for good.
-                fitting = room + SLACK_BYTES + BESIDE_KEYS
-                peer.max_snapshot = fitting if flags & OVERFULL else 2 * room + OVERSIZE_BYTES
+                total = room + flash_in(flags)
+                more = SLACK_BYTES + BESIDE_KEYS if flags & OVERFULL else room + OVERSIZE_BYTES
+                peer.max_snapshot = total + more
                 if node.store.snapshot.size > peer.max_snapshot:
                     is_too_large = True
-                    if node.own_kv.used <= room + SLACK_BYTES:  # it is from fuller times
+                    if can_hold(node.own_kv, flags, room):  # it is from fuller times
                         node.compaction.wanted = node.applied
         return is_too_large
 
@@ -75,7 +76,7 @@ class Admission:
         is_unknown = node.applied < min(self._recovered, core.leading.own_term_from)
         is_unknown = is_unknown or not node.compaction.restored
         unapplied = log.last - node.applied
-        left = kv.max_bytes - kv.used
+        left = kv.free()
         if not is_unknown and (unapplied + 1) * MOST_GROWTH <= left:
             return
         own = _growth(kv, data)

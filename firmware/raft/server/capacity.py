@@ -5,10 +5,11 @@ The first versions replicate that, and skip it. Behind the stamp (sessions.py), 
 
     offset  size  what
     0       2     nonce: a leader drops a command that is among its newest entries already
-    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY, KNOWS_EPOCH
+    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY, KNOWS_EPOCH; in the upper four bits, its
+                  room in flash for long values, in units of 8 KB (kv.py)
     3       1     255: no session has such a number
     4       1     the member's id
-    5       3     its room for keys and values, in KB
+    5       3     its room in RAM for keys and values, in KB
 
 Flags, id and room are a record of the cluster's *table*, which has the latest one of each member,
 and the cluster's epoch under the id 0. It is kept in the key-value store under the empty key, which
@@ -17,8 +18,6 @@ doesn't find its own record there announces it again, and leaders repair the res
 
 The limit only decides what a leader proposes. What is committed is applied whatever the limit is.
 """
-
-import gc
 
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES, IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
@@ -31,7 +30,9 @@ SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
 KNOWS_EXPIRY = 4  # it can apply keys that expire (fsm/expiry.py)
 KNOWS_EPOCH = 8  # it translates session ids (service.py)
-OWN_FLAGS = KNOWS_EXPIRY | KNOWS_EPOCH | SMALL * SMALL_HEAP
+FLASH_SHIFT = 9  # from the upper bits of the flags to bytes
+FLASH_MASK = 0xF0
+UNKNOWN_ROOM = 1 << 29  # bytes; announced for a member that can't do that itself
 
 RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
@@ -70,10 +71,22 @@ def _own(node) -> tuple:
     A version on trial may be rolled back, so it promises no more than the one before has.
     """
     room = node.own_max_bytes >> 10 << 10
+    own = KNOWS_EXPIRY | KNOWS_EPOCH | SMALL * SMALL_HEAP
+    flash = node.own_flash_bytes >> FLASH_SHIFT
     if "trial" not in node.about:
-        return OWN_FLAGS, room
+        return own | flash, room
     flags, before = announced(node.own_kv.get(TABLE)).get(node.id, (0, room))
-    return OWN_FLAGS & (flags | SMALL), min(room, before)
+    return own & (flags | SMALL) | min(flash, flags & FLASH_MASK), min(room, before)
+
+
+def flash_in(flags: int) -> int:
+    """The member's room in flash, in bytes."""
+    return (flags & FLASH_MASK) << FLASH_SHIFT
+
+
+def can_hold(kv, flags: int, room: int) -> bool:
+    """Whether a member that has announced these holds the store's contents."""
+    return kv.counted(flash_in(flags)) <= room + SLACK_BYTES
 
 
 def announced(table) -> dict:
@@ -125,7 +138,7 @@ def review(node, data) -> bool:
         node.review_in = _review(node, data)
     else:
         node.published = node.core.term
-    node.review_above = max(node.own_max_bytes + SLACK_BYTES, node.own_kv.used + STEP_BYTES)
+    node.review_above = max(node.own_max_bytes + SLACK_BYTES, node.counted() + STEP_BYTES)
     if SMALL_HEAP and node.review_in != EACH_TICK:
         unload("raft.server", "overfull")
     return node.review_in == EACH_TICK
@@ -134,7 +147,7 @@ def review(node, data) -> bool:
 def _review(node, data) -> int:
     """Returns the ticks until it is due again; 0: it isn't."""
     is_news = bool(data) and apply(node.own_kv, data)
-    if data is False or node.own_kv.used > node.own_max_bytes + SLACK_BYTES and not _holds(node):
+    if data is False or node.counted() > node.own_max_bytes + SLACK_BYTES and not _holds(node):
         _drop_state(node)
         return SOON  # unloaded meanwhile: this module lies where the heap's reserve should be
     if node.core.overfull_sectors:
@@ -183,17 +196,26 @@ def _set_limit(node, rooms: dict) -> None:
     kv = node.own_kv
     kv.max_bytes, node.smallest, kv.outdated = node.own_max_bytes, node.id, 0
     node.is_mixed = False
+    total = kv.max_bytes + node.own_flash_bytes
     for member in node.core.members.ids:
-        # Also the own record counts: on trial it says less than this version can do.
-        flags, room = rooms.get(member) or (_own(node)[0] * (member == node.id), kv.max_bytes)
-        if flags & KNOWS_EPOCH and is_earlier_version(node, member):
-            flags = 0  # it was downgraded
+        flags, room = _known_of(node, rooms, member)
+        total = min(total, room + flash_in(flags) if room < UNKNOWN_ROOM else 0)
         if not flags & KNOWS_EXPIRY:
             kv.outdated = member
         if not flags & KNOWS_EPOCH:
             node.is_mixed = True
         if room < kv.max_bytes:
             kv.max_bytes, node.smallest = room, member
+    kv.flash_bytes = max(0, total - kv.max_bytes)
+
+
+def _known_of(node, rooms: dict, member: int) -> tuple:
+    """(flags, room in bytes)"""
+    # Also the own record counts: on trial it says less than this version can do.
+    flags, room = rooms.get(member) or (_own(node) if member == node.id else (0, UNKNOWN_ROOM))
+    if flags & KNOWS_EPOCH and is_earlier_version(node, member):
+        flags = 0  # it was downgraded
+    return flags, room
 
 
 def is_earlier_version(node, member: int) -> bool:
@@ -213,28 +235,28 @@ def _announce_own(node, rooms: dict, is_tick: bool) -> int:
 
 
 def _help_others(node, rooms: dict, is_tick: bool, is_news: bool) -> int:
-    limits = {}
+    fits = {}
     for member in node.core.members.ids:
         if member in rooms and member != node.id and rooms[member][0] & OVERFULL:
-            limits[member] = rooms[member][1] + SLACK_BYTES
+            fits[member] = can_hold(node.own_kv, *rooms[member])
     for peer in node.core.peers.values():
-        if peer.is_overfull != (peer.node in limits):  # else the class attribute saves heap
+        if peer.is_overfull != (peer.node in fits):  # else the class attribute saves heap
             peer.is_overfull = not peer.is_overfull
-    if limits and node.core.leading:
+    if fits and node.core.leading:
         from raft.server.overfull import relieve
 
-        return EACH_TICK if relieve(node, limits, is_tick, is_news) else LATER
+        return EACH_TICK if relieve(node, fits, is_tick, is_news) else LATER
     node.relief = None
-    return LATER if limits else 0
+    return LATER if fits else 0
 
 
 def _drop_state(node) -> None:
-    used = node.own_kv.used or node.review_above
+    used = node.counted() or node.review_above
     node.sessions.reset()
     node.core.overfull_sectors = node.store.snapshot_sectors
     node.core.delay_ms = node.core.election_high  # others campaign first
     node.compaction.restored = False
-    node.applied = node.own_kv.max_bytes = 0
+    node.applied = node.own_kv.max_bytes = node.own_kv.flash_bytes = 0
     node.relief = None
     node.events("overfull", used=used, room=node.own_max_bytes)
 
@@ -253,7 +275,10 @@ def _holds(node) -> bool:
     if used > node.store.sectors * (SECTOR_BYTES // 4):  # see compaction.sectors_needed
         return False
     if SMALL_HEAP:
+        import gc  # here: the module's globals must fit into a small piece of heap
+
         gc.collect()
-        return free_heap() >= SPARED_BYTES
+        if free_heap() < SPARED_BYTES:
+            return False
     node.compaction.reserve(used)
     return True

@@ -7,6 +7,7 @@ fits again, the leader writes a snapshot and sends it, and the node goes on from
 Loaded only while there is such a node; capacity.py finds that out.
 """
 
+from raft.interpreter import SMALL_HEAP
 from raft.refusals import Refused
 from raft.wire.messages import MAX_PIECE, SNAPSHOT
 
@@ -66,7 +67,9 @@ class Relief:
             node.compaction.wanted = self.index
             if snapshot.index < self.index:
                 return
-        data = bytes(node.store.see_snapshot(self._offset)[:MAX_PIECE])
+        data = node.store.see_snapshot(self._offset)[:MAX_PIECE]
+        if not SMALL_HEAP:  # else the driver reads it again as it leaves
+            data = bytes(data)
         for member in needy:
             m = core.new(core.after, SNAPSHOT, member)
             m.index = snapshot.index
@@ -84,15 +87,15 @@ def wait(node, announce) -> None:
     node.relief.tick(node, announce)
 
 
-def relieve(node, limits: dict, is_tick: bool, is_news: bool) -> bool:
+def relieve(node, fits: dict, is_tick: bool, is_news: bool) -> bool:
     """Send the state to overfull members, if this node leads and they have room; whether it does.
 
-    limits: the bytes that each overfull member can hold, by id. is_news: an announcement was just
+    fits: whether each overfull member can hold it, by id. is_news: an announcement was just
     applied, so the snapshot that is being sent may be too old.
     """
     needy = []
     for peer in node.core.peers.values():
-        if node.own_kv.used <= limits.get(peer.node, -1) and not peer.silent:
+        if fits.get(peer.node) and not peer.silent:
             needy.append(peer.node)
     if not needy:
         node.relief = None

@@ -17,6 +17,7 @@ from raft.server.capacity import (
     EPOCH_ID,
     KNOWS_EPOCH,
     SMALL,
+    UNKNOWN_ROOM,
     announced,
     announcement,
     epoch_in,
@@ -25,8 +26,6 @@ from raft.server.capacity import (
     with_record,
 )
 from raft.wire.messages import COMMAND, NOOP
-
-UNKNOWN_ROOM = 1 << 29  # bytes; no limit
 
 
 def publish(node) -> bool:

@@ -5,7 +5,16 @@ import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, unload
+from raft.interpreter import (
+    HAS_PSRAM,
+    SMALL_HEAP,
+    WAKES_LATE,
+    forget,
+    free_heap,
+    ticks_diff,
+    unload,
+)
+from raft.kv import GET, MAX_KEY
 from raft.refusals import Full
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
@@ -13,6 +22,9 @@ from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 MAX_WAITING = 6 if SMALL_HEAP else 128  # commands, and reads, that may wait at one time
 MAX_WAITING_BYTES = 2048 if SMALL_HEAP else 8192  # of such commands and queries
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
+CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
+PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
+CODE_BYTES = 4500  # of heap, to load what a status or a watch needs
 POLLED_MS = 15000  # after a status: for so long its code stays in a small heap
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
 UPDATE = b"\6"  # how an order begins that isn't for admin.py
@@ -21,6 +33,7 @@ MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a v
 # random number.
 NODES_REQUEST = 1
 
+_GET = bytes((0, GET))  # how a query for a key's value begins
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
     Busy: messages.BUSY,
@@ -31,7 +44,10 @@ _STATUS = {
 
 
 class Service:
-    """Serves the clients of `node`, and answers through its gate and `endpoint`."""
+    """Serves the clients of `node`, and answers through its gate and `endpoint`.
+
+    pace: how long its clients are to pause between requests (messages.py).
+    """
 
     def __init__(self, node, endpoint, session_s=SESSION_S):
         self.node = node
@@ -47,7 +63,8 @@ class Service:
         # (client, command; None if it is in the log; False if it is the wish for another leader):
         # until it is known who leads next
         self.held = []
-        self.dropped = 0
+        self.dropped = self.pace = 0
+        self._backlog = 0  # datagrams that were read since the socket was last empty
         self._has_begun = False  # to change anything for the present request
         self.watching = None  # nobody has asked yet
         # When the latest status left (ticks), then the numbers of the requests answered last
@@ -61,23 +78,32 @@ class Service:
         for _ in range(most):
             if ticks_diff(node.now, began) >= BURST_MS:
                 return
-            datagram = self.endpoint.receive_from(MAX_REQUEST)
-            if datagram is None:
-                return
-            data, sender = datagram
-            if not isinstance(sender, tuple):
-                sender = bytes(sender)  # the unix port's raw address, made hashable
-            if node.greeter.hear(data, sender):
-                continue
             self._has_begun = False
             try:
-                self._hear(data, sender)
+                if not self._receive_one():
+                    return
             except MemoryError:  # many have come at once: who is dropped asks again
                 if self._has_begun:
                     raise
                 self.dropped += 1
                 if SMALL_HEAP:
-                    unload("raft.server", "status")
+                    self.make_room(messages.MAX_NUMBER)
+
+    def _receive_one(self) -> bool:
+        """Whether another one may follow in this step."""
+        datagram = self.endpoint.receive_from(MAX_REQUEST)
+        if datagram is None:
+            self._backlog = 0
+            return False
+        self._backlog += 1
+        data, sender = datagram
+        if not isinstance(sender, tuple):
+            sender = bytes(sender)  # the unix port's raw address, made hashable
+        if not self.node.greeter.hear(data, sender):
+            self._hear(data, sender)
+        return (
+            type(data) is not memoryview
+        )  # a long command stays in the buffer until it is written
 
     def _hear(self, data, sender):
         request = self._gate.hear(data, self.node.now)
@@ -85,8 +111,14 @@ class Service:
             self.dropped += 1
         else:
             self.node.pass_time()
+            if self._gate.has_missed and self._backlog >= CROWD:
+                self._slow_down()
             kind, number, payload, guest = request
             self._take(sender, kind, number, payload, guest)
+
+    def _slow_down(self) -> None:
+        if SMALL_HEAP or WAKES_LATE:  # on a board
+            self.pace = min(self.pace + PACE_STEP, messages.MAX_PACE)
 
     def _take(self, sender, kind, number, payload, guest):
         client = (sender, number, guest)
@@ -102,14 +134,13 @@ class Service:
             self._write(client, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
             self._tell(client, kind)
+        elif kind == messages.READ:
+            self.read(client, bytes(payload))
+        elif kind == messages.WATCH:
+            self._watch(client, bytes(payload))
         else:
             self._has_begun = True
-            if kind == messages.READ:
-                self.read(client, payload)
-            elif kind == messages.WATCH:
-                self._watch(client, payload)
-            else:
-                self._order(client, payload)
+            self._order(client, payload)
 
     def _tell(self, client, kind):
         # Both sockets fill up while a status is computed, also with copies of its request.
@@ -117,13 +148,28 @@ class Service:
         recent = told[1:4] if ticks_diff(node.now, told[0]) < COPY_MS else ()
         if client[1] in recent:
             return
-        if SMALL_HEAP:
-            gc.collect()  # there is room for this, but not beside garbage
+        if SMALL_HEAP and not told[1:] and not self.make_room(CODE_BYTES):
+            return self.reply(client, messages.BUSY)
         from raft.server import status
 
         self.reply(client, messages.OK, status.result_for(node, kind))
         node.pass_time()
         self._told = (node.now, client[1]) + recent
+
+    def make_room(self, size: int) -> bool:
+        """Whether so many bytes of a small heap are free, once clients have given theirs back.
+
+        Asked before code is loaded: an ESP32 raises no MemoryError, but takes its radio's memory.
+        """
+        if free_heap() < size:
+            gc.collect()
+        if free_heap() < size:
+            self._told, self.watching = (0,), None  # the clients ask again
+            forget("raft.server", "status")
+            forget("raft.server", "watchers")
+            self._gate.forget_all()
+            gc.collect()
+        return free_heap() >= size
 
     def rest(self):
         """Unload the code of the status when nobody polls any more: an import takes 300 reads."""
@@ -211,7 +257,8 @@ class Service:
         self._clients.clear()
 
     def hold(self, client, command):
-        if not _is_full([held for _, held in self.held], command):
+        # A long command lies in the buffer for datagrams, and can't wait there.
+        if type(command) is not memoryview and not _is_full([c for _, c in self.held], command):
             self.held.append((client, command))
         else:
             self.reply(client, messages.LOST if command is None else messages.BUSY)
@@ -246,7 +293,7 @@ class Service:
             return self.reply(client, messages.NOT_LEADER)
         if not self._machine.is_valid(data):
             return self.reply(client, messages.BAD)
-        node, head = self.node, data[:HEADER_BYTES]
+        node, head = self.node, bytes(data[:HEADER_BYTES])
         # Epoch and free room are known once all earlier terms are applied.
         is_behind = node.applied < self._core.leading.own_term_from
         if not node.epoch or is_behind and self._machine.machine.default is node.own_kv:
@@ -271,7 +318,7 @@ class Service:
             life = self._machine.life(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(client, messages.BUSY)
-            stamped = entry(now, head, life, number) + memoryview(data)[HEADER_BYTES:]
+            stamped = self._joined(entry(now, head, life, number), data)
             self._has_begun = True
             index = self._core.propose(messages.COMMAND, stamped)
         except HandingOver:
@@ -279,6 +326,16 @@ class Service:
         except Refused as e:
             return self.refuse(client, e)
         self.wait_for(index, client)
+
+    def _joined(self, head: bytes, command):
+        """The data of an entry. Those of a long command are put together in its buffer."""
+        rest = memoryview(command)[HEADER_BYTES:]
+        if type(command) is not memoryview:
+            return head + rest
+        data = self.node.codec.view[-len(head) - len(rest) :]
+        data[len(head) :] = rest  # they may overlap
+        data[: len(head)] = head
+        return data
 
     def admit(self, data: bytes) -> None:
         """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
@@ -289,7 +346,9 @@ class Service:
 
     def refuse(self, client, error):
         status, why = _STATUS[type(error)], b""
-        if status == messages.REFUSED:
+        if status == messages.BUSY:
+            self._slow_down()  # to refuse a long command takes nearly as long as to log it
+        elif status == messages.REFUSED:
             from raft.server.texts import text
 
             why = text(error).encode()
@@ -310,7 +369,7 @@ class Service:
             return answer and self.reply(client, messages.OK, answer)
         from raft.server import admin
 
-        admin.serve(self, self._core, client, order)
+        admin.serve(self, self._core, client, bytes(order))
         if SMALL_HEAP:
             unload("raft.server", "admin")
 
@@ -329,6 +388,7 @@ class Service:
         waiting = [read[1] for read in self._reads] + [read[2] for read in self.reads_wait]
         if _is_full(waiting, query):
             return self.reply(client, messages.BUSY)
+        self._has_begun = True
         try:
             self._core.read(token)
         except NotLeader:
@@ -337,10 +397,13 @@ class Service:
 
     def _watch(self, client, question):
         if self.watching is None:
+            if SMALL_HEAP and not self.make_room(CODE_BYTES):
+                return self.reply(client, messages.BUSY)
             from raft.server.watchers import Watching
 
             self.node.keep_changes()
             self.watching = Watching(self.node, self.reply)
+        self._has_begun = True
         self.watching.ask(client, question)
 
     def _read_here(self, client, query):
@@ -350,6 +413,11 @@ class Service:
         self._answer(client, query, age)
 
     def _answer(self, client, query, before=b""):
+        if SMALL_HEAP and client[2] and query[:2] == _GET and 2 < len(query) <= 2 + MAX_KEY:
+            kv = self.node.own_kv
+            record = kv.record(bytes((len(query) - 2,)) + query[2:])
+            if type(record) is bytearray:  # from the flash into the reply, past the heap
+                return self.reply(client, messages.OK, kv.blobs.see(record, before + b"\1"))
         answer = self._machine.machine.query(query)
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:
             self.reply(client, messages.BAD)
@@ -361,7 +429,8 @@ class Service:
         if guest is None:  # a program of this very node (client.py)
             return sender.append((status, result))
         leader = self._core.leader or self._core.successor
-        n = self._gate.reply(guest, number, status, leader, result)
+        pace = 0 if number == NODES_REQUEST else self.pace  # a node finds replies by their length
+        n = self._gate.reply(guest, number, status, leader, result, pace)
         self.endpoint.send(self._gate.frame(n), sender)
 
 

@@ -10,61 +10,83 @@ from raft.wire.udp import host_of
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
-# `stat` events have these too.
-SPARABLE = "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel"
+# What is left out of a status that is too long, in this order. The first two stay as empty objects.
+# MEMBERS tells `silent` too, and `stat` events have the last eight.
+SPARABLE = (
+    "hosts", "silent", "long_values",
+    "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
+)  # fmt: skip
 
 
 def result_for(node, kind: int):
     """Of a STATUS or MEMBERS request. A status lies in the buffer that its reply is sent from."""
     if kind != STATUS:
         return members(node.core)
-    return packed(status(node), node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:])
+    return packed(parts(node), node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:])
 
 
 def status(node):
     """The state of a `Node`, as a dict that JSON can carry."""
-    core, store = node.core, node.store
-    found = {
-        "node": node.id,
-        "cluster": node.cluster,
-        "role": core.role_name(),
-        "term": core.term,
-        "leader": core.leader,
-        "commit": core.commit,
-        "applied": node.applied,
-        "last": core.log.last,
-        "last_term": core.log.last_term,
-        "uptime_ms": node.events.uptime(),
-        "lines_lost": node.events.lost,
-        "heap_free": interpreter.free_heap(),
-        "interpreter": interpreter.NAME,
-        "version": node.VERSION,
-        "doubt": core.doubt,
-        "keys": [key.number for key in node.seal.keys],
-        "flash": {
-            "sectors": store.sectors,
-            "used": store.used_sectors(),
-            "left_out": len(store.bad),
-            "snapshot": store.snapshot.index,
-            "snapshot_bytes": store.snapshot.size,
-            "written": store.newest + 1,
-            "entries": node.appended,
-            "erases": store.erases,
-            "late_erases": store.late_erases,
-            "programs": store.programs,
-            "pages": store.pages,
-            "bytes": store.bytes,
-        },
-        "udp": {
-            "received": node.endpoint.received,
-            "sent": node.endpoint.sent,
-            "dropped": node.dropped + node.service.dropped + node.greeter.forged,
-            "errors": node.endpoint.errors + node.service.endpoint.errors,
-            "forged": node.codec.forged + node.gate.forged + node.greeter.forged,
-            "repeated": node.codec.repeated + node.gate.repeated,
-            "strangers": node.codec.strangers + node.gate.strangers,
-            "limited": node.gate.limited,
-        },
+    return {name: part[name] for part in parts(node) for name in part}
+
+
+# In small dicts, by short functions: a fragmented heap has no free piece for large ones.
+
+
+def parts(node) -> list:
+    """The same as a list of dicts."""
+    found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state)]
+    return found + [node.about] + node.facts
+
+
+def _named(names: str, *values) -> dict:
+    """One text of names takes less heap than one for each, and is freed with this module."""
+    return dict(zip(names.split(), values))
+
+
+def _raft(node) -> dict:
+    core = node.core
+    return _named(
+        "node cluster role term leader commit applied last last_term doubt",
+        node.id, node.cluster, core.role_name(), core.term, core.leader, core.commit, node.applied,
+        core.log.last, core.log.last_term, core.doubt,
+    )  # fmt: skip
+
+
+def _process(node) -> dict:
+    return _named(
+        "uptime_ms lines_lost heap_free interpreter version keys",
+        node.events.uptime(), node.events.lost, interpreter.free_heap(), interpreter.NAME,
+        node.VERSION, [key.number for key in node.seal.keys],
+    )  # fmt: skip
+
+
+def _flash(node) -> dict:
+    store = node.store
+    flash = _named(
+        "sectors used left_out snapshot snapshot_bytes written "
+        "entries erases late_erases programs pages bytes",
+        store.sectors, store.used_sectors(), len(store.bad), store.snapshot.index,
+        store.snapshot.size, store.newest + 1,
+        node.appended, store.erases, store.late_erases, store.programs, store.pages, store.bytes,
+    )  # fmt: skip
+    return {"flash": flash}
+
+
+def _udp(node) -> dict:
+    peers, codec, gate, forged = node.endpoint, node.codec, node.gate, node.greeter.forged
+    udp = _named(
+        "received sent dropped errors forged repeated strangers limited",
+        peers.received, peers.sent, node.dropped + node.service.dropped + forged,
+        peers.errors + node.service.endpoint.errors, codec.forged + gate.forged + forged,
+        codec.repeated + gate.repeated, codec.strangers + gate.strangers, gate.limited,
+    )  # fmt: skip
+    return {"udp": udp}
+
+
+def _peers(node) -> dict:
+    core = node.core
+    return {
         "out": core.is_out,
         "members": _roles(core),
         "silent": {
@@ -72,52 +94,53 @@ def status(node):
             for peer in core.members.voters
             if peer in core.peers and core.peers[peer].silent >= node.dead_ms
         },
+        # For clients that broadcasts don't reach.
+        "hosts": {
+            str(peer): host_of(at) for peer, at in node.clients.items() if at and peer != node.id
+        },
     }
-    # For clients that broadcasts don't reach.
-    found["hosts"] = {
-        str(peer): host_of(at) for peer, at in node.clients.items() if at and peer != node.id
-    }
-    machine = node.sessions.machine.default
-    if core.overfull_sectors:
+
+
+def _state(node) -> dict:
+    machine, found = node.sessions.machine.default, {}
+    if node.core.overfull_sectors:
         found["overfull"] = True
-    elif hasattr(machine, "used"):  # the key-value store
+    elif machine is node.own_kv:
+        found["state"] = [machine.used, machine.used + machine.free()]
+        found["long_values"] = [machine.outside, machine.flash_bytes]
+    elif hasattr(machine, "used"):
         found["state"] = [machine.used, machine.max_bytes]
     if machine is node.own_kv:
         found["room"] = node.own_max_bytes
         found["smallest"] = node.smallest
-    for facts in [node.about] + node.facts:
-        found.update(facts)
     return found
 
 
-def packed(found, room):
-    """A status as JSON: the first part of `room`, a memoryview of MAX_REPLY bytes.
-
-    It is written fact by fact, because a fragmented heap has no free piece for the whole text.
-    """
-    end = 0
-    for name in found:
-        fact = json.dumps({name: found[name]}, separators=(",", ":")).encode()
-        if end + len(fact) > len(room):
-            return packed(_shortened(found), room)
-        room[end : end + len(fact)] = fact
+def packed(found: list, room: memoryview) -> memoryview:
+    """The `parts` of a status as JSON: the first part of `room`, which has MAX_REPLY bytes."""
+    for count in range(len(SPARABLE) + 1):
+        end = _pack(found, room, SPARABLE[:count])
         if end:
-            room[end] = 44  # a comma, in place of the two braces between the facts
-        end += len(fact) - 1
-    return room[: end + 1]
-
-
-def _shortened(found):
-    """With one fact fewer. Without all of these, the longest status fits into a datagram."""
-    if found["hosts"]:
-        return dict(found, hosts={})
-    if found["silent"]:  # of a board among thirty; MEMBERS tells it, too
-        return dict(found, silent={})
-    for name in SPARABLE:
-        if name in found:
-            del found[name]
-            return found
+            return room[:end]
     raise ValueError("the status doesn't fit into a datagram")
+
+
+def _pack(found: list, room: memoryview, spared: tuple) -> int:
+    """Write it field by field. Returns its length, or 0 if it doesn't fit."""
+    end = 0
+    for part in found:
+        for name in part:
+            if name in spared[2:]:
+                continue
+            field = {name: {} if name in spared else part[name]}
+            text = json.dumps(field, separators=(",", ":")).encode()
+            if end + len(text) > len(room):
+                return 0
+            room[end : end + len(text)] = text
+            if end:
+                room[end] = 44  # a comma, in place of the two braces between the fields
+            end += len(text) - 1
+    return end + 1
 
 
 def _roles(core):

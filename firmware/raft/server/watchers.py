@@ -22,6 +22,7 @@ watches of clients that know no epochs.
 
 import struct
 
+from raft.blobs import size_of
 from raft.fsm.machines import NO_NAME
 from raft.interpreter import SMALL_HEAP, ticks_diff
 from raft.kv import GET
@@ -36,7 +37,8 @@ MAX_ANSWER = 1200  # bytes; a change has up to 1,096
 
 PUT = 1
 REMOVED = 2
-EPOCH_BYTES = 4
+EPOCH_BYTES = INDEX_BYTES = 4
+CHANGE_BYTES = 8  # in a reply, beside key and value
 _ANY_READ = bytes((messages.ANY, NO_NAME, GET, 0))
 
 
@@ -58,7 +60,7 @@ class Watching:
         after = struct.unpack_from("<I", question)[0]
         asked = [client, after, question[5:end], node.now, question[end:], []]
         if after == messages.MAX_NUMBER:
-            return self._tell(asked, messages.OK, struct.pack("<I", node.applied))
+            return self._tell(asked, messages.OK, node.applied)
         for poll in self._polls:
             if poll[0] == client:
                 return  # a copy
@@ -72,8 +74,17 @@ class Watching:
                 # This node lags, or the cluster never had that index: a linearizable read tells.
                 node.service.read((asked[5], id(asked[5]), None), _ANY_READ)
 
-    def _tell(self, poll, status: int, result) -> None:
-        self._reply(poll[0], status, result + (poll[4] and self._node.epoch or poll[4]))
+    def _tell(self, poll, status: int, index: int, end: int = INDEX_BYTES) -> None:
+        """end: of the changes that are in the result already."""
+        result, epoch = self._result(), poll[4] and self._node.epoch or poll[4]
+        struct.pack_into("<I", result, 0, index)
+        result[end : end + len(epoch)] = epoch
+        self._reply(poll[0], status, result[: end + len(epoch)])
+
+    def _result(self) -> memoryview:
+        """Where it lies in the reply."""
+        start = messages.REPLY_BYTES
+        return self._node.gate.frame(start + MAX_ANSWER + EPOCH_BYTES)[start:]
 
     def _make_room(self, credential):
         """One more of that credential is to wait."""
@@ -104,7 +115,7 @@ class Watching:
             if self._node.age_ms() >= DEAF_MS or not self._node.compaction.restored:
                 self._reply(poll[0], messages.NOT_LEADER)
             elif not self._answer(poll):
-                self._tell(poll, messages.OK, struct.pack("<I", poll[1]))
+                self._tell(poll, messages.OK, poll[1])
 
     def _answer(self, poll):
         """Whether there is something to tell, and it was told."""
@@ -114,36 +125,42 @@ class Watching:
             return False
         is_ahead = replies and replies[0][0] == messages.OK and after > node.applied
         if is_ahead or any(epoch) and node.epoch and epoch != node.epoch:
-            self._tell(poll, messages.GONE, struct.pack("<I", node.applied))
-            return True
-        if after < node.changes.floor:
-            self._tell(poll, messages.GONE, struct.pack("<I", node.changes.floor))
+            self._tell(poll, messages.GONE, node.applied)
             return True
         changes = node.changes.since(after, prefix)
-        if not changes:
+        if any([node.changes.is_lost(change) for change in changes]) or after < node.changes.floor:
+            self._tell(poll, messages.GONE, node.changes.floor)
+        elif changes:
+            self._tell_changes(poll, changes)
+        else:
             poll[1] = max(after, node.applied)
             return False
-        self._tell(poll, messages.OK, _packed(changes, node.applied))
         return True
+
+    def _tell_changes(self, poll, changes: list) -> None:
+        """As many as fit."""
+        end, last = INDEX_BYTES, 0
+        for index, record in changes:
+            size = CHANGE_BYTES - 1 + size_of(record)
+            if end + size > MAX_ANSWER:
+                break
+            self._put(self._result()[end : end + size], index, record)
+            end += size
+            last = abs(index)
+        else:
+            last = self._node.applied
+        self._tell(poll, messages.OK, last, end)
+
+    def _put(self, view: memoryview, index: int, record) -> None:
+        # A record begins with the length of its key, which the fields then overwrite.
+        if type(record) is bytearray:
+            self._node.store.blobs.copy(record, view[CHANGE_BYTES - 1 :])
+        else:
+            view[CHANGE_BYTES - 1 :] = record
+        kind, value_bytes = REMOVED if index < 0 else PUT, len(view) - CHANGE_BYTES - record[0]
+        struct.pack_into("<IBBH", view, 0, abs(index), kind, record[0], value_bytes)
 
 
 def _credential(poll):
     """The number of the credential by which it was asked."""
     return poll[0][2][0].number
-
-
-def _packed(changes, upto):
-    answer = bytearray(4)
-    for index, key, value in changes:
-        kind = REMOVED if value is None else PUT
-        value = value or b""
-        if len(answer) + 8 + len(key) + len(value) > MAX_ANSWER:
-            break
-        answer.extend(struct.pack("<IBBH", index, kind, len(key), len(value)))
-        answer.extend(key)
-        answer.extend(value)
-        last = index
-    else:
-        last = upto
-    struct.pack_into("<I", answer, 0, last)
-    return answer

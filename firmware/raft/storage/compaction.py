@@ -7,15 +7,12 @@ state machine's business (`sessions.py`). Each has its length in front, u16 litt
 lie one behind the other.
 """
 
-import struct
-
 from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
 from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
 from raft.storage.store import MIN_PIECE_BYTES, RESERVE
-from raft.wire.messages import MAX_NUMBER, MAX_PIECE
+from raft.wire.messages import MAX_NUMBER
 
-SLICE_BYTES = MAX_PIECE  # of a snapshot, written at one time
 # Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a
 # snapshot has all values as they were, and a small heap no room for many that are others by now.
 PACE_BYTES = 64 if SMALL_HEAP else 256
@@ -61,13 +58,7 @@ class Compaction:
         self._store = store
         self._core = core
         self._machine = machine
-        self._chunks = None  # of the snapshot that is being written
-        self._coming = None  # that snapshot, as the store has it
-        self._rest = b""  # of the last chunk, and its length in front
-        # What is put together next: at the end of the store's buffer, which a slice that is on its
-        # way to the flash doesn't reach. In a small heap that has run for a while, no free piece
-        # may be as large.
-        self._slice = store.reader.view[-SLICE_BYTES:]
+        self._writer = None  # of the snapshot that is being written (write_out.py)
         self._written = store.bytes  # when the last slice was
         self._restoring = None  # the snapshot that is being read back
         self._pieces = None  # what does that (read_back.py)
@@ -126,52 +117,34 @@ class Compaction:
         applied: the index up to which the machine's state goes.
         """
         store = self._store
-        if self._chunks is None and not self.is_due() or not store.can_end_snapshot():
+        if self._writer is None and not self.is_due() or not store.can_end_snapshot():
             return False
-        if self._chunks is None:
-            if not self.restored or not self._may_free(applied):
-                return False
-            members = self._core.members_at(applied)
-            if members is None:
-                return False  # later ones are committed: soon they will be applied
-            self._chunks = self._machine.snapshot()
-            index, configuration = members
-            data = configuration.data
-            self._rest = struct.pack("<HI", 4 + len(data), index) + data
-            self._core.log.coming = None
-            store.begin_snapshot(applied, self._core.log.term(applied))
-            self._coming = store.coming
-        elif store.coming is not self._coming:
-            self._chunks = None  # another one, from the leader, has taken its place
+        writer = self._writer or self._begin(applied)
+        # Another one, from the leader, may have taken its place.
+        has_written = writer is not None and store.coming is writer.coming
+        if has_written and not writer.write_slice():
+            self._writer = writer
+            store.snapshot_sectors = max(1, self._sectors - store.coming.next // _SECTOR_DATA_BYTES)
+        elif writer:
+            self._writer = None
             store.snapshot_sectors = self._sectors
-            return False
-        size = self._fill(self._slice)
-        store.add_to_snapshot(self._slice[:size])
-        store.snapshot_sectors = max(1, self._sectors - store.coming.next // _SECTOR_DATA_BYTES)
-        if size < SLICE_BYTES:
-            store.end_snapshot(True)
-            self._chunks = None
-            store.snapshot_sectors = self._sectors
-        self._written = store.bytes
-        return True
+        if has_written:
+            self._written = store.bytes
+        return has_written
 
-    def _fill(self, slice):
-        """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""
-        at = 0
-        while True:
-            rest = self._rest
-            size = min(len(rest), len(slice) - at)
-            slice[at : at + size] = rest[:size]
-            at += size
-            self._rest = rest[size:]
-            if at == len(slice):
-                return at
-            try:
-                # Without a default, which MicroPython has on an ESP32 from 1.25 on.
-                chunk = next(self._chunks)  # type: ignore[arg-type]
-            except StopIteration:
-                return at
-            self._rest = struct.pack("<H", len(chunk)) + chunk
+    def _begin(self, applied: int):
+        """The writer of a new snapshot; None if it has to wait."""
+        core = self._core
+        if not self.restored or not self._may_free(applied):
+            return None
+        members = core.members_at(applied)
+        if members is None:
+            return None  # later ones are committed: soon they will be applied
+        from raft.storage.write_out import Writer
+
+        forget("raft.storage", "write_out")
+        core.log.coming = None
+        return Writer(self._store, self._machine, applied, core.log.term(applied), members)
 
     def keep_pace(self, applied):
         """After entries were written: as much of the snapshot as goes with them."""

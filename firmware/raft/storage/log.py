@@ -1,16 +1,18 @@
 """The log as the core sees it: its newest entries in RAM, more of them in the store.
 
-An entry is a tuple (term: int, kind: int, data: bytes); indexes start at 1. What the store
+An entry is a tuple (term: int, kind: int, data: bytes); indexes start at 1. If the store has
+`blobs`, the data of a long command are a blob instead (raft/blobs.py). What the store
 has made durable may leave the RAM, and is read back from flash when a follower needs it. What
 has left the flash as well is in the snapshot, and raises Compacted here.
 """
 
 import struct
 
+from raft.blobs import SHORT_COMMAND, size_of
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
 from raft.storage.ring import Compacted, Snapshot
 from raft.storage.sector import record_bytes
-from raft.wire.messages import SMALL_ENTRIES_BYTES
+from raft.wire.messages import COMMAND, SMALL_ENTRIES_BYTES
 
 RAM_BYTES = 512 if SMALL_HEAP else 2048
 FEW = 8  # entries that are read from flash where it isn't worth more
@@ -67,10 +69,10 @@ class Log:
         It is the first chunk of the snapshot: see `compaction.py`.
         """
         store = self.store
-        data = bytes(store.see_snapshot(0))
-        size = 2 + (data[0] | data[1] << 8)
+        data, size = b"", 2
         while len(data) < size:
-            data += store.see_snapshot(len(data))
+            data += store.see_snapshot(len(data))[: size - len(data)]
+            size = 2 + int.from_bytes(data[:2], "little")
         return struct.unpack_from("<I", data, 2)[0], data[6:size]
 
     def term(self, index):
@@ -160,9 +162,16 @@ class Log:
     def append(self, entry):
         self.last += 1
         self.last_term = entry[0]
+        self._pending += record_bytes(len(entry[2]))
+        if (
+            SMALL_HEAP
+            and self.store.blobs
+            and entry[1] == COMMAND
+            and len(entry[2]) > SHORT_COMMAND
+        ):
+            entry = entry[0], COMMAND, self.store.blobs.stage(entry[2])
         self._entries.append(entry)
         self._used += ENTRY_RAM_BYTES + len(entry[2])
-        self._pending += record_bytes(len(entry[2]))
 
     def truncate(self, index):
         """Drop all entries from `index` on, here; the store does when their successors come."""
@@ -229,12 +238,14 @@ class Log:
         self._pending = 0
         self.chunks.clear()
         self.installed = None
-        if self._used <= self.ram_bytes:
+        # The sectors of what a snapshot stands for may be erased, so its blobs can't be kept.
+        least = self.store.snapshot.index + 1 - self._first if SMALL_HEAP else 0
+        if self._used <= self.ram_bytes and least <= 0:
             return
         # Down to three quarters, so that the list is moved now and then, not at each entry.
         drop = 0
         most = commit + 1 - self._first
-        while drop < most and self._used > self.ram_bytes * 3 // 4:
+        while drop < most and (drop < least or self._used > self.ram_bytes * 3 // 4):
             self._used -= ENTRY_RAM_BYTES + len(self._entries[drop][2])
             drop += 1
         del self._entries[:drop]
@@ -244,7 +255,7 @@ class Log:
 def _fitting(entries, start, max_bytes, entry_bytes):
     end = start
     while end < len(entries):
-        max_bytes -= entry_bytes + len(entries[end][2])
+        max_bytes -= entry_bytes + size_of(entries[end][2])
         if max_bytes < 0 and end > start:
             break
         end += 1

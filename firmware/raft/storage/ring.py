@@ -6,8 +6,10 @@
 from array import array
 from binascii import crc32
 
+from raft.blobs import SHORT_COMMAND, of_command, position_of
 from raft.interpreter import SMALL_HEAP
-from raft.storage.sector import DATA, ENTRY, HEADER_BYTES, NONE, SNAPSHOT, Reader
+from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT, Reader
+from raft.wire.messages import COMMAND
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read
 
@@ -65,6 +67,7 @@ class Ring:
     # end, the first index that was wanted, its place, and the index behind the sector's last entry.
     # Without it, a log that is applied in small slices would be read fifteen times.
     _cursor = (NONE, 0, 0, 0, 0)
+    blobs = None  # or a `blobs.Blobs`: then the data of a long command are a blob
 
     def __init__(self, device, sectors):
         self.sectors = sectors
@@ -208,7 +211,7 @@ class Ring:
                     # No more than that: all entries of a sector would fill a small heap.
                     if index == start or index == start + len(found) and size <= room:
                         room -= size + AROUND_BYTES
-                        found.append((term, kind, bytes(reader.data_view(at, size))))
+                        found.append((term, kind, self._data(kind, sequence, at, size)))
                     elif is_known and index > start:
                         at, behind = end, cursor[4]
                         break
@@ -219,6 +222,12 @@ class Ring:
         if start_at > 0:
             self._cursor = (sequence, end, start, start_at, behind)
         return behind
+
+    def _data(self, kind: int, sequence: int, at: int, size: int):
+        data = self.reader.data_view(at, size)
+        if self.blobs and kind == COMMAND and size > SHORT_COMMAND:
+            return of_command(data, position_of(sequence, at + DATA_AT))
+        return bytes(data)
 
     def read_snapshot(self, offset):
         """The data of the newest whole snapshot from `offset` on, as far as they lie together.
@@ -257,6 +266,11 @@ class Ring:
             raise StoreError("byte %d of the snapshot can't be read" % offset)
         first = self._place[2]
         return reader.data_view(found, reader.data_bytes(found))[offset - first :]
+
+    def position_seen(self, offset: int) -> int:
+        """Where the data lie that `see_snapshot(offset)` has just returned."""
+        sequence, at, first = self._place
+        return position_of(sequence, at + DATA_AT + offset - first)
 
     def used_sectors(self):
         """How many sectors hold what is needed."""

@@ -44,6 +44,7 @@ from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 SECTOR_BYTES = 4096
 HEADER_BYTES = 48
 RECORD_BYTES = 16  # a record without its data
+DATA_AT = 12  # in a record
 MAX_RECORD_BYTES = 1220
 # Header and one program, or a piece of a sector: a record at least
 BUFFER_BYTES = 1280 if SMALL_HEAP else 1536

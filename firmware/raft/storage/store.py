@@ -18,12 +18,14 @@ was programmed, or can't be erased, is left out, and what was to go there goes i
 
 import struct
 
+from raft.blobs import HEAD_BYTES, position_of
 from raft.storage.ring import Ring, Snapshot, StoreError, StoreFull
 from raft.storage.sector import (
     BEGIN,
     BLANK,
     BUFFER_BYTES,
     DATA,
+    DATA_AT,
     DROP,
     ENTRY,
     FIRST,
@@ -148,11 +150,20 @@ class Store(Ring):
             i += 1
 
     def _put_entry(self, index, entry):
-        self._put(ENTRY, entry[1], len(entry[2]), index, entry[0], entry[2])
+        if type(entry[2]) is bytearray:
+            self._put_blob(index, entry)
+        else:
+            self._put(ENTRY, entry[1], len(entry[2]), index, entry[0], entry[2])
         if index < self._fill_low:
             self._fill_low = index
         self.last = index
         self.last_term = entry[0]
+
+    def _put_blob(self, index: int, entry: tuple) -> None:
+        data = self.blobs.unstage(entry[2])
+        self._put(ENTRY, entry[1], len(data), index, entry[0], data)
+        at = self._fill - record_bytes(len(data)) + DATA_AT + HEAD_BYTES
+        self.blobs.placing.append((bytearray(), at, len(data) - HEAD_BYTES, entry[2]))
 
     def begin_snapshot(self, index, term, size=0, crc=0):
         """Begin to write one; `coming` is it then. An earlier one that isn't whole is void.
@@ -169,11 +180,7 @@ class Store(Ring):
         coming = self.coming
         start = 0
         while start < len(data):
-            # A record doesn't go on in the next sector: data fill this one's end.
-            size = len(data) - start
-            left = (SECTOR_BYTES - self._at() - RECORD_BYTES) & ~3
-            if MIN_PIECE_BYTES <= left < size:
-                size = left
+            size = self.piece_bytes(len(data) - start)
             piece = data[start : start + size] if size < len(data) else data  # no other copy
             self._put(SNAPSHOT, DATA, size, coming.next, coming.index, piece)
             if coming.next < self._fill_offset:
@@ -181,6 +188,12 @@ class Store(Ring):
             coming.take(piece)
             start += size
         self._program()
+
+    def piece_bytes(self, size: int) -> int:
+        """How many of so many bytes of a snapshot go into the next record."""
+        # A record doesn't go on in the next sector: data fill this one's end.
+        left = (SECTOR_BYTES - self._at() - RECORD_BYTES) & ~3
+        return left if MIN_PIECE_BYTES <= left < size else size
 
     def end_snapshot(self, keeps):
         """It is whole, and counts from now on.
@@ -336,6 +349,8 @@ class Store(Ring):
             self.low[sector] = self._fill_low
         if self._fill_offset < self.offsets[sector]:
             self.offsets[sector] = self._fill_offset
+        if self.blobs:
+            self.blobs.placed(position_of(self.newest, self.end - self._fill))
         self._clear()
 
     def _is_programmed(self):

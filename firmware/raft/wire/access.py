@@ -45,7 +45,7 @@ ROLES = ("", "read", "write", "admin")
 OWNER = 0  # the credential of whoever has the cluster's key
 UNKNOWN, TOO_OFTEN = 0, 1  # of a request: why it isn't let in
 EVERYBODY = 0  # a request to all who hear it, which is answered with STALE
-MAX_CHANNELS = 16 if SMALL_HEAP else 64  # that a node remembers
+MAX_CHANNELS = 28 if SMALL_HEAP else 64  # that a node remembers
 MAX_OWN_CHANNELS = MAX_CHANNELS // 4  # of them, of one credential but the owner's
 REQUESTS_PER_S = 100  # of one credential but the owner's, and as many at once
 STRANGERS_PER_S = 500  # requests by channels that a node doesn't know that it looks into
@@ -135,6 +135,7 @@ class Gate:
     limited, strangers: how many datagrams were refused because of the tag, had been there before,
     were too many of a credential, or too many by channels that aren't known. limit: of the latter;
     whoever is known is let in however many others there are. most: channels that it remembers.
+    has_missed: whether the datagram before the last request, by the same channel, hasn't come.
     """
 
     most = MAX_CHANNELS
@@ -154,17 +155,20 @@ class Gate:
         self._credentials = {}  # (key's number, number, role) -> (Credential, Limit)
         self._channels = {}  # (key's number, number, role, channel) -> _Channel
         self._clock = 0
+        self.has_missed = False
 
     def frame(self, n):
         return self._view[:n]
 
     def hear(self, frame, now=0):
-        """(kind, request, payload, guest) of a client's frame (bytes) that is let in, or None.
+        """(kind, request, payload, guest) of a client's frame that is let in, or None.
 
+        The payload of a frame that is a memoryview is one too, and is revealed in place.
         now: in ticks. guest: who has sent it, to be given to `reply`. kind: UNKNOWN if it doesn't
         show the challenge, TOO_OFTEN if it must be refused for that.
         """
         n = len(frame)
+        self.has_missed = False
         trailer = n - TRAILER_BYTES
         kind = frame[1] & ~HIDDEN if trailer >= REQUEST_BYTES else 0
         # What costs least comes first: nobody has shown yet that he may speak.
@@ -203,17 +207,18 @@ class Gate:
                 # challenge: who opened them at will would keep all others out that are new.
                 return None
             through = self._begin(name)
+        self.has_missed = through.is_new(copy - 1)
         through.add(copy)
         through.used = self._clock
         if is_too_often:
             return TOO_OFTEN, request, b"", guest
         payload = frame[REQUEST_BYTES:trailer]
         if is_hidden:
-            payload = memoryview(bytearray(payload))
-            start, end = known.cipher.reveal(payload, 0, len(payload))
+            view = payload if type(payload) is memoryview else memoryview(bytearray(payload))
+            start, end = known.cipher.reveal(view, 0, len(view))
             if not start:
                 return None
-            payload = bytes(payload[start:end])
+            payload = view[start:end] if view is payload else bytes(view[start:end])
         return kind, request, payload, guest
 
     def _credential(self, key, number, role, frame, now):
@@ -267,8 +272,8 @@ class Gate:
         if self._channels.pop(name).challenge == self.challenge:
             self.challenge = nonce(self._draw)
 
-    def reply(self, guest, request, status, leader, result=b""):
-        """The answer to a guest into the buffer; returns the frame's bytes."""
+    def reply(self, guest, request, status, leader, result=b"", pace=0):
+        """The answer to a guest into the buffer; returns the frame's bytes. pace: messages.py."""
         known, channel, is_hidden = guest
         end = REPLY_BYTES + len(result)
         if end + TAG_BYTES + ROOM > MAX_DATAGRAM:
@@ -280,7 +285,8 @@ class Gate:
             kind |= HIDDEN
         n = end + TAG_BYTES
         struct.pack_into(
-            _REPLY, buf, 0, MARK, kind, self._node, 0, known.key_number, n, request, status, leader
-        )
+            _REPLY, buf, 0, MARK, kind, self._node, 0, known.key_number,
+            n | pace << messages.PACE_SHIFT, request, status, leader,
+        )  # fmt: skip
         buf[end:n] = known.mac.digest(before_reply(channel), self._view[:end])[:TAG_BYTES]
         return n

@@ -8,7 +8,7 @@ Every datagram is one frame, little endian, of at most 1,400 bytes:
     2       1     from: node id 1..254; 0 is a client
     3       1     to: node id 1..254; 0 is a client
     4       2     key: the number of the cluster's key by which it is sealed
-    6       2     length of the frame, seal included
+    6       2     length of the frame, seal included; in a REPLY the upper five bits are a pace
     8       n     body
     8 + n   m     seal: 20 bytes between nodes (`seal.py`), 35 from clients and 16 to them
                   (`access.py`)
@@ -76,6 +76,9 @@ Between clients and nodes (`request` is the client's own number, given back in t
     MEMBERS  u32 request (the answer: `status.py`)
     REPLY    u32 request, u8 status, u8 leader's id or 0, result
 
+A board whose socket overflows sets the *pace*: the client is to wait so many times 16 ms before its
+next command or read. Clients of earlier versions ignore it.
+
 A request to 0 is for every node that hears it, and answered with STALE.
 
 Terms, indexes and rounds stay below 2^30, so that they are small integers on a 32-bit
@@ -84,6 +87,7 @@ MicroPython: no allocation, and 34 years of one entry a second.
 
 from struct import pack_into, unpack_from
 
+from raft.blobs import SHORT_COMMAND, size_of
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.members import is_valid
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
@@ -156,6 +160,7 @@ REFUSED = 7  # the result says why (text); this request had no effect
 STALE = 8  # it doesn't show the node's challenge, which is the result; it had no effect
 
 MARK = 0xA2
+PACE_SHIFT, MAX_PACE, PACE_MS = 11, 31, 16
 REQUEST_BYTES = HEADER_BYTES + 4
 REPLY_BYTES = HEADER_BYTES + 6
 LEAST_BYTES = REPLY_BYTES + TAG_BYTES  # of any frame
@@ -220,8 +225,14 @@ class Codec:
     Frames are written into `buf`; `frame(n)` is a view of its first n bytes, valid until the
     next one is written. stranger: who, without a session, claims to have sent what was refused
     last; 0: nobody. strangers, forged, repeated: how many frames were refused because there is no
-    session, because of the key or the tag, or because they had been there before.
+    session, because of the key or the tag, or because they had been there before. blobs: reads
+    the data of entries that are blobs.
+
+    In a small heap, long commands and pieces of snapshots aren't copied: a decoded message has
+    views of the buffer.
     """
+
+    blobs = None
 
     def __init__(self, node, sessions):
         self.node = node
@@ -272,10 +283,13 @@ class Codec:
         buf = self.buf
         n = PEER_BYTES
         for term, kind, data in m.entries:
-            size = len(data)
+            size = size_of(data)
             pack_into("<IHB", buf, n, term, size, kind)
             n += ENTRY_HEADER_BYTES
-            buf[n : n + size] = data
+            if type(data) is bytearray:
+                self.blobs.copy(data, self.view[n:])
+            else:
+                buf[n : n + size] = data
             n += size
         if m.kind == SNAPSHOT:
             pack_into("<III", buf, n, m.offset, m.size, m.crc)
@@ -366,7 +380,7 @@ def _piece(buf, at, end, m):
     m.entries = ()
     m.offset, m.size = unpack_from("<II", buf, at)
     m.crc = unpack_from("<I", buf, at + 8)[0]
-    m.data = bytes(buf[start:end])
+    m.data = buf[start:end] if SMALL_HEAP else bytes(buf[start:end])
     return m.size <= MAX_NUMBER and m.crc <= MAX_NUMBER and m.offset + len(m.data) <= m.size
 
 
@@ -394,7 +408,9 @@ def _entry(buf, at, end, most):
     size = buf[at - 3] | buf[at - 2] << 8
     if not 0 < term <= most or size > MAX_DATA or at + size > end or buf[at - 1] > CONFIG:
         return None
-    data = bytes(buf[at : at + size])
+    data = buf[at : at + size]
+    if not (SMALL_HEAP and buf[at - 1] == COMMAND and size > SHORT_COMMAND):
+        data = bytes(data)
     if buf[at - 1] == CONFIG and not is_valid(data):
         return None
     return term, buf[at - 1], data

@@ -1,7 +1,6 @@
 """A datagram endpoint for asyncio that knows the habits of MicroPython and of lwIP."""
 
 import errno
-import gc
 import socket
 import struct
 
@@ -39,9 +38,9 @@ def host_of(address):
 
 
 MAX_SEARCHES = 16  # for frames inside of what was none, in what was read at one time
-SHORT_MS = 35000  # two lives of that length are none of a crash loop (board/safe_mode.py)
-LONG_MS = 10000  # after a long datagram, for which a small heap expects more of them
-LEAST_BYTES = 32  # of a datagram that only has to go
+SHORT_BYTES = 224  # a small heap is asked for no more; longer datagrams stay in the buffer
+PEEK_BYTES = 47  # of the shortest request
+PEEK = getattr(socket, "MSG_PEEK", 0)  # an ESP32 has it from MicroPython 1.26 on
 
 
 class Endpoint:
@@ -70,9 +69,6 @@ class Endpoint:
         self._at = 0  # what was handed out last
         self._next = self._end = 0  # what of the buffer hasn't been handed out
         self._searches = 0  # that are left
-        self._size = 0  # of what is read in one piece lately, if it isn't enough for long ones
-        self._long_at = None  # when the last of these came, in ticks
-        self._cut = None  # (size, ticks) of the first that found no more; None: there was room
         self._open()
 
     def _open(self):
@@ -139,7 +135,7 @@ class Endpoint:
     def receive_from(self, most):
         """(datagram, cut off behind `most` bytes, and its sender's address), or None.
 
-        Raises MemoryError if some found no free piece of heap that is large enough, for SHORT_MS.
+        If there is a buffer, a long datagram is a memoryview of its end, and the others are bytes.
         """
         for _ in range(interpreter.MAX_EMPTY):
             found = self._receive_from(most)
@@ -159,59 +155,37 @@ class Endpoint:
         return found
 
     def _receive_from(self, most):
-        size = self._size or most
         try:
-            try:
-                datagram, sender = self.socket.recvfrom(size)
-            except MemoryError:
-                # Most are short, and can do without a piece for the longest.
-                gc.collect()
-                size = self._size = most // 4
-                try:
-                    datagram, sender = self.socket.recvfrom(size)
-                except MemoryError:
-                    size = LEAST_BYTES
-                    datagram, sender = self.socket.recvfrom(size)
+            if SMALL_HEAP and self._buf:
+                found = self._receive_into(self._view[-most:])
+            else:
+                found = self.socket.recvfrom(most)
         except OSError as e:
             if e.errno != errno.EAGAIN:
                 self.errors += 1
             return None
-        if SMALL_HEAP:
-            self._expect(len(datagram), most // 4)
-        if self._cut and size > self._cut[0]:
-            self._cut = None
-        if len(datagram) == size < most:
-            self._note_cut(size, most)
-        if datagram:
+        if found[0]:
             self.received += 1
-        return datagram, sender
+        return found
 
-    def _expect(self, size, short):
-        """One of that size has come: make room for long ones only as long as there are any.
+    def _receive_into(self, view: memoryview) -> tuple:
+        # `recvfrom` allocates all that it may need, and `readinto` doesn't tell the sender.
+        data, sender = self.socket.recvfrom(PEEK_BYTES, PEEK) if PEEK else self._recvfrom(len(view))
+        size = len(data)
+        if not PEEK:
+            view[:size] = data
+        elif size == PEEK_BYTES <= data[6] | data[7] << 8 <= len(view):  # see messages.py
+            size = self.socket.readinto(view[: data[6] | data[7] << 8])
+        else:
+            self.socket.recvfrom(1)  # which drops all of it, even if it is empty
+            return data, sender
+        return view[:size] if size > SHORT_BYTES else bytes(view[:size]), sender
 
-        Each read takes all that it may need, in one piece. An ESP32 whose heap has none raises no
-        MemoryError: it takes the radio's memory. The first long one has to be sent twice for that.
-        """
-        now = interpreter.ticks_ms()
-        if size >= short:
-            self._long_at = now
-        elif self._long_at is None or not 0 <= interpreter.ticks_diff(now, self._long_at) < LONG_MS:
-            self._size = short
-
-    def _note_cut(self, size, most):
-        """A datagram was cut off, and is no frame: `size` bytes had to do.
-
-        A node that went on so would lead, and never do what clients want: a restart makes room.
-        But not at once: a crowd of clients goes, and anybody may send a long datagram. Who did so
-        again and again could bring a board to safe mode, for good.
-        """
-        self.errors += 1
-        self._size = 0  # it may be sent again
-        now = interpreter.ticks_ms()
-        if self._cut is None:
-            self._cut = size, now
-        elif interpreter.ticks_diff(now, self._cut[1]) >= SHORT_MS:
-            raise MemoryError("no %d bytes of heap are free in one piece" % most)
+    def _recvfrom(self, most: int) -> tuple:
+        try:
+            return self.socket.recvfrom(most)
+        except MemoryError:  # a long request is then cut off, and its client repeats it
+            return self.socket.recvfrom(SHORT_BYTES)
 
     def send(self, data, address):
         """Send one datagram. One that can't be sent is a lost datagram, nothing more."""

@@ -150,6 +150,8 @@ class Socket:
     taken = [False] * MAX_SOCKETS
     datagram = bytearray(MOST_BYTES)  # not in the board's heap, which has been measured by then
     view = memoryview(datagram)
+    _sender = None  # of a datagram that was peeked at; a node then reads it before any other
+    _size = 0
 
     def __init__(self, *how):
         self._number = self.taken.index(False)
@@ -172,19 +174,27 @@ class Socket:
         world.name(to[0], to[1])
         world.tell(SEND, self._number, data)
 
-    def recvfrom(self, most):
+    def recvfrom(self, most, is_peek=False):
         try:
             bytearray(most)  # which a board wants first, and then cuts off what is too much
         except MemoryError:
             print("MemoryError of a read")  # a node bears that, but a board's heap would grow
             raise
-        _, host, port, size = world.ask(READ, self._number, most)
-        if not port:
-            raise OSError(errno.EAGAIN)
-        world.take(self.datagram, size)
-        return bytes(self.view[:size]), (unpacked(host), port)
+        if not self._sender:
+            _, host, port, size = world.ask(READ, self._number, MOST_BYTES)
+            if not port:
+                raise OSError(errno.EAGAIN)
+            self._size, self._sender = world.take(self.datagram, size), (unpacked(host), port)
+        sender = self._sender
+        if not is_peek:
+            self._sender = None
+        return bytes(self.view[: min(most, self._size)]), sender
 
     def readinto(self, buf):
+        if self._sender:
+            self._sender, size = None, min(len(buf), self._size)
+            buf[:size] = self.view[:size]
+            return size + (size < len(buf) and self.readinto(buf[size:]) or 0)
         reply = world.ask(JOIN, self._number, len(buf))
         return world.take(buf, reply[SIZE]) if reply[PORT] else None
 

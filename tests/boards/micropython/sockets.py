@@ -20,6 +20,7 @@ SOL_SOCKET = 1
 SO_REUSEADDR = 2
 SO_BROADCAST = 6
 SO_RCVBUF = 8
+MSG_PEEK = 2  # Linux's. An ESP32 has it from MicroPython 1.26 on.
 
 MAILBOX = 4000  # for Linux: of datagrams like a client's, then, six wait, as on an ESP32
 
@@ -113,9 +114,10 @@ class Datagrams(io.IOBase):
         for host in ADDRESSES:
             self._inner.sendto(data, _raw((host, port)))
 
-    def recvfrom(self, most):
-        data, sender = self._inner.recvfrom(most)
-        if memory.is_deaf():
+    def recvfrom(self, most, flags=0):
+        is_deaf = memory.is_deaf()
+        data, sender = self._inner.recvfrom(most, 0 if is_deaf else flags)
+        if is_deaf:
             raise OSError(errno.EAGAIN)
         return data, _told(sender)
 

@@ -17,7 +17,6 @@ from board import halt, safe_mode  # noqa: E402
 from board.record import HAS_APP  # noqa: E402
 from board.safe_mode import Lives  # noqa: E402
 from raft.interpreter import ticks_ms  # noqa: E402
-from raft.wire.udp import SHORT_MS  # noqa: E402
 
 SECOND_MS = 1000
 LONG_MS = safe_mode.WITHIN_MS
@@ -100,15 +99,6 @@ def test_three_crashes_in_more_than_a_minute_are_none() -> None:
         board.crashes()
         assert not is_loop(board.lives)
         board.lives_on(LONG_MS // 2)
-
-
-def test_crashes_of_nodes_that_are_no_longer_young_are_no_loop() -> None:
-    board = Board()
-
-    for _ in range(5):  # what others can send makes no younger one crash (udp.py)
-        board.lives_on(SHORT_MS - safe_mode.ALIVE_MS)  # as it was kept last
-        board.crashes()
-        assert not is_loop(board.lives)
 
 
 def test_a_long_life_between_them_parts_crashes() -> None:

@@ -44,7 +44,8 @@ class Machine:
         self.restored = True
         self.age = 0
         self.epoch = b"\1\2\3\x84"
-        self.core = self.log = self.service = self
+        self.core = self.log = self.service = self.gate = self
+        self._buffer = memoryview(bytearray(messages.MAX_DATAGRAM))
         self.reads = []  # lists for their replies
         self.replies: list[tuple[object, int, bytes]] = []
         self.watching = Watching(self, self.reply)
@@ -59,6 +60,9 @@ class Machine:
 
     def read(self, client, payload):
         self.reads.append(client[0])
+
+    def frame(self, size):
+        return self._buffer[:size]
 
     def keep_changes(self) -> None:
         """It has them from the start on."""
@@ -103,6 +107,10 @@ def put(key: bytes, value: bytes = b"v") -> bytes:
 # Changes
 
 
+def since(machine, after, prefix):
+    return [machine.changes.read(change) for change in machine.changes.since(after, prefix)]
+
+
 def test_only_what_has_an_effect_is_a_change() -> None:
     machine = Machine()
     machine.apply(
@@ -122,7 +130,7 @@ def test_only_what_has_an_effect_is_a_change() -> None:
         put(b"a", b"1"),
     )
 
-    assert machine.changes.since(0, b"") == [
+    assert since(machine, 0, b"") == [
         (1, b"a", b"1"),
         (3, b"a", b"2"),
         (5, b"a", None),
@@ -142,7 +150,7 @@ def test_changes_are_found_by_index_and_prefix() -> None:
         (0, b"", [1, 2, 3, 4]), (2, b"", [3, 4]), (4, b"", []), (9, b"", []),
         (0, b"a", [1, 2, 4]), (0, b"ab", [2]), (1, b"a", [2, 4]), (0, b"x", []),
     ):  # fmt: skip
-        assert [change[0] for change in machine.changes.since(after, prefix)] == found
+        assert [change[0] for change in since(machine, after, prefix)] == found
 
 
 def test_a_restored_state_is_no_change_and_what_led_to_it_is_not_known() -> None:
@@ -155,7 +163,7 @@ def test_a_restored_state_is_no_change_and_what_led_to_it_is_not_known() -> None
         machine.machine.restore(chunk)
     machine.changes.reset(7)
 
-    assert machine.changes.since(0, b"") == []
+    assert since(machine, 0, b"") == []
     assert machine.changes.floor == 7
 
 
@@ -164,7 +172,7 @@ def test_changes_are_bounded_and_the_oldest_go() -> None:
     dice = Dice(1)
     for _ in range(300):
         machine.apply(put(b"k%d" % dice.below(99), bytes(dice.below(300))))
-        known = machine.changes.since(machine.changes.floor, b"")
+        known = since(machine, machine.changes.floor, b"")
         used = sum([CHANGE_RAM_BYTES + len(key) + len(value or b"") for _, key, value in known])
         assert used <= BYTES
         assert [change[0] for change in known] == list(
@@ -172,7 +180,7 @@ def test_changes_are_bounded_and_the_oldest_go() -> None:
         )
 
     machine.apply(put(b"k", bytes(1024)))  # more than there is room for
-    assert machine.changes.since(0, b"") == []
+    assert since(machine, 0, b"") == []
     assert machine.changes.floor == machine.applied
 
 

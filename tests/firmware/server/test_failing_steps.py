@@ -6,17 +6,14 @@ something is told, and out of what should never raise.
 
 import asyncio
 
-from raft import interpreter
 from raft.fsm.sessions import OPEN, entry
 from raft.server.events import Events
 from raft.wire.messages import COMMAND, WRITE
-from raft.wire.udp import SHORT_MS, Endpoint, resolve
+from raft.wire.udp import Endpoint, resolve
 from tests.support.asserts import raises
 from tests.support.failing_node import (
-    FragmentedSocket,
     Told,
     close,
-    endpoint_in,
     failure_of_serving,
     node_that_leads,
     raising,
@@ -44,49 +41,6 @@ def bind_anew(endpoint):  # type: ignore[no-untyped-def]
         except OSError:
             endpoint.close()  # somebody else is there
     raise AssertionError("no port is free")
-
-
-def test_short_datagrams_do_without_a_piece_for_long_ones() -> None:
-    socket = FragmentedSocket(bytes(299), 500)
-    endpoint = endpoint_in(socket)
-
-    for _ in range(3):
-        assert endpoint.receive_from(1200) == (bytes(299), ("127.0.0.1", 1))
-
-    assert socket.asked == [1200, 300, 300, 300]
-    # one that is cut off may come again, and find room then
-    socket._datagram, socket._most = bytes(900), 2000
-    assert endpoint.receive_from(1200) == (bytes(300), ("127.0.0.1", 1))
-    assert endpoint.receive_from(1200) == (bytes(900), ("127.0.0.1", 1))
-    assert endpoint.errors == 1
-
-
-def test_what_is_too_long_for_the_heap_all_the_time_is_a_failure() -> None:
-    # a crowd of clients goes, and who sends long ones at will brings no board to safe mode
-    long, longer = FragmentedSocket(bytes(900), 500), FragmentedSocket(bytes(900), 2000)
-    endpoint = endpoint_in(long)
-    past = interpreter.ticks_ms() - SHORT_MS
-
-    assert endpoint.receive_from(1200) == (bytes(300), ("127.0.0.1", 1))
-    endpoint._cut = endpoint._cut[0], past
-    raises(MemoryError, endpoint.receive_from, 1200)
-
-    endpoint.socket = longer  # type: ignore[assignment]
-    assert endpoint.receive_from(1200) == (bytes(900), ("127.0.0.1", 1))
-    endpoint.socket = long  # type: ignore[assignment]
-    assert endpoint.receive_from(1200) == (bytes(300), ("127.0.0.1", 1))
-
-
-def test_where_short_ones_found_no_room_for_a_moment_nothing_has_failed() -> None:
-    full, fragmented = FragmentedSocket(bytes(200), 100), FragmentedSocket(bytes(200), 500)
-    endpoint = endpoint_in(full)
-
-    assert endpoint.receive_from(1200) == (bytes(32), ("127.0.0.1", 1))
-    endpoint._cut = endpoint._cut[0], interpreter.ticks_ms() - SHORT_MS
-    endpoint.socket = fragmented  # type: ignore[assignment]
-    assert endpoint.receive_from(1200) == (bytes(200), ("127.0.0.1", 1))
-    endpoint.socket = full  # type: ignore[assignment]
-    assert endpoint.receive_from(1200) == (bytes(32), ("127.0.0.1", 1))
 
 
 def test_to_fail_a_node_needs_no_larger_table_of_attributes() -> None:

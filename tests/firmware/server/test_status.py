@@ -19,7 +19,7 @@ def widened(found: object) -> object:
 
 
 def through_a_reply(found):
-    return json.loads(bytes(status.packed(found, memoryview(bytearray(MAX_REPLY)))))
+    return json.loads(bytes(status.packed([found], memoryview(bytearray(MAX_REPLY)))))
 
 
 def test_the_status_of_the_largest_cluster_fits_into_a_datagram() -> None:

@@ -1,0 +1,12 @@
+"""The way into a follower's code for a snapshot that it receives. Loaded for that time.
+
+The linker moves here what nothing else calls, so that other nodes don't spend heap on it.
+"""
+
+
+def receive(core, m) -> None:
+    core._handle_snapshot(m)
+
+
+def installed(core) -> None:
+    core._take_members()

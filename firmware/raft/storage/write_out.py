@@ -1,0 +1,76 @@
+"""Writes the state machine's chunks as a snapshot (compaction.py). Loaded for that time."""
+
+import struct
+
+from raft.blobs import size_of
+from raft.storage.sector import DATA_AT, HEADER_BYTES
+from raft.wire.messages import MAX_PIECE
+
+
+class Writer:
+    """Begins the snapshot of `machine` after the entry `index`. coming: as the store has it.
+
+    members: (index, Members) of the configuration at that entry.
+    """
+
+    def __init__(self, store, machine, index: int, term: int, members: tuple) -> None:
+        self._store = store
+        self._chunks = machine.snapshot()
+        data = members[1].data
+        self._rest = struct.pack("<HI", 4 + len(data), members[0]) + data  # of the last chunk
+        # The blob whose value follows that, how much of it was copied, and where to
+        self._blob = self._extents = None
+        self._copied = 0
+        store.begin_snapshot(index, term)
+        self.coming = store.coming
+
+    def write_slice(self) -> bool:
+        """Returns whether the snapshot is whole."""
+        store = self._store
+        # One record, so that its blobs have one position. It is put together at the end of the
+        # store's buffer, which a record on its way to the flash doesn't reach.
+        slice = store.reader.view[-store.piece_bytes(MAX_PIECE) :]
+        size = self._fill(slice)
+        store.add_to_snapshot(slice[:size])
+        if size < len(slice):
+            store.end_snapshot(True)
+        return size < len(slice)
+
+    def _fill(self, slice: memoryview) -> int:
+        """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""
+        at = 0
+        while at < len(slice):
+            if self._rest:
+                size = min(len(self._rest), len(slice) - at)
+                slice[at : at + size] = self._rest[:size]
+                self._rest = self._rest[size:]
+                at += size
+            elif self._blob:
+                at += self._copy_value(slice, at)
+            elif not self._take_chunk():
+                break
+        return at
+
+    def _take_chunk(self) -> bool:
+        """Whether there is another one."""
+        for chunk in self._chunks:
+            if type(chunk) is bytearray:  # a blob, of the machine without a name
+                self._rest = struct.pack("<HB", 1 + size_of(chunk), 0) + chunk[: chunk[-1]]
+                self._blob, self._copied, self._extents = chunk, 0, bytearray()
+            else:
+                self._rest = struct.pack("<H", len(chunk)) + chunk
+            return True
+        return False
+
+    def _copy_value(self, slice: memoryview, at: int) -> int:
+        """Copy as much of the blob's value as fits behind `at`; returns how much that is."""
+        blobs, blob = self._store.blobs, self._blob
+        rest = blobs.see(blob)[self._copied :]
+        size = min(len(rest), len(slice) - at)
+        slice[at : at + size] = rest[:size]
+        self._copied += size
+        if size == len(rest):
+            self._blob = None
+        at += HEADER_BYTES + DATA_AT  # in the store's buffer
+        blobs.placing.append((self._extents, at, size, None if self._blob else blob))
+        return size

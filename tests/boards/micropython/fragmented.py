@@ -1,0 +1,60 @@
+"""A board in a world whose free heap is cut into pieces of at most 256 bytes once its node is open.
+
+Run in place of in_world.py. Every 17th block of the heap is occupied as soon as it is free.
+"""
+
+import gc
+import sys
+
+PROJECT = __file__[: __file__.rindex("/tests/")]
+sys.path[:] = [PROJECT, ".frozen"]
+POWER_ON = "tests.boards.micropython.power_on"
+BLOCK_BYTES, PIECE_BYTES = 16, 256
+EVERY_MS = 500
+
+sys.modules[POWER_ON] = sys  # not yet
+from tests.boards.micropython import in_world  # noqa: E402
+
+del sys.modules[POWER_ON]
+
+world = in_world.world
+wedges = [None] * 512
+count = due_ms = 0
+
+
+def cut():
+    global count
+    gc.collect()
+    gc.disable()
+    try:
+        while True:
+            block = object()  # whose hash is its address
+            if hash(block) // BLOCK_BYTES % (1 + PIECE_BYTES // BLOCK_BYTES) == 0:
+                wedges[count] = block
+                count += 1
+    except MemoryError:
+        gc.enable()
+    gc.collect()
+
+
+def has_longer_piece():
+    try:
+        bytearray(PIECE_BYTES + 1)
+    except MemoryError:
+        return False
+    return True
+
+
+def run_until(time, plain=world.run_until):
+    global due_ms
+    if len(world.queue.waiting) >= 2 and world.now >= due_ms:  # it listens at both ports
+        is_first, due_ms = not due_ms, world.now + EVERY_MS
+        cut()
+        if is_first and not has_longer_piece():
+            print("the heap is cut")
+    plain(time)
+
+
+world.run_until = run_until
+
+import tests.boards.micropython.power_on  # noqa: E402, F401
