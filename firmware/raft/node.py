@@ -395,8 +395,15 @@ class Node:
                 self.greeter.look()
             self._teller.report()
             self.service.rest()
-            if SMALL_HEAP and not self.core.log.coming:
-                forget("raft.consensus", "snapshot_in")
+            if SMALL_HEAP:
+                self._unload_snapshot_code()
+
+    def _unload_snapshot_code(self) -> None:
+        if not self.core.log.coming:
+            forget("raft.consensus", "snapshot_in")
+            forget("raft.storage", "write_out")
+        if not any([peer.snapshot for peer in self.core.peers.values()]):
+            forget("raft.consensus", "snapshot_out")
 
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
@@ -613,7 +620,7 @@ class Node:
 
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
-        if SMALL_HEAP:
+        if SMALL_HEAP and not self.relief:  # else the code stays loaded
             self.service.make_room(REVIEW_BYTES)
         try:
             from raft.server.capacity import review

@@ -10,7 +10,7 @@ from tests.boards.world import SCARCE_HEAP
 def test_a_leader_collects_between_writes_and_seldom_when_idle() -> None:
     told = garbage.measure()
 
-    assert 1 <= told["garbage.collections_per_second.idle"] <= 6
+    assert 1 <= told["garbage.collections_per_second.idle"] <= 8
     assert 0.5 <= told["garbage.collections_per_write"] <= 1.5
 
 

@@ -197,7 +197,7 @@ def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
 
     for board in house.boards:
         used, limit = statuses[board.id]["state"]
-        assert limit == 15 * KB and used > 14 * KB
+        assert statuses[board.id]["room"] == 15 * KB and 30 * KB < used <= limit
         assert statuses[board.id]["restarts"] == 0 and statuses[board.id]["heap_free"] > 14_000
 
 

@@ -34,7 +34,7 @@ def fill(file: Path, name: int) -> None:
     with Client(file, 2.0) as client:
         for count in range(ROOM // 100):
             try:
-                client.put(f"{name}/{count}", b"x" * 100)
+                client.put(f"{name}/{count}", b"x" * 60)  # the longest that stays in RAM
             except ClusterError as e:
                 if "no memory left" in str(e):
                     return
@@ -56,8 +56,8 @@ def test_a_computer_keeps_to_the_limits_of_boards_and_raftctl_knows_both(mixed: 
     mixed.until(lambda told: ROOM - 200 < told[1]["state"][0] <= ROOM)
     assert "of 8.0 KB, the room of node " in mixed.done("status")
     key = mixed.done("keys").split()[0]
-    mixed.done("put", key, "y" * 100)
-    assert mixed.done("get", key, "--stale", "--node", str(COMPUTER)) == "y" * 100 + "\n"
+    mixed.done("put", key, "y" * 60)
+    assert mixed.done("get", key, "--stale", "--node", str(COMPUTER)) == "y" * 60 + "\n"
 
     # and a full board that was off catches up with many short commands
     mixed.done("delete", key)
@@ -102,7 +102,7 @@ def test_boards_that_an_old_leader_overfills_stay_up_and_recover(mixed: Mixed, r
     # given a leader of the last release, which takes five times what the boards have room for
     mixed.start_computer(release)
     mixed.lead(COMPUTER)
-    values = {f"reading/{count:02}": b"%02d" % count * 200 for count in range(90)}
+    values = {f"reading/{count:03}": b"%03d" % count * 20 for count in range(360)}
     with Client(mixed.file, PATIENCE_S) as client:
         for key, value in values.items():
             client.put(key, value)

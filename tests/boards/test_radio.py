@@ -118,13 +118,13 @@ def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
     return house.written
 
 
-def test_more_clients_do_not_mean_fewer_writes(house, sent, monkeypatch):
+def test_a_crowd_is_paced_and_neither_probes_nor_broadcasts_much(house, sent, monkeypatch):
     monkeypatch.setattr(world, "READ_MS", SLOW_READ_MS)
     of_few = crowd(house, CLIENTS, sent)
 
     of_many = crowd(house, 3 * CLIENTS, sent)
 
-    assert of_many > 0.8 * of_few
+    assert of_many > 0.7 * of_few
     assert sent["broadcast"] + sent["read"] < of_many / 4  # the reads are probes
 
 

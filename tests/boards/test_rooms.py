@@ -6,6 +6,7 @@ import pytest
 
 from host_tools import folders
 from host_tools.client import Client
+from host_tools.client.status import usage_of
 from host_tools.ops.rollout import Job, Rollout
 from host_tools.toolchain import building
 from tests.apps import running
@@ -55,7 +56,7 @@ def until(house: Greenhouse, holds) -> None:
 
 
 def limits(told) -> set[int]:
-    return {status["state"][1] for status in told.values() if "state" in status}
+    return {usage_of({0: status}).ram for status in told.values() if "state" in status}
 
 
 def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(house, tmp_path):
@@ -67,7 +68,7 @@ def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(
 
     refused = deploy(house, 1)
 
-    assert "room for 2.0 KB of keys and values, and the cluster holds 7." in refused.problem
+    assert "room for 2.0 KB of keys and values, and the cluster holds 8." in refused.problem
     assert house.versions() == before
 
     # when it is forced upon one board, that one says so, and sets the limit

@@ -248,7 +248,9 @@ class Core(Following):
     def _handle_as_leader(self, m):
         kind = m.kind
         if kind == SNAPSHOT_REPLY:
-            self.leading.handle_snapshot_reply(m)
+            from raft.consensus.snapshot_out import take_reply
+
+            take_reply(self.leading, m)
         elif kind == RESCUE:
             self.leading.rescue(m.entries)
         elif kind == READ_ASK:

@@ -6,6 +6,7 @@ Sections and figures as in core.py.
 from raft.consensus.election import Voting
 from raft.consensus.state import ENTRY_ROOM, FOLLOWER, LEADER, NOBODY
 from raft.fsm.sessions import is_distinct
+from raft.interpreter import SMALL_HEAP
 from raft.members import Members
 from raft.wire.messages import (
     APPEND,
@@ -235,8 +236,10 @@ class Following(Voting):
 
         Only those of a client session: it makes sure that none is applied twice.
         """
-        while index <= self.log.last:
-            entries = self.log.slice(index, ENTRIES_BYTES, ENTRY_ROOM)
+        # In a small heap, a long command that is dropped before it is written has no data left.
+        last = self.log.durable if SMALL_HEAP else self.log.last
+        while index <= last:
+            entries = self.log.slice(index, ENTRIES_BYTES, ENTRY_ROOM)[: last + 1 - index]
             index += len(entries)
             saved = [e for e in entries if e[1] == COMMAND and is_distinct(e[2])]
             if saved:

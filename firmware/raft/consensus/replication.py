@@ -97,7 +97,7 @@ class Sending(Reads):
         Raises Compacted if what it lacks has left the log.
         """
         if peer.state == SENDING_SNAPSHOT:
-            return self._send_snapshot(peer, number, must)
+            return self._go_on_with_snapshot(peer, number, must)
         if peer.next <= self.log.last and self._send_entries(peer, number):
             return True
         if not must and not (news and peer.state == REPLICATE):
@@ -155,12 +155,16 @@ class Sending(Reads):
         try:
             return self._send_to(peer, number, must, news)
         except Compacted:
-            peer.install(self.log.snapshot())
-            return self._send_snapshot(peer, number, must)
+            return self._go_on_with_snapshot(peer, number, must)
+
+    def _go_on_with_snapshot(self, peer, number: int, must: bool) -> bool:
+        from raft.consensus.snapshot_out import send
+
+        return send(self, peer, number, must)
 
     def _send_snapshot(self, peer, number, must):
         """Pieces of it, and heartbeats."""
-        peer.install(self.log.snapshot())  # there may be a newer one
+        peer.install(self.log.snapshot())  # the first one, or a newer one
         if must and (self._sent_at == self.clock or not peer.votes):
             peer.beat()
         sent = self._send_pieces(peer, number)

@@ -106,7 +106,9 @@ class Store(Ring):
         """Make durable all that a `core.Ready` names; raises as `append` does."""
         save = ready.save
         if ready.chunks:
-            self._write_chunks(ready)
+            from raft.storage.write_out import write_received
+
+            write_received(self, ready)
             save = False
         if save or ready.entries:
             self.append(save, ready.term, ready.vote, ready.first, ready.entries)

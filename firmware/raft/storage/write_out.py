@@ -1,10 +1,17 @@
-"""Writes the state machine's chunks as a snapshot (compaction.py). Loaded for that time."""
+"""Writes a snapshot (compaction.py): the node's own, or its leader's. Loaded for that time.
+
+The linker moves here the methods of the store that nothing else calls.
+"""
 
 import struct
 
 from raft.blobs import size_of
 from raft.storage.sector import DATA_AT, HEADER_BYTES
 from raft.wire.messages import MAX_PIECE
+
+
+def write_received(store, ready) -> None:
+    store._write_chunks(ready)
 
 
 class Writer:

@@ -166,3 +166,20 @@ def test_a_change_whose_value_was_erased_is_lost_and_one_that_is_current_is_not(
 
     assert changes.read(old) is None and changes.floor == before + 1
     assert changes.read(new) == (before + 2, b"key", b"new" * 99)
+
+
+def test_a_follower_rescues_a_long_command_only_if_it_was_written(monkeypatch):
+    monkeypatch.setattr("raft.consensus.follower.SMALL_HEAP", True)
+    board = Board()
+    node, log = board.node, board.node.core.log
+    node.core.give_way()
+    first, rescued = log.last + 1, []
+    node.core._hand_on = rescued.extend
+    commands = [sessions.entry(0, sessions.command(9, number, bytes(500))) for number in (1, 2)]
+    log.append((log.last_term, COMMAND, commands[0]))
+    node._drive()
+    log.append((log.last_term, COMMAND, memoryview(bytearray(commands[1]))))
+
+    node.core._rescue(first)
+
+    assert [node.store.blobs.load(data) for _, _, data in rescued] == commands[:1]

@@ -10,8 +10,8 @@ from host_tools.toolchain.linker.candidates import Candidate, candidates
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.traversal import walk
 
-# Of a piece. With its name and its file they fit into a table of less than 256 bytes.
-MAX_GLOBALS = 27
+# Of a piece, so that its dict of globals and its table of names take at most 256 bytes each
+MAX_GLOBALS, MAX_NAMES = 27, 90
 
 
 def relocate(program: Program, kept: Container[str]) -> None:
@@ -36,7 +36,15 @@ def _belongs_to_caller(program: Program, found: Candidate) -> bool:
         return False
     if found.is_method and not all(isinstance(call.func, ast.Attribute) for call in found.calls):
         return False
-    return len(_globals(program, [*program.statements(piece), found.function])) <= MAX_GLOBALS
+    statements = [*program.statements(piece), found.function]
+    own = _globals(program, statements)
+    return len(own) <= MAX_GLOBALS and len(own | _attributes_and_texts(statements)) <= MAX_NAMES
+
+
+def _attributes_and_texts(statements: list[ast.stmt]) -> set[str]:
+    nodes = list(walk(ast.Module(statements, [])))
+    texts = {n.value for n in nodes if isinstance(n, ast.Constant) and isinstance(n.value, str)}
+    return texts | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
 
 
 def _globals(program: Program, statements: Iterable[ast.stmt]) -> set[str]:

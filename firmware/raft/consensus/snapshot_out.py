@@ -1,0 +1,9 @@
+"""The way into a leader's code for a snapshot that it sends: see snapshot_in.py."""
+
+
+def send(leading, peer, number: int, must: bool) -> bool:
+    return leading._send_snapshot(peer, number, must)
+
+
+def take_reply(leading, m) -> None:
+    leading.handle_snapshot_reply(m)
