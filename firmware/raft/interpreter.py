@@ -86,13 +86,12 @@ if sys.implementation.name == "micropython":
         return False
 
     _handlers: list = []
-    _plain_wait = _core._io_queue.wait_io_event
 
     def _wait(ms):
         """An ESP32's `poll` raises EIO, which would end the event loop, while waiting datagrams
         have all of the radio's memory. Reading them frees it."""
         try:
-            _plain_wait(ms)
+            type(_core._io_queue).wait_io_event(_core._io_queue, ms)
         except OSError:
             time.sleep_ms(1)
             for handle in _handlers:
