@@ -102,17 +102,6 @@ MUTANTS = {
         "lacks the board's own write",
         (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),),
     ),
-    "overfull-node-keeps-reads": Mutant(
-        309, "a read fails", (("raft.server.service", " or self._core.overfull_sectors)", ")"),)
-    ),
-    "news-puts-off-heartbeats": Mutant(
-        1227,
-        "reports neither changes nor Gone",
-        (("raft.consensus.upkeep", "REPLICATE and peer.may_send()", "REPLICATE"),),
-    ),
-    "snapshots-leave-values-behind": Mutant(
-        1, "", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
-    ),
     "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
     "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),
 }

@@ -291,6 +291,21 @@ def test_members_without_a_vote_are_sent_heartbeats_more_seldom() -> None:
     assert 8 <= beats[4] <= 11
 
 
+def test_a_learner_that_has_lost_replies_gets_heartbeats_in_a_busy_cluster() -> None:
+    node = settled_leader()
+    with_members(node, LEARNER, 4)
+    pass_checks(node, 2, 2, 3, 4)
+    to_learner = []
+
+    for _ in range(2 * OTHERS_BEATS):  # its window fills up, while commits keep coming
+        node.core.propose(COMMAND, b"busy")
+        sent = node.tick(HEARTBEAT_MS)
+        to_learner += [m for m in sent if m.dst == 4]
+        answer(node, sent, 2, 3)
+
+    assert [m for m in to_learner if m.kind == APPEND and not m.entries]
+
+
 # The dead
 
 

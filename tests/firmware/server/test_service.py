@@ -112,6 +112,21 @@ def test_who_waits_for_a_read_at_a_node_that_is_out_is_sent_elsewhere() -> None:
     assert last is not None and last[1:3] == (8, NOT_LEADER)
 
 
+def test_an_overfull_follower_sends_reads_on_instead_of_keeping_them() -> None:
+    node = second_of_three()
+    clients = node.service.endpoint = Clients()
+    client = caller_of(node)
+    node.core.step(letter(APPEND, 1, 2, 1))
+    node._drive()
+    node.core.overfull_sectors = 2  # it applies nothing, so it could never answer
+
+    query = bytes((ANY,)) + requests.get_query(b"k")
+    clients.requests.append(bytes(client.frame(client.request(2, READ, 7, query))))
+    node._hear_clients()
+
+    assert [client.read(data)[1:3] for data in clients.answers] == [(7, NOT_LEADER)]
+
+
 def test_nobody_writes_in_the_session_of_another_credential() -> None:
     node = alone()
     owner, thief = caller_of(node, access.WRITE, 5), caller_of(node, access.WRITE, 6)

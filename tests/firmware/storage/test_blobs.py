@@ -11,6 +11,7 @@ from raft.blobs import SHORT_VALUE
 from raft.fsm import sessions
 from raft.node import Node
 from raft.refusals import Full
+from raft.storage.store import RESERVE
 from raft.wire.messages import COMMAND
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
@@ -52,6 +53,8 @@ class Board:
         self.session = node.applied
 
     def _log(self, command):
+        while not self.node.core.log.has_room(1200, RESERVE):  # a client would be told BUSY
+            assert self.node.compaction.step(self.node.applied)
         self.node.core.propose(COMMAND, sessions.entry(0, command))
         self.node._drive()
 
@@ -90,7 +93,9 @@ def test_values_outlive_snapshots_restarts_and_bad_sectors_and_none_is_in_ram(se
     random, board, model = Random(seed), Board(), {}
     keys = [b"%d" % number * random.choice((1, 5, 32)) for number in range(10, 40)]
     for step in range(2500):
-        key, value = random.choice(keys), random.randbytes(random.choice(LENGTHS))
+        # A third of the keys is written only at first, so that snapshots have to move their values.
+        key = random.choice(keys[10:] if step > 100 else keys)
+        value = random.randbytes(random.choice(LENGTHS))
         if random.random() < 0.1:
             board.do(requests.delete(key))
             model.pop(key, None)
