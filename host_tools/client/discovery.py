@@ -22,7 +22,7 @@ Reply = tuple[int, int, int, int, bytes]  # see Caller.read
 
 FIRST_PAUSE_S = 0.25  # between two questions; more than a round trip
 LAST_PAUSE_S = 2.0
-JITTER_PERCENT = 50
+JITTER_PERCENT = 25
 CAUSES = (
     'where `host` is "auto", a firewall such as ufw may drop the replies to broadcasts, and '
     "WSL2's NAT the broadcasts: `raftctl up` notes the addresses of boards on USB, or give them "
@@ -96,7 +96,7 @@ class Finder:
 
     def _start(self, now: float, is_hurried: bool) -> None:
         # With jitter: many clients miss the same node at the same time.
-        self._due = now + self._pause * draw(100, 100 + JITTER_PERCENT) / 100
+        self._due = now + max(FIRST_PAUSE_S, self._pause * draw(100 - JITTER_PERCENT, 100) / 100)
         self._pause = min(2 * self._pause, LAST_PAUSE_S)
         targets = self._targets if self._missing else self._usual_targets
         self._missed, self._missing = self._missing, set(self.ports)

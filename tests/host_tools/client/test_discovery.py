@@ -104,13 +104,25 @@ def test_who_asks_again_and_again_is_heeded_ever_more_seldom(finder: Finder, wir
 
     pauses = [b - a for a, b in pairwise(asked)]
     assert pauses[0] == pytest.approx(FIRST_PAUSE_S, abs=0.011)
-    assert pauses[-1] == pytest.approx(LAST_PAUSE_S, abs=0.011)
-    assert pauses == sorted(pauses)
+    assert pauses[:4] == sorted(pauses[:4])
+    assert all(0.74 * LAST_PAUSE_S < pause < 1.01 * LAST_PAUSE_S for pause in pauses[3:])
     # until somebody is there
     finder.hear(answer(1, wire.sent[-1][0]), asked[-1])
     wire.sent.clear()
     finder.ask(asked[-1] + FIRST_PAUSE_S)
     assert wire.sent
+
+
+def test_nodes_that_always_reply_do_not_end_the_back_off(finder: Finder, wire: Wire) -> None:
+    broadcasts = 0
+    for step in range(1000):
+        wire.sent.clear()
+        finder.ask(step * 0.01)
+        if wire.sent:
+            broadcasts += 1
+            finder.hear(answer(1, wire.sent[-1][0]), step * 0.01)
+
+    assert broadcasts <= 10  # in ten seconds
 
 
 def test_where_no_node_is_to_be_found_nothing_is_sent(finder: Finder, wire: Wire) -> None:
