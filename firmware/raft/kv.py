@@ -32,7 +32,7 @@ Queries, and their answers:
 from binascii import crc32
 from hashlib import sha256
 
-from raft.blobs import BLOB_BYTES, SHORT_VALUE, of_extent, size_of
+from raft.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
 from raft.fsm.machines import BROKEN
 from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
 
@@ -89,7 +89,8 @@ class KeyValue:
     def __init__(self, max_bytes):
         self.max_bytes = max_bytes
         self.used = self.outside = self.flash_bytes = self.outdated = 0
-        self.on_change = self.expiry = self.blobs = None
+        self.on_change = self.expiry = None
+        self.blobs: Blobs = None  # type: ignore[assignment]
         # A record is what a snapshot's chunk is, or a blob for that: one object takes less heap
         # than a key and a value. Its head is the key with its length, whose hash chooses a bucket.
         # Buckets are small tuples, so no table grows, and a snapshot only copies this list.
@@ -223,7 +224,8 @@ class KeyValue:
             self.on_change(head, record)
 
     def _store(self, head: bytes, record) -> None:
-        at, bucket = self._bucket(head), ()
+        at = self._bucket(head)
+        bucket: tuple = ()
         for other in self._buckets[at]:
             if other.startswith(head):
                 self._count(other, -1)

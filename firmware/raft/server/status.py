@@ -102,7 +102,8 @@ def _peers(node) -> dict:
 
 
 def _state(node) -> dict:
-    machine, found = node.sessions.machine.default, {}
+    machine = node.sessions.machine.default
+    found: dict = {}
     if node.core.overfull_sectors:
         found["overfull"] = True
     elif machine is node.own_kv:

@@ -6,7 +6,7 @@
 from array import array
 from binascii import crc32
 
-from raft.blobs import SHORT_COMMAND, of_command, position_of
+from raft.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 from raft.interpreter import SMALL_HEAP
 from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT, Reader
 from raft.wire.messages import COMMAND
@@ -67,7 +67,7 @@ class Ring:
     # end, the first index that was wanted, its place, and the index behind the sector's last entry.
     # Without it, a log that is applied in small slices would be read fifteen times.
     _cursor = (NONE, 0, 0, 0, 0)
-    blobs = None  # or a `blobs.Blobs`: then the data of a long command are a blob
+    blobs: Blobs = None  # type: ignore[assignment] # if it is set, long commands are blobs
 
     def __init__(self, device, sectors):
         self.sectors = sectors

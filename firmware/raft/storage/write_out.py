@@ -26,8 +26,8 @@ class Writer:
         data = members[1].data
         self._rest = struct.pack("<HI", 4 + len(data), members[0]) + data  # of the last chunk
         # The blob whose value follows that, how much of it was copied, and where to
-        self._blob = self._extents = None
-        self._copied = 0
+        self._blob: bytearray | None = None
+        self._copied, self._extents = 0, bytearray()
         store.begin_snapshot(index, term)
         self.coming = store.coming
 

@@ -87,7 +87,7 @@ MicroPython: no allocation, and 34 years of one entry a second.
 
 from struct import pack_into, unpack_from
 
-from raft.blobs import SHORT_COMMAND, size_of
+from raft.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.members import is_valid
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
@@ -232,7 +232,7 @@ class Codec:
     views of the buffer.
     """
 
-    blobs = None
+    blobs: Blobs = None  # type: ignore[assignment]
 
     def __init__(self, node, sessions):
         self.node = node

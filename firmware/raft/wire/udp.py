@@ -170,7 +170,10 @@ class Endpoint:
 
     def _receive_into(self, view: memoryview) -> tuple:
         # `recvfrom` allocates all that it may need, and `readinto` doesn't tell the sender.
-        data, sender = self.socket.recvfrom(PEEK_BYTES, PEEK) if PEEK else self._recvfrom(len(view))
+        if PEEK:
+            data, sender = self.socket.recvfrom(PEEK_BYTES, PEEK)  # type: ignore[call-arg, unused-ignore]
+        else:
+            data, sender = self._recvfrom(len(view))
         size = len(data)
         if not PEEK:
             view[:size] = data
