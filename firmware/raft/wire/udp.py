@@ -178,7 +178,7 @@ class Endpoint:
         if not PEEK:
             view[:size] = data
         elif size == PEEK_BYTES <= data[6] | data[7] << 8 <= len(view):  # see messages.py
-            size = self.socket.readinto(view[: data[6] | data[7] << 8])
+            size = self.socket.readinto(view[: data[6] | data[7] << 8]) or 0
         else:
             self.socket.recvfrom(1)  # which drops all of it, even if it is empty
             return data, sender
