@@ -19,8 +19,11 @@ NAME = 8  # of an app, beside its text: its place among globals or attributes
 # MicroPython adds a table when it has so many names outside its ROM (seen on real firmware).
 TABLES = {620: 5_000, 1270: 10_000}
 PASSING_NAMES = 100  # of the firmware's parts that are loaded for a moment; names are never freed
-RESERVE = 11_300  # for many clients at once, for code that is loaded on demand, and for garbage
-LEAST_RESERVE = 7_500  # the same without many clients
+RESERVE = 12_100  # for many clients at once, for code that is loaded on demand, and for garbage
+LEAST_RESERVE = 10_240  # with less, garbage alone makes the heap grow (raft/interpreter.py)
+# With less free heap than this, a node needs all of it for the code that it loads after a crash, or
+# while it is overfull. It then gets the least room.
+TIGHT = 17_000
 IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (firmware/README.md)
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, 8  # for keys and values
@@ -63,7 +66,7 @@ class Budget:
         values while new ones arrive; and no more than every kind's flash log holds.
         """
         most = min(USUAL_ROOM_KB + max(0, self.heap - HEAP) // 2048, boards.NODE_STATE_KB)
-        left = self.free - self.full_reserve
+        left = self.free - self.full_reserve if self.free >= TIGHT else 0
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
 
     @property

@@ -29,7 +29,7 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     assert found.idle < found.full <= found.most
 
 
-@pytest.mark.parametrize("app, room_kb", [("lock", 4), ("everything", 5)])
+@pytest.mark.parametrize("app, room_kb", [("lock", 2), ("everything", 5)])
 def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path, monkeypatch):
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))
