@@ -87,7 +87,7 @@ class Service:
                     raise
                 self.dropped += 1
                 if SMALL_HEAP:
-                    self.make_room(messages.MAX_NUMBER)
+                    self.make_room(messages.MAX_NUMBER)  # evict all that clients have loaded
 
     def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
@@ -101,9 +101,8 @@ class Service:
             sender = bytes(sender)  # the unix port's raw address, made hashable
         if not self.node.greeter.hear(data, sender):
             self._hear(data, sender)
-        return (
-            type(data) is not memoryview
-        )  # a long command stays in the buffer until it is written
+        # A long command stays in the buffer until it is written, and the next would overwrite it.
+        return type(data) is not memoryview
 
     def _hear(self, data, sender):
         request = self._gate.hear(data, self.node.now)
@@ -157,7 +156,7 @@ class Service:
         self._told = (node.now, client[1]) + recent
 
     def make_room(self, size: int) -> bool:
-        """Whether so many bytes of a small heap are free, once clients have given theirs back.
+        """Free `size` bytes of heap, by evicting clients' code and channels; whether they are free.
 
         Asked before code is loaded: an ESP32 raises no MemoryError, but takes its radio's memory.
         """
