@@ -59,7 +59,7 @@ test-home-assistant: $(VENV)/dev micropython  ## test the bridge with the real H
 	@$(BIN)/python -m tests.home_assistant.downloads
 	@$(BIN)/python -m pytest tests/home_assistant $(ARGS)
 
-proof: $(VENV)/proof  ## show all that is claimed, in under an hour (ARGS="model lab", --list)
+proof: $(VENV)/proof  ## show all that is claimed, in some hours (ARGS="model lab", --list)
 	@$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
 	@$(BIN)/python -m tests.proof $(ARGS)
 

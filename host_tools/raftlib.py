@@ -6,7 +6,7 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import kv, members, requests
+from raft import interpreter, kv, limits, members, requests
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, listing, sessions
 from raft.fsm.machines import EXPIRING, Machines
@@ -38,7 +38,9 @@ __all__ = [
     "draw",
     "expiry",
     "handshake",
+    "interpreter",
     "kv",
+    "limits",
     "listing",
     "members",
     "messages",

@@ -5,16 +5,13 @@ lies together, and leaves room for things of some size.
 """
 
 from raft.interpreter import LEAST_GARBAGE, collect_early, free_heap, ticks_diff, ticks_ms
-from raft.wire.access import MAX_CHANNELS
+from raft.limits import CHANNEL_BYTES, MAX_CHANNELS, MIN_CHANNELS, SHORT_BYTES, SPARE_BYTES
 from raft.wire.messages import MAX_NUMBER
-
-FEW_CHANNELS = 6  # of clients, while the heap is nearly full: others need another round trip
-SPARE_BYTES = 6000  # of heap that channels never take
-CHANNEL_BYTES = 256  # that must be free besides for each one; it takes less than half of that
 
 # Garbage is estimated, for MicroPython goes through all of its heap to count it.
 DATAGRAM_BYTES = 600  # to or from a peer: mostly for its tag
 REQUEST_DATAGRAMS = 5  # a client's request and its answer leave as much as so many
+OVERDUE_BYTES = 16384  # of garbage: MicroPython has collected by itself meanwhile
 TURN_BYTES = 80  # of the event loop
 
 
@@ -30,14 +27,17 @@ def collections(node, facts, wifi):
         datagrams += REQUEST_DATAGRAMS * node.service.endpoint.received
         left -= (datagrams - counted) * DATAGRAM_BYTES + TURN_BYTES
         counted = datagrams
-        if left <= 0:
+        # A leader without a majority is awaited for long, and that is when its heap fills up.
+        if left <= 0 and (left <= -OVERDUE_BYTES or not node.is_awaited()):
             begun = ticks_ms()
             # The rest is for a write that begins just before the next one is due.
             room = collect_early()
             left = max(room // 3, LEAST_GARBAGE)
             free = free_heap() if room == LEAST_GARBAGE else MAX_NUMBER  # to count it takes time
-            affordable = (free - SPARE_BYTES) // CHANNEL_BYTES
-            node.gate.most = min(max(FEW_CHANNELS, affordable), MAX_CHANNELS)
+            affordable = len(node.gate.channels) + (free - SPARE_BYTES) // CHANNEL_BYTES
+            node.gate.most = min(max(MIN_CHANNELS, affordable), MAX_CHANNELS)
+            if free < SHORT_BYTES:
+                node.make_room(SHORT_BYTES)
             facts["gc"] += 1
             facts["gc_ms"] = max(facts["gc_ms"], ticks_diff(ticks_ms(), begun))
             if wifi and free < 0:

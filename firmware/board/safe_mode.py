@@ -15,7 +15,8 @@ import time
 import machine
 
 from board.record import HAS_APP, RUNNING
-from raft.interpreter import ticks_diff, ticks_ms, unload
+from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
+from raft.limits import SHORT_BYTES
 
 CRASHES = 3
 WITHIN_MS = 60000
@@ -109,6 +110,13 @@ class Lives:
         """This life ends in a reset because of that. Takes no memory: there may be none."""
         is_starved = isinstance(error, MemoryError)
         self.record[END] = _MEMORY if is_starved else _CRASH
+        # If the heap has room after a collection, the app doesn't hold too much: fragmentation or
+        # load was the cause. If that repeats, a node without its app is better than safe mode.
+        if is_starved and self._life and not self.starved and (free_heap() or 0) >= SHORT_BYTES:
+            if self.crashes < CRASHES - 1:
+                self.record[HAS_APP] = 0
+            else:
+                self.record[END] = _CRASH
         self.note_running(self.starved if is_starved else b"")
 
     def task_failed(self):

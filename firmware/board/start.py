@@ -363,6 +363,11 @@ def radio(folder):
     if "deployed" in settings:
         # Before the node is loaded: the host needs the mark to decode its tracebacks.
         events("start", deployed=settings["deployed"])
+    if isinstance(settings.get("heap_loan"), int):
+        from board.heap_loan import borrow
+
+        wifi.anchor = borrow(settings["heap_loan"])  # type: ignore[attr-defined]
+        unload("board", "heap_loan")
     return wifi
 
 

@@ -10,7 +10,7 @@ gives a program its node (program.py; firmware/PROGRAMS.md).
 
 # Import leaf modules first: deeply nested imports overflow MicroPython's stack.
 # isort: off
-from raft import interpreter, members, refusals  # noqa: F401
+from raft import interpreter, limits, members, refusals  # noqa: F401
 from raft.wire import messages  # noqa: F401
 
 try:

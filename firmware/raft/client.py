@@ -34,6 +34,7 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
+from raft.limits import OPENING_BYTES
 from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
 from raft.wire import messages
@@ -42,7 +43,6 @@ LISTEN_MS = 5  # between two looks for a result
 RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
-OPENING_BYTES = 6144  # of heap that have to be free then: the code for that takes most of them
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: do most of the boards reach each other?"
@@ -253,7 +253,8 @@ class Client:
             if self.node.core.leader in getattr(self.node.endpoint, "indirect", ()):
                 return  # the leader's client port is out of reach: the caller tries `_open` again
         gc.collect()
-        if SMALL_HEAP and free_heap() < OPENING_BYTES:
+        # Among nodes of this version the next `_open` will do, so the code may only load with ease.
+        if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if self.node.is_mixed else 2):
             return await sleep_ms(MAX_RESEND_MS)
         from raft.opening import open_session
 

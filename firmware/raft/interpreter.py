@@ -3,8 +3,8 @@
 ticks_ms() -> int: wraps at 2^30 on a board; only `ticks_diff(later, earlier)` is meaningful.
 sleep_ms(ms): to be awaited. print_exception(e): the whole traceback to stdout.
 free_heap() -> int | None: bytes. aes_cbc(key, iv): has `encrypt` and `decrypt`, both (from, to).
-collect_early(), forget(name), unload(name), uncancel(task), is_cancelled(task),
-serve(endpoint, handle): see there.
+collect_early(), enlarge_heap(loan), forget(name), unload(name), uncancel(task),
+is_cancelled(task), serve(endpoint, handle): see there.
 HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that takes room there, and
 has a bound, has a lower one; what is linked for a kind of board without PSRAM takes it for granted.
 WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a task stays awake.
@@ -42,9 +42,16 @@ if sys.implementation.name == "micropython":
     sleep_ms = asyncio.sleep_ms
     print_exception = sys.print_exception
 
+    _loan = 0
+
     def _left():
         """Of what a heap has that has grown once: the rest is the radio's."""
-        return GROWN_BYTES - gc.mem_alloc()
+        return GROWN_BYTES + _loan - gc.mem_alloc()
+
+    def enlarge_heap(loan):
+        """The heap has so many bytes more than GROWN_BYTES (board/heap_loan.py)."""
+        global _loan
+        _loan = loan
 
     # Not by HAS_PSRAM: firmware that was linked without it may run on a board that has PSRAM.
     free_heap = _left if sys.platform == "esp32" and gc.mem_free() < 512 * 1024 else gc.mem_free
@@ -143,6 +150,9 @@ else:
 
     def free_heap():
         return None
+
+    def enlarge_heap(loan):
+        """CPython's heap has no end."""
 
     def collect_early(small_bytes=0):
         """CPython's memory doesn't fragment that way."""

@@ -34,7 +34,8 @@ from hashlib import sha256
 
 from raft.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
 from raft.fsm.machines import BROKEN
-from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
+from raft.interpreter import IS_CLIENT, IS_CPYTHON
+from raft.limits import LISTING_BYTES
 
 PUT = 1
 DELETE = 2
@@ -57,7 +58,7 @@ DIGEST = 2
 
 KEY_RAM_BYTES = 40  # what a key costs in RAM beside its record
 NUMBERS_BYTES = 24  # most that a number takes more in the store than in its command
-MAX_ANSWER = 160 if SMALL_HEAP else 1024  # bytes of keys in one answer to KEYS
+MAX_ANSWER = LISTING_BYTES
 BUCKET_BYTES = 256  # of the capacity, for each bucket of the index
 MAX_BUCKETS = 2040
 TABLE = b"\0"  # the head of the empty key

@@ -27,7 +27,16 @@ from raft.interpreter import (
     unload,
 )
 from raft.kv import TABLE, KeyValue
+from raft.limits import (
+    APPLY_BYTES,
+    REVIEW_BYTES,
+    SMALL_STATE_KB,
+    SNAPSHOT_BYTES,
+    STATE_KB,
+    WATCH_KB,
+)
 from raft.server.events import Events
+from raft.server.memory import make_room
 from raft.server.reporter import Teller
 from raft.server.service import Service
 from raft.storage.compaction import Compaction, sectors_needed
@@ -42,11 +51,8 @@ from raft.wire.messages import APPEND, EMPTY_BYTES, Codec, Message
 from raft.wire.seal import UNMARKED_BELOW, Key, Seal
 from raft.wire.udp import Endpoint, resolve
 
-STATE_KB = 24  # RAM for the state machine's contents
-SMALL_STATE_KB = 8  # without PSRAM, unless the program leaves less (room_kb in config.json)
 FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
 MAX_FLASH_KB = 120
-WATCH_KB = 1 if SMALL_HEAP else 4  # RAM for its latest changes
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
 LEAST_VOTERS = 3  # that are left when the dead are removed
@@ -58,8 +64,7 @@ LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRT
 # neighbours. Each turn takes a piece of heap, and so brings the next collection nearer.
 AWAKE_MS, AWAKE_TURNS = 25, 300
 APPLY_BURST = 16  # entries applied before anything else has its turn
-APPLY_BYTES = 512 if SMALL_HEAP else 1024  # of them that are read at one time
-REVIEW_BYTES = 7000  # of heap, to load capacity.py and publisher.py
+DEFER_TICKS = 10  # of a review for which the heap has no room
 PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
 NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
@@ -73,7 +78,7 @@ class Node:
     (board/watchdog.py). facts: dicts of what `stat` events and the status tell beside the node's
     own; about: what only the status does. on_update: None, or answers orders of the cluster's owner
     that bring another version (board/ota/update.py). idle: None, or an iterator that takes a step
-    whenever nobody waits for the node (board/heap.py). Raises ConfigError.
+    whenever the node has nothing to do (board/heap.py). Raises ConfigError.
 
     own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
     `smallest`. own_flash_bytes: its room for long values besides.
@@ -89,6 +94,7 @@ class Node:
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     is_mixed = False
+    app_watches = False  # then `changes` stay, however short the heap is
     own_flash_bytes = 0
     recovered_in = 0  # the term in which `raftctl recover` has made it the leader
 
@@ -113,7 +119,7 @@ class Node:
         self.changes = None  # the latest, once they are wanted
         self._watch_kb = config.get("watch_kb", WATCH_KB)
         if HAS_PSRAM:  # else a board has no room for them before somebody watches
-            self.keep_changes()
+            self.keep_changes(False)
         self.dropped = 0  # datagrams that were no messages
         self.appended = 0  # entries made durable since start
         self.has_ticked = False
@@ -162,6 +168,7 @@ class Node:
         )  # fmt: skip
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
+            self.compaction.make_room = self.make_room
             self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
         if HAS_PSRAM:
             from raft.server.admission import Admission
@@ -201,6 +208,10 @@ class Node:
             self.own_flash_bytes = flash_bytes
             self.compaction.reserve(in_ram + flash_bytes)
 
+    def make_room(self, size: int = SNAPSHOT_BYTES) -> None:
+        """See server/memory.py."""
+        make_room(self, size)
+
     def counted(self) -> int:
         """What the store's contents take of `own_max_bytes`."""
         return self.own_kv.counted(self.own_flash_bytes)
@@ -236,8 +247,10 @@ class Node:
         if self._failure:
             raise self._failure
 
-    def keep_changes(self):
-        """Know the latest changes from now on: somebody watches."""
+    def keep_changes(self, is_for_app: bool = True) -> None:
+        """Know the latest changes from now on: the app or a client watches."""
+        if is_for_app:
+            self.app_watches = True
         if self.changes is None:
             from raft.fsm.changes import Changes
 
@@ -334,7 +347,7 @@ class Node:
                 while ticks_diff(ticks_ms(), begun) < pause_ms:
                     if ticks_diff(ticks_ms(), self.now) >= AWAKE_MS:
                         self._awake = 0
-                    if self.idle and not self._is_awaited():
+                    if self.idle:
                         next(self.idle)
                     await sleep_ms(0 if self._awake else min(pause_ms, LATE_MS))
                     self._awake -= self._awake > 0
@@ -350,7 +363,7 @@ class Node:
                 self._pass_tick()
                 self._is_amid = False
 
-    def _is_awaited(self):
+    def is_awaited(self):
         """Whether a command or a read waits here for what other nodes answer."""
         leading = self.core.leading
         return leading and leading.uncommitted or self.service.has_reads()
@@ -478,6 +491,8 @@ class Node:
                     if len(frame) == EMPTY_BYTES and self.core.hears_again(m):
                         self._answer(frame, m)
                         continue
+                if SMALL_HEAP and m.kind == messages.SNAPSHOT and not self.core.log.coming:
+                    self.make_room()
                 if self.core.step(m) or self.applied < self.core.commit:
                     is_stirred = True
                     if SMALL_HEAP and (self.store.blobs.is_borrowed or self.core.log.chunks):
@@ -620,8 +635,11 @@ class Node:
 
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
-        if SMALL_HEAP and not self.relief:  # else the code stays loaded
-            self.service.make_room(REVIEW_BYTES)
+        # With a relief the code is loaded already.
+        if SMALL_HEAP and not self.relief and not make_room(self, REVIEW_BYTES) and data is None:
+            if self.compaction.writer or self.service.writes:  # these will free their memory
+                self.review_in = DEFER_TICKS
+                return
         try:
             from raft.server.capacity import review
         except MemoryError:

@@ -12,10 +12,11 @@ from host_tools.config.board_settings import MAX_PIN, BoardSettings
 from host_tools.config.cluster import flash_kb_needed
 from host_tools.config.tomlfile import FileError, Table
 from host_tools.folders import BOARDS
+from host_tools.raftlib import interpreter, limits
 
 SMALL_HEAP_KB = 512  # below it a board has no PSRAM (firmware/raft/interpreter.py)
 PSRAM_BYTES = SMALL_HEAP_KB * 1024
-USUAL_HEAP_BYTES = 112_000  # of an ESP32 without PSRAM, if its radio is to work
+USUAL_HEAP_BYTES = interpreter.GROWN_BYTES  # of an ESP32 without PSRAM, if its radio is to work
 HEAP_KEY = "heap_"  # in a board's configuration, followed by the bytes of a larger heap
 ROOM_KEY = "room_"  # likewise, followed by the KB that cluster.toml gives keys and values
 # Types of PSRAM
@@ -54,7 +55,7 @@ USB_CONSOLES = ("esp32s2", "esp32s3")
 FLASH_MB = (4, 8, 16, 32)
 # As far as addresses of 24 bits reach, and the loaders in ROMs know no others
 REACHED_BYTES = 16 << 20
-NODE_STATE_KB = 24  # firmware/raft/node.py, STATE_KB: what a node has unless told otherwise
+NODE_STATE_KB = limits.STATE_KB  # what a node has unless told otherwise
 
 # ESP-IDF's partition tables (gen_esp32part.py, esp_flash_partitions.h)
 FIRST_PARTITION = 0x9000  # behind the boot loader and the table itself

@@ -120,8 +120,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     if member.is_client:
         return config
     if "small_heap" in config["board"]:
-        plan = built(config).budget
-        config |= {"room_kb": plan.room_kb, "flash_kb": plan.flash_kb}
+        config |= built(config).budget.config()
     elif kind.state_kb != NODE_STATE_KB:
         config["state_kb"] = kind.state_kb
     return config

@@ -1,32 +1,51 @@
-"""Estimates what the node and an app take of the heap of a board without PSRAM."""
+"""The memory plan of a board without PSRAM: what node, app, keys and values get of its heap.
+
+A `Budget` is computed once for each build, from the linked firmware, the app's files and the
+board's heap. The node's configuration, the verdict of `deploy` and the table of `deploy --check`
+come from it. The bounds that the node keeps to are in firmware/raft/limits.py.
+"""
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from host_tools.config import boards
+from host_tools.raftlib import CLIENT, interpreter, limits
 from host_tools.toolchain import linker, tls
 from host_tools.toolchain.bytecode import Module
 
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
 FUNCTION = 32  # beside its code
-REST = 18_100  # of the node: neither code nor keys and values
+REST = 18_100  # of the firmware: neither code nor keys and values
+NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
-ROAMING = 2_000  # more reserve with `link = "both"`: its code for outages, less forgotten clients
 MODULE = 100  # of an app, beside its file and its functions
 NAME = 8  # of an app, beside its text: its place among globals or attributes
 # MicroPython adds a table when it has so many names outside its ROM (seen on real firmware).
 TABLES = {620: 5_000, 1270: 10_000}
 PASSING_NAMES = 100  # of the firmware's parts that are loaded for a moment; names are never freed
-RESERVE = 12_100  # for many clients at once, for code that is loaded on demand, and for garbage
-LEAST_RESERVE = 10_240  # with less, garbage alone makes the heap grow (raft/interpreter.py)
-# With less free heap than this, a node needs all of it for the code that it loads after a crash, or
-# while it is overfull. It then gets the least room.
-TIGHT = 17_000
 IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (firmware/README.md)
+
+# The reserve is for what comes and goes: clients, code that is loaded on demand, and garbage.
+SESSION = 48
+RESERVE = (
+    2 * limits.SMALL_SESSIONS * SESSION
+    + limits.SMALL_CHANNELS * limits.CHANNEL_BYTES
+    + limits.REVIEW_BYTES  # the largest of that code, and the holes between objects
+)
+LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
+NODE_RESERVE = RESERVE - 2_000  # the least of a node, which then forgets some clients' channels
+ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
+COUNTING = 1_600  # more with locks or counters, for their code
+
+# Of the reserve, the heap holds this much before keys and values get more than the least room.
+# The rest is borrowed from the radio (firmware/board/heap_loan.py).
+OWN_RESERVE = 6_900
+MAX_LOAN = 11_264
+
 FLASH_KB = 32  # a node takes less if its partition can't hold that
-LEAST_ROOM_KB, USUAL_ROOM_KB = 2, 8  # for keys and values
+LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
 
 MORE_MEMORY = (
     "use a board with PSRAM, such as the kind esp32_psram (boards/README.md), or run the app on a "
@@ -43,7 +62,8 @@ class Budget:
     """In bytes. node: its code and its objects. modules: of the app, by their files.
 
     uses_tls: signs that the app does, which takes memory outside of this heap (tls.py).
-    roaming: ROAMING, or 0. chosen_kb: the room that cluster.toml asks for, or 0.
+    roaming, counting: ROAMING and COUNTING, or 0. heap: without the loan. chosen_kb: the room that
+    cluster.toml asks for, or 0. max_loan: 0 on a client board, whose app may need ESP-IDF's memory.
     """
 
     node: int
@@ -52,10 +72,12 @@ class Budget:
     heap: int = HEAP
     uses_tls: tuple[str, ...] = ()
     chosen_kb: int = 0
+    counting: int = 0
+    max_loan: int = MAX_LOAN
 
     @property
     def free(self) -> int:
-        """For keys and values, and the reserve."""
+        """For keys and values, and the reserve, without the loan."""
         return self.heap - self.node - sum(self.modules.values())
 
     @property
@@ -65,8 +87,8 @@ class Budget:
         They get at most half of what the heap has beyond an ESP32's, since a snapshot keeps old
         values while new ones arrive; and no more than every kind's flash log holds.
         """
-        most = min(USUAL_ROOM_KB + max(0, self.heap - HEAP) // 2048, boards.NODE_STATE_KB)
-        left = self.free - self.full_reserve if self.free >= TIGHT else 0
+        most = min(USUAL_ROOM_KB + max(0, self.heap - HEAP) // 2048, limits.STATE_KB)
+        left = self.free - self.roaming - (OWN_RESERVE if self.max_loan else RESERVE)
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
 
     @property
@@ -77,19 +99,37 @@ class Budget:
     @property
     def full_reserve(self) -> int:
         """Enough for many clients at once."""
-        return RESERVE + self.roaming
+        return RESERVE + self.roaming + self.counting
+
+    @property
+    def loan(self) -> int:
+        """By which the heap is made larger, at the cost of the radio's buffers."""
+        lacking = max(0, self.full_reserve + 1024 * self.room_kb - self.free)
+        return min(lacking - lacking % 1024, self.max_loan)
 
     @property
     def reserve(self) -> int:
-        return self.free - 1024 * self.room_kb
+        return self.free + self.loan - 1024 * self.room_kb
+
+    @property
+    def is_tight(self) -> bool:
+        """Whether even the largest loan leaves less than the full reserve."""
+        return self.free + self.max_loan - 1024 * self.room_kb < self.full_reserve
 
     @property
     def missing(self) -> int:
         """0 if it fits."""
-        return max(0, LEAST_RESERVE + self.roaming - self.reserve)
+        least = NODE_RESERVE if self.max_loan else LEAST_RESERVE
+        return max(0, least + self.roaming + self.counting - self.reserve)
+
+    def config(self) -> dict[str, int]:
+        """The plan's keys in the node's configuration."""
+        keys = {"room_kb": self.room_kb, "flash_kb": self.flash_kb}
+        return keys | ({"heap_loan": self.loan} if self.loan else {})
 
     def rows(self) -> list[tuple[str, int]]:
-        """What takes how much, largest modules first. Beside `missing` it adds up to `heap`."""
+        """What takes how much, largest modules first. Beside `missing` it adds up to `heap` and
+        `loan`."""
         modules = sorted(self.modules.items(), key=lambda item: -item[1])
         keys = "keys and values", 1024 * self.room_kb
         return [("node", self.node), *modules, keys, ("reserve", self.reserve + self.missing)]
@@ -99,7 +139,7 @@ class Budget:
         figures = ", ".join(f"{name} {size:,}" for name, size in self.rows())
         return (
             f"the app is too large: {self.missing:,} bytes of memory are missing in a heap of "
-            f"{self.heap:,} ({figures}): {self.ways_out}"
+            f"{self.heap + self.loan:,} ({figures}): {self.ways_out}"
         )
 
     @property
@@ -108,14 +148,19 @@ class Budget:
 
 
 def estimate(
-    firmware: Iterable[bytes], asks: bool, modules: Iterable[bytes], board: Collection[str] = ()
+    firmware: Iterable[bytes],
+    asks: bool,
+    modules: Iterable[bytes],
+    board: Collection[str] = (),
+    counts: bool = False,
 ) -> Budget:
     """firmware, modules: the files of the node and of the app that stay loaded.
 
-    asks: whether the app asks the cluster. board: the keys of its configuration. What the app
-    allocates when it runs isn't known here.
+    asks: whether the app asks the cluster. board: the keys of its configuration. counts: whether it
+    uses locks or counters. What the app allocates when it runs isn't known here.
     """
-    node = REST + asks * ASKING + ("espnow" in board) * ESPNOW
+    is_node = CLIENT not in board
+    node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
     known = set[str | int](linker.firmware_names())
     for data in firmware:
         module = Module(data)
@@ -137,7 +182,10 @@ def estimate(
         sizes["table of names"] = tables
     roams = "espnow" in board and "offline" not in board
     heap, chosen_kb = boards.heap_bytes(board), boards.chosen_room_kb(board)
-    return Budget(node, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb)
+    return Budget(
+        node, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
+        is_node * counts * COUNTING, is_node * MAX_LOAN,
+    )  # fmt: skip
 
 
 def _code_bytes(data: bytes, module: Module, known: Collection[str | int]) -> int:

@@ -20,6 +20,7 @@ from host_tools.toolchain.imports import Importer
 from host_tools.toolchain.symbols import Symbols
 
 PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the user
+COUNTING_PARTS = {"lock", "exclusive", "counter"}  # of the API
 
 
 @dataclass(frozen=True)
@@ -98,7 +99,8 @@ def _build(name: str, board: frozenset[str], *places: object) -> Built:
     computes_names = features.computes_names(app.usage)
     used = features.of(app.usage, app.firmware, everything=computes_names)
     built = _with_firmware(app, used, board)
-    if "small_heap" not in board or built.budget.reserve >= built.budget.full_reserve:
+    has_room = built.budget.room_kb > budget.LEAST_ROOM_KB + 1 or built.budget.chosen_kb
+    if "small_heap" not in board or has_room and not built.budget.is_tight:
         return built
     return _squeezed(built, app, board)
 
@@ -110,13 +112,14 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
         used.asks,
         [app.files[path] for path in app.loaded],
         board,
+        bool(COUNTING_PARTS & set(used.parts)),
     )
     files = {**node.files, **app.files}
     return Built(files, node.symbols, estimated, app.entry, app.missing, app.notes)
 
 
 def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:
-    """The same for an app that leaves the node less than its reserve, if anything helps."""
+    """The same for an app that leaves the node little room or reserve, if anything helps."""
     used = features.of(app.usage, app.firmware, everything=False)
     if features.computes_names(app.usage):
         note = "to save memory, `getattr` finds only those methods of the node that the app names"

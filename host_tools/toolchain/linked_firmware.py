@@ -45,7 +45,6 @@ READABLE = (
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.feed", "raft.fsm.changes"
-LOCKS = "raft.fsm.counters"  # budget.RESERVE covers it, except beside the code of outputs
 WORKER = "raft.worker"
 # What a client board loads when it has a cache, or raftctl speaks to it
 CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.agent"
@@ -191,7 +190,6 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     used = features or Features()
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
-    loaded += [LOCKS] if "output" in used.parts and CLIENT not in board else []
     loaded += [WORKER] if "in_thread" in used.attributes else []
     loaded += CLIENT_LAZY if CLIENT in board else ()
     paths = tuple(path for path in dict.fromkeys(map(_file, loaded)) if path in files)

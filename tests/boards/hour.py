@@ -25,13 +25,15 @@ from host_tools.config.model import BOTH, WIFI
 from host_tools.ops import cable
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
+from tests.apps import umqtt
+from tests.apps.broker import Broker
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.fill import PROGRAMS
 from tests.boards.radio import boards_of
 from tests.boards.station import AccessPoint
 from tests.boards.watched import Watched
-from tests.boards.world import HEAP, SCARCE_HEAP, World
+from tests.boards.world import BLOCKING, HEAP, SCARCE_HEAP, World
 from tests.cluster.scenario import HEAL_MS, Checker, Counter, Faults
 from tests.support.dice import Dice
 from tests.support.options import at_least_1, write_figures
@@ -58,14 +60,20 @@ class Hour:
 
     def __init__(self, folder: Path, options: argparse.Namespace) -> None:
         app = deployed.settings_of(options.app) if options.app else {}
+        self._broker, libraries = None, {}
+        if "broker" in app:
+            self._broker, libraries = Broker(folder), umqtt.files()
+            app["port"] = self._broker.port
         cluster = deployed.cluster(folder, options.nodes, app, options.link)
         cluster = replace(cluster, room_kb=options.room_kb)
         symbols = cable.built(deployed.config(cluster, 1)).symbols
         heap = SCARCE_HEAP if options.scarce else HEAP
         self.world = world = World(options.seed)
+        if self._broker:
+            world.program = BLOCKING
         checker = Checker()
         self._router = AccessPoint(6)
-        boards = boards_of(world, cluster, heap, self._router)
+        boards = boards_of(world, cluster, heap, self._router, libraries)
         self.boards = [Watched(board, symbols, checker) for board in boards]
         if options.link == BOTH:
             world.timeline.at(ROUTER_MS // 2, self._switch_router)
@@ -89,6 +97,8 @@ class Hour:
     def run(self, ms: int) -> None:
         """So long, and until all is well again; or until a board fails."""
         timeline = self.world.timeline
+        if self._broker:
+            self._broker.switch_on()
         for watched in self.boards:
             watched.board.power_on()
         timeline.at(START_MS, self._begin)
@@ -115,6 +125,8 @@ class Hour:
         for watched in self.boards:
             if watched.board.is_on:
                 watched.board.power_off()
+        if self._broker:
+            self._broker.switch_off()
 
     def look(self) -> None:
         for watched in self.boards:
@@ -190,7 +202,8 @@ class Hour:
                 self._count_up(counter, client)
                 callers.sleep(max(1, due - self.world.timeline.now))
 
-    def _count_up(self, counter: Counter, client: Client) -> None:
+    def _count_up(self, counter: Counter, client: Client) -> bool:
+        """Returns whether the store was too full for it."""
         try:
             if not client.cas(counter.key, *counter.attempt()):
                 counter.check_mismatch(client.get(counter.key))
@@ -200,6 +213,8 @@ class Hour:
             self.refused += 1
             if is_full(e):
                 counter.withdraw()
+                return True
+        return False
 
     def _burst(self) -> None:
         if not self._is_over:
@@ -231,7 +246,8 @@ class Hour:
         while counter.is_unknown():
             if self.world.timeline.now > end:
                 raise ClusterError("no write is acknowledged after the last fault")
-            self._count_up(counter, client)
+            if self._count_up(counter, client):
+                counter.settle(client.get(counter.key))
 
     def _find(self, counter: Counter, client: Client, node: int, end: int) -> None:
         found = None

@@ -91,9 +91,12 @@ class RadioBoard(Board):
         self.look()
 
 
-def boards_of(world, described, heap, router=None):
-    """The deployed boards of a cluster; with a radio if its link needs one. heap: such as 197k."""
-    flashes = {node: deployed.flash(described, node) for node in described.nodes}
+def boards_of(world, described, heap, router=None, more=deployed.NOTHING):
+    """The deployed boards of a cluster; with a radio if its link needs one. heap: such as 197k.
+
+    more: files that each board has besides.
+    """
+    flashes = {node: deployed.flash(described, node, more) for node in described.nodes}
     if described.link == WIFI:
         return [Board(world, node, flash, heap) for node, flash in flashes.items()]
     world.program = ON_AIR

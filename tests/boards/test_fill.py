@@ -8,7 +8,7 @@ from host_tools.config import cluster
 from host_tools.config.model import BOTH
 from host_tools.ops import cable
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
+from host_tools.toolchain import budget, building
 from tests.benchmarks import heap
 from tests.boards import deployed
 from tests.boards.fill import NODES, OWN, PROGRAMS, filled
@@ -27,9 +27,10 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     found = filled(app)  # fails if a board has no memory left, or its heap grows a second time
 
     assert found.idle < found.full <= found.most
+    assert 112_000 + 6000 < found.all <= 112_100 + budget.MAX_LOAN, "it borrows from its radio"
 
 
-@pytest.mark.parametrize("app, room_kb", [("lock", 2), ("everything", 5)])
+@pytest.mark.parametrize("app, room_kb", [("lock", 7), ("everything", 6)])
 def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path, monkeypatch):
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))
@@ -45,7 +46,7 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
         chosen = cluster.parse(described.path, text.replace("[cluster]\n", f"[cluster]\n{line}\n"))
         return deployed.config(replace(chosen, app=described.app), 1)
 
-    assert config("")["room_kb"] == 6
+    assert config("")["room_kb"] == 7
     assert config("room_kb = 8")["room_kb"] == 8
     assert not cable.too_large(config("room_kb = 8"))
-    assert "lower `room_kb`" in cable.too_large(config("room_kb = 12"))
+    assert "lower `room_kb`" in cable.too_large(config("room_kb = 16"))

@@ -10,10 +10,9 @@ from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.watched import Watched
-from tests.boards.world import IN_WORLD
+from tests.boards.world import IN_WORLD, SCARCE_HEAP
 from tests.cluster.scenario import Checker
 
-HEAP = "205k"  # the 112,000 bytes of SCARCE_HEAP, and what fragmented.py takes itself
 KEYS = [b"settings/%02d" % number + b"k" * 53 for number in range(24)]
 RING_BYTES = 256 * 1024
 
@@ -24,7 +23,7 @@ def value(number):
 
 class Fragmented(Greenhouse):
     def __init__(self, folder):
-        super().__init__(folder, 3, {}, HEAP, program=IN_WORLD.with_name("fragmented.py"))
+        super().__init__(folder, 3, {}, SCARCE_HEAP, program=IN_WORLD.with_name("fragmented.py"))
         symbols, checker = cable.built(deployed.config(self.described, 1)).symbols, Checker()
         self.watched = {board.id: Watched(board, symbols, checker) for board in self.boards}
         self.values = {}

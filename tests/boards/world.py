@@ -38,7 +38,7 @@ NOTHING = bytes(4)
 
 # The same with 112,000 bytes for the board, as many as its heap has that has grown once. That would
 # grow again, and take what the radio needs: here who wants more, in one piece, finds no memory.
-SCARCE_HEAP = "202k"
+SCARCE_HEAP = "214k"
 
 RESET_MS = 1000  # until a board goes on that has reset itself
 PATIENCE_S = 60.0  # for a board that computes

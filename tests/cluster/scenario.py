@@ -160,6 +160,13 @@ class Counter:
         if not self._is_retry:
             self._attempted = self.acknowledged
 
+    def settle(self, found):
+        """No attempt is under way any more, and the key has that value."""
+        if found == self._value_of(self._attempted):
+            self.acknowledge()
+        self._attempted = self.acknowledged
+        self.check_copy("that leads", found)
+
     def acknowledge(self):
         self.acknowledged = self._attempted
 

@@ -70,7 +70,7 @@ class GateWithoutWindows(Gate):
     """Of clients, what was received before is received again."""
 
     def hear(self, frame: bytes, now: int = 0) -> Any:
-        for channel in self._channels.values():
+        for channel in self.channels.values():
             channel._last = channel._seen = 0
         return super().hear(frame, now)
 

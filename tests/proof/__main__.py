@@ -1,6 +1,6 @@
 """All that is claimed and takes too long for `make test-all`, one part after the other.
 
-    python -m tests.proof                   everything; in about 45 minutes on two cores
+    python -m tests.proof                   everything; `memory` takes hours, the rest 45 minutes
     python -m tests.proof model lab         some parts
     python -m tests.proof --list            which there are
 

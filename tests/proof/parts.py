@@ -55,4 +55,9 @@ PARTS = (
         "a leader is replaced as fast as in the paper",
         "tests.elections --trials 1000",
     ),
+    Part(
+        "memory",
+        "every shipped app lives for hours in a heap that can't grow, with a full store",
+        "tests.boards.hours",
+    ),
 )

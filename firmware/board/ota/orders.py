@@ -8,8 +8,7 @@ import machine
 from board.halt import OUT_OF_TURN, restart
 from board.safe_mode import UPDATING
 from raft.interpreter import free_heap, unload
-
-UPDATE_BYTES = 18000  # of heap: what an update takes while it is loaded, and the node meanwhile
+from raft.limits import UPDATE_BYTES
 
 
 def answer(tasks, order):

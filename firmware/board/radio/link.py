@@ -11,6 +11,7 @@ from binascii import crc32
 from board.radio.espnow import EVERYBODY, EspNow
 from board.tasks import STEP_MS
 from raft.interpreter import sleep_ms, ticks_diff, unload
+from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
 from raft.wire.messages import CHANNEL, HELLO, heads_of
 from raft.wire.udp import Endpoint
@@ -71,6 +72,7 @@ class Link(Endpoint):
     def roam(self):
         if not self.roaming:
             self._node.gate.forget_all()  # for the heap
+            self._node.make_room(REVIEW_BYTES)
             from board.radio.roaming import Roaming
 
             self.roaming = Roaming(self._node, self, self._wifi)  # type: ignore[assignment]

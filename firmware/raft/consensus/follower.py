@@ -164,6 +164,7 @@ class Following(Voting):
             return
         if log.installed:
             return  # first that one has to be durable
+        log.offered = m.index
         coming = self._coming_of(m)
         if coming and m.offset == coming.next:
             if not self._can_take(m):
@@ -201,6 +202,17 @@ class Following(Voting):
             self.members_index = 0  # what was behind is gone; see `_take_members`
         self._know_commit(max(m.index, self.commit))
         self._accept(m, m.index)
+
+    def lose_uncommitted(self) -> None:
+        """The store has dropped the entries behind the commit index, and is in doubt about them.
+
+        As after damage to the flash, the node has no vote until it has caught up (write_out.py).
+        """
+        self.doubt = self._saved_doubt = self.log.store.doubt
+        self._doubt_number = self._draw(1, MAX_NUMBER)
+        self.log.clear(self.log.snapshot())
+        self.members_index = 0
+        self._take_members()
 
     def _tell_held(self, m, held: int) -> None:
         reply = self.new(self.after, SNAPSHOT_REPLY, m.src)

@@ -9,7 +9,8 @@
 A rejection leads back to PROBE, an acceptance to REPLICATE.
 """
 
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP
+from raft.interpreter import HAS_PSRAM
+from raft.limits import WINDOW_BYTES
 from raft.wire.messages import MAX_NUMBER
 
 PROBE = 0
@@ -18,12 +19,8 @@ SNAPSHOT = 2
 STATES = ("probe", "replicate", "snapshot")
 
 # Appends with entries that may wait for their answers: as many as fit into the receiver's
-# buffer (messages.BUFFER_BYTES). An ESP32's socket would keep six datagrams.
+# buffer (limits.py). An ESP32's socket would keep six datagrams.
 MAX_IN_FLIGHT = 2
-# Of a snapshot: three pieces (messages.MAX_PIECE) fit into that buffer too. But each takes as much
-# of the receiver's heap until it is written.
-SMALL_WINDOW_BYTES = 512
-WINDOW_BYTES = SMALL_WINDOW_BYTES if SMALL_HEAP else 1536
 
 
 class Progress:

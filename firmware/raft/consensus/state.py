@@ -5,6 +5,7 @@ and leading (leader.py).
 """
 
 from raft.interpreter import SMALL_HEAP
+from raft.limits import UNCOMMITTED_BYTES
 from raft.members import Members
 from raft.wire.messages import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
 
@@ -18,8 +19,6 @@ NOBODY = 0  # no vote in this term; no leader known
 
 HEARTBEAT_MS = 50
 ELECTION_MS = (150, 300)
-SMALL_UNCOMMITTED_BYTES = 2048  # of data proposed and not yet committed
-UNCOMMITTED_BYTES = SMALL_UNCOMMITTED_BYTES if SMALL_HEAP else 8192
 
 # What an entry counts in a datagram beside its data. In a board's heap there are 100 bytes around
 # each, and a follower takes in two datagrams of them at a time.

@@ -31,14 +31,13 @@ nodes forget the same sessions at the same index, be their clocks and configurat
 import struct
 
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
+from raft.limits import MAX_SESSIONS, SMALL_SESSIONS
 
 STAMP_BYTES = 4
 HEADER_BYTES = 8  # of what a client sends, before the machine's part
 SESSION_S = 3600  # how long a session lives that isn't used
-MAX_SESSIONS = 128  # the one unused longest makes room for a new one
 MAX_OWN_SESSIONS = 32  # of a credential but the owner's, whose own makes room then
 RETRIES_S = 10  # at least, for copies of a command may be under way so long
-SMALL_SESSIONS = 18
 # Then a new one ends the oldest early
 MANY_SESSIONS = SMALL_SESSIONS if SMALL_HEAP else MAX_SESSIONS + 1
 MAX_RESULT = 16  # bytes of what a state machine's `apply` returns

@@ -3,12 +3,18 @@
 A node with a small heap does without this module: its own bounds are the lowest there are.
 """
 
-from raft.consensus.progress import SMALL_WINDOW_BYTES, WINDOW_BYTES
-from raft.consensus.state import SMALL_UNCOMMITTED_BYTES, UNCOMMITTED_BYTES
 from raft.fsm.expiry import growth
 from raft.fsm.machines import EXPIRING, NO_NAME
-from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, SMALL_SESSIONS, STAMP_BYTES
+from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, STAMP_BYTES
 from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES, SLACK_BYTES
+from raft.limits import (
+    SMALL_SESSIONS,
+    SMALL_UNCOMMITTED,
+    SMALL_UNCOMMITTED_BYTES,
+    SMALL_WINDOW_BYTES,
+    UNCOMMITTED_BYTES,
+    WINDOW_BYTES,
+)
 from raft.refusals import Busy
 from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
 from raft.wire.messages import COMMAND, MAX_DATA
@@ -16,7 +22,6 @@ from raft.wire.messages import COMMAND, MAX_DATA
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES
 MOST_GROWTH = MAX_DATA + KEY_RAM_BYTES + NUMBERS_BYTES  # by one command
 MAX_UNAPPLIED = 256  # entries that are looked through for what they will add
-SMALL_UNCOMMITTED = 6  # entries; a follower has them in its heap
 BESIDE_KEYS = 6 * 1024  # most of a snapshot that is sessions and members
 OVERSIZE_BYTES = 32 * 1024  # by which a snapshot may exceed twice a member's room
 

@@ -10,10 +10,10 @@ from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S
 from raft.interpreter import SMALL_HEAP, unload
 from raft.kv import DELETE
+from raft.limits import EXPIRY_BATCH
 from raft.refusals import Refused
 from raft.wire.messages import COMMAND
 
-BATCH = 4 if SMALL_HEAP else 64  # deletions that are proposed at a time
 IDLE_TICKS = 300  # without a deadline; then a small heap gets its memory back
 
 _REMOVAL = BY_LEADER + EXPIRING + bytes((0, 0, 0, 0, DELETE))
@@ -40,7 +40,7 @@ def reap(node) -> None:
 
 
 def _propose(core, expiry, now: int, is_checkpoint: bool) -> None:
-    left = BATCH
+    left = EXPIRY_BATCH
     for head in expiry.deadlines:
         # A checkpoint is the deletion of a key that isn't due: it only advances the time.
         if is_checkpoint or expiry.is_due(head, now):

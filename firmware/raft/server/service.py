@@ -1,30 +1,20 @@
 """What a node does for clients: their commands, reads and questions after its state."""
 
-import gc
 import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
-from raft.interpreter import (
-    HAS_PSRAM,
-    SMALL_HEAP,
-    WAKES_LATE,
-    forget,
-    free_heap,
-    ticks_diff,
-    unload,
-)
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, WAKES_LATE, ticks_diff, unload
 from raft.kv import GET, MAX_KEY
+from raft.limits import CLIENT_CODE_BYTES, MAX_WAITING, MAX_WAITING_BYTES
 from raft.refusals import Full
+from raft.server.memory import make_room
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 
-MAX_WAITING = 6 if SMALL_HEAP else 128  # commands, and reads, that may wait at one time
-MAX_WAITING_BYTES = 2048 if SMALL_HEAP else 8192  # of such commands and queries
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
-CODE_BYTES = 4500  # of heap, to load what a status or a watch needs
 POLLED_MS = 15000  # after a status: for so long its code stays in a small heap
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
 UPDATE = b"\6"  # how an order begins that isn't for admin.py
@@ -68,7 +58,7 @@ class Service:
         self._has_begun = False  # to change anything for the present request
         self.watching = None  # nobody has asked yet
         # When the latest status left (ticks), then the numbers of the requests answered last
-        self._told: tuple[int, ...] = (0,)
+        self.told: tuple[int, ...] = (0,)
 
     def receive(self, most):
         """Take in up to `most` waiting requests, or as many as BURST_MS are enough for."""
@@ -87,7 +77,7 @@ class Service:
                     raise
                 self.dropped += 1
                 if SMALL_HEAP:
-                    self.make_room(messages.MAX_NUMBER)  # evict all that clients have loaded
+                    make_room(node, messages.MAX_NUMBER)  # evict all that clients have loaded
 
     def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
@@ -143,39 +133,24 @@ class Service:
 
     def _tell(self, client, kind):
         # Both sockets fill up while a status is computed, also with copies of its request.
-        node, told = self.node, self._told
+        node, told = self.node, self.told
         recent = told[1:4] if ticks_diff(node.now, told[0]) < COPY_MS else ()
         if client[1] in recent:
             return
-        if SMALL_HEAP and not told[1:] and not self.make_room(CODE_BYTES):
+        if SMALL_HEAP and not told[1:] and not make_room(node, CLIENT_CODE_BYTES):
             return self.reply(client, messages.BUSY)
         from raft.server import status
 
         self.reply(client, messages.OK, status.result_for(node, kind))
         node.pass_time()
-        self._told = (node.now, client[1]) + recent
-
-    def make_room(self, size: int) -> bool:
-        """Free `size` bytes of heap, by evicting clients' code and channels; whether they are free.
-
-        Asked before code is loaded: an ESP32 raises no MemoryError, but takes its radio's memory.
-        """
-        if free_heap() < size:
-            gc.collect()
-        if free_heap() < size:
-            self._told, self.watching = (0,), None  # the clients ask again
-            forget("raft.server", "status")
-            forget("raft.server", "watchers")
-            self._gate.forget_all()
-            gc.collect()
-        return free_heap() >= size
+        self.told = (node.now, client[1]) + recent
 
     def rest(self):
         """Unload the code of the status when nobody polls any more: an import takes 300 reads."""
         if SMALL_HEAP:
-            told = self._told
+            told = self.told
             if told[1:] and ticks_diff(self.node.now, told[0]) > POLLED_MS:
-                self._told = (0,)
+                self.told = (0,)
                 unload("raft.server", "status")
 
     def applied(self, index, term, result):
@@ -396,11 +371,11 @@ class Service:
 
     def _watch(self, client, question):
         if self.watching is None:
-            if SMALL_HEAP and not self.make_room(CODE_BYTES):
+            if SMALL_HEAP and not make_room(self.node, CLIENT_CODE_BYTES):
                 return self.reply(client, messages.BUSY)
             from raft.server.watchers import Watching
 
-            self.node.keep_changes()
+            self.node.keep_changes(False)
             self.watching = Watching(self.node, self.reply)
         self._has_begun = True
         self.watching.ask(client, question)

@@ -24,13 +24,13 @@ import struct
 
 from raft.blobs import size_of
 from raft.fsm.machines import NO_NAME
-from raft.interpreter import SMALL_HEAP, ticks_diff
+from raft.interpreter import ticks_diff
 from raft.kv import GET
+from raft.limits import MAX_WATCHERS
 from raft.wire import messages
 from raft.wire.access import OWNER
 
 WATCH_MS = 1000
-MAX_WATCHERS = 4 if SMALL_HEAP else 16  # then the one that has waited longest makes room
 MAX_OWN_WATCHERS = MAX_WATCHERS // 2  # of a credential but the owner's, whose own makes room then
 DEAF_MS = 2000  # without a word of a leader's: then others know more
 MAX_ANSWER = 1200  # bytes; a change has up to 1,096

@@ -11,7 +11,7 @@ from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
 from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
 from raft.storage.store import MIN_PIECE_BYTES, RESERVE
-from raft.wire.messages import MAX_NUMBER
+from raft.wire.messages import MAX_NUMBER, MAX_PIECE
 
 # Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a
 # snapshot has all values as they were, and a small heap no room for many that are others by now.
@@ -50,15 +50,17 @@ class Compaction:
     restored: whether the machine has the state of the store's snapshot, or a later one.
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
     most_entries: behind the snapshot, unless they take less than LOG_RATIO times its bytes.
+    make_room: None, or called before the code for a snapshot is loaded.
     """
 
     most_entries = MAX_NUMBER
+    make_room = None
 
     def __init__(self, store, core, machine):
         self._store = store
         self._core = core
         self._machine = machine
-        self._writer = None  # of the snapshot that is being written (write_out.py)
+        self.writer = None  # of the snapshot that is being written (write_out.py)
         self._written = store.bytes  # when the last slice was
         self._restoring = None  # the snapshot that is being read back
         self._pieces = None  # what does that (read_back.py)
@@ -86,11 +88,15 @@ class Compaction:
             return True
         used = store.used_sectors()
         if used >= store.sectors - RESERVE - self._sectors - self._sectors // 2 - 1:
-            return True
+            # A small heap's long values fill much of the ring: a second try may not fit into it.
+            return not (SMALL_HEAP and self._core.log.coming and store.has_room(MAX_PIECE))
         share, of = FULL_SHARE
         snapshot = store.snapshot
         is_long = store.last - snapshot.index >= self.most_entries
         is_long = is_long and used * SECTOR_BYTES >= LOG_RATIO * snapshot.size
+        if SMALL_HEAP:  # likewise: leave room for a snapshot that is broken off, and two more
+            size = snapshot.size // _SECTOR_DATA_BYTES + 2
+            is_long = is_long or used >= max(2 * size, store.sectors - RESERVE - 3 * size)
         return (is_long or used >= store.sectors * share // of) and not self._is_moving()
 
     def _is_moving(self):
@@ -106,8 +112,15 @@ class Compaction:
             # A long log is being applied: one after the other would leave most of it where it is,
             # and each begins a sector, until none is left.
             return False
+        log = self._core.log
+        if applied > store.snapshot.index:
+            return True
+        if log.offered > log.last > applied:  # see `Writer._end`
+            return not store.has_room(MAX_PIECE)
+        if SMALL_HEAP and applied < log.last:
+            return False  # it would take the room that a leader's snapshot may need
         # What isn't committed may keep more of the ring in use than the snapshot itself does.
-        return applied > store.snapshot.index or store.floor == store.snapshot.first
+        return store.floor == store.snapshot.first
 
     # Writing
 
@@ -117,16 +130,16 @@ class Compaction:
         applied: the index up to which the machine's state goes.
         """
         store = self._store
-        if self._writer is None and not self.is_due() or not store.can_end_snapshot():
+        if self.writer is None and not self.is_due() or not store.can_end_snapshot():
             return False
-        writer = self._writer or self._begin(applied)
+        writer = self.writer or self._begin(applied)
         # Another one, from the leader, may have taken its place.
         has_written = writer is not None and store.coming is writer.coming
         if has_written and not writer.write_slice():
-            self._writer = writer
+            self.writer = writer
             store.snapshot_sectors = max(1, self._sectors - store.coming.next // _SECTOR_DATA_BYTES)
         elif writer:
-            self._writer = None
+            self.writer = None
             store.snapshot_sectors = self._sectors
         if has_written:
             self._written = store.bytes
@@ -140,11 +153,13 @@ class Compaction:
         members = core.members_at(applied)
         if members is None:
             return None  # later ones are committed: soon they will be applied
+        if self.make_room:
+            self.make_room()
         from raft.storage.write_out import Writer
 
         forget("raft.storage", "write_out")
         core.log.coming = None
-        return Writer(self._store, self._machine, applied, core.log.term(applied), members)
+        return Writer(core, self._machine, applied, members)
 
     def keep_pace(self, applied):
         """After entries were written: as much of the snapshot as goes with them."""

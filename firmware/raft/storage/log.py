@@ -10,11 +10,11 @@ import struct
 
 from raft.blobs import SHORT_COMMAND, size_of
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
+from raft.limits import CACHED_BYTES, SMALL_ENTRIES_BYTES
 from raft.storage.ring import Compacted, Snapshot
 from raft.storage.sector import record_bytes
-from raft.wire.messages import COMMAND, SMALL_ENTRIES_BYTES
+from raft.wire.messages import COMMAND
 
-RAM_BYTES = 512 if SMALL_HEAP else 2048
 FEW = 8  # entries that are read from flash where it isn't worth more
 ENTRY_RAM_BYTES = 64  # what an entry costs in RAM beside its data: tuple, bytes object, slot
 
@@ -26,9 +26,12 @@ class Log:
     durable yet: (Snapshot, offset, data). installed: the one that is whole by that, or None;
     keeps: whether the log goes on behind it.
     ram_bytes: how much of the newest durable entries is kept in RAM, data and overhead.
+    offered: the index of the latest snapshot that a leader has offered, which is committed.
     """
 
-    def __init__(self, store, ram_bytes=RAM_BYTES):
+    offered = 0
+
+    def __init__(self, store, ram_bytes=CACHED_BYTES):
         self.store = store
         self.last = store.last
         self.last_term = store.last_term
@@ -214,9 +217,11 @@ class Log:
         self.coming = None
         self.keeps = snapshot.index <= self.durable and self.matches(snapshot.index, snapshot.term)
         self.installed = snapshot
-        if self.keeps:
-            return
-        # Entries that conflict with it, or end before it, go on with nothing.
+        if not self.keeps:  # entries that conflict with it, or end before it, go on with nothing
+            self.clear(snapshot)
+
+    def clear(self, snapshot) -> None:
+        """The log has no entries, and goes on behind that snapshot."""
         self._entries.clear()
         self._used = 0
         self.last = self.durable = snapshot.index

@@ -115,7 +115,7 @@ class Recovery:
             self._damaged(store.last)
             _begin_anew(store)
         elif store.newest >= 0:
-            store.floor = store.needed_from(self.keeps)
+            store.floor = store.needed_from(store.snapshot, self.keeps)
             is_end = store.snapshot.size and store.snapshot.final == store.newest
             if store.floor != store.safe or is_end:
                 store.end = SECTOR_BYTES  # the next sector's header has to say so

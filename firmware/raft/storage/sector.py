@@ -39,15 +39,15 @@ kind 2 the entries behind the snapshot go on from it, with one of kind 3 the log
 import struct
 from binascii import crc32
 
-from raft.interpreter import IS_CPYTHON, SMALL_HEAP
+from raft.interpreter import IS_CPYTHON
+from raft.limits import FLASH_BUFFER_BYTES
 
 SECTOR_BYTES = 4096
 HEADER_BYTES = 48
 RECORD_BYTES = 16  # a record without its data
 DATA_AT = 12  # in a record
 MAX_RECORD_BYTES = 1220
-# Header and one program, or a piece of a sector: a record at least
-BUFFER_BYTES = 1280 if SMALL_HEAP else 1536
+BUFFER_BYTES = FLASH_BUFFER_BYTES
 
 VERSION = 4
 ENTRY = 1

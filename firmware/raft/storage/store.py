@@ -211,7 +211,7 @@ class Store(Ring):
         self._put(SNAPSHOT, kind, 8, coming.index, coming.term, data)
         self._program()
         self.take_snapshot(self.newest, keeps)
-        self.floor = self.needed_from(keeps)
+        self.floor = self.needed_from(self.snapshot, keeps)
         # The sectors before can go when a header says so.
         self._begin_sector()
         self._put_state()
@@ -241,12 +241,12 @@ class Store(Ring):
         self.base_term = self.last_term = term
         self.configurations.clear()
 
-    def needed_from(self, keeps):
+    def needed_from(self, snapshot, keeps):
         """The sequence of the oldest sector with an entry behind the snapshot, or with it."""
-        sequence = max(self.snapshot.first, self.floor)
+        sequence = max(snapshot.first, self.floor)
         while keeps and sequence > self.floor:
             # What isn't in the log yet when a sector is begun lies there, or in a later one.
-            if self.opens(sequence) and self.reader.next_index()[0] <= self.snapshot.index + 1:
+            if self.opens(sequence) and self.reader.next_index()[0] <= snapshot.index + 1:
                 break
             sequence -= 1
         return sequence

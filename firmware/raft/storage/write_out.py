@@ -7,6 +7,7 @@ import struct
 
 from raft.blobs import size_of
 from raft.storage.sector import DATA_AT, HEADER_BYTES
+from raft.storage.store import RESERVE
 from raft.wire.messages import MAX_PIECE
 
 
@@ -17,18 +18,19 @@ def write_received(store, ready) -> None:
 class Writer:
     """Begins the snapshot of `machine` after the entry `index`. coming: as the store has it.
 
-    members: (index, Members) of the configuration at that entry.
+    members: (index, Members) of the configuration at that entry. core: whose log it is.
     """
 
-    def __init__(self, store, machine, index: int, term: int, members: tuple) -> None:
-        self._store = store
+    def __init__(self, core, machine, index: int, members: tuple) -> None:
+        self._core = core
+        self._store = store = core.log.store
         self._chunks = machine.snapshot()
         data = members[1].data
         self._rest = struct.pack("<HI", 4 + len(data), members[0]) + data  # of the last chunk
         # The blob whose value follows that, how much of it was copied, and where to
         self._blob: bytearray | None = None
         self._copied, self._extents = 0, bytearray()
-        store.begin_snapshot(index, term)
+        store.begin_snapshot(index, core.log.term(index))
         self.coming = store.coming
 
     def write_slice(self) -> bool:
@@ -40,8 +42,27 @@ class Writer:
         size = self._fill(slice)
         store.add_to_snapshot(slice[:size])
         if size < len(slice):
-            store.end_snapshot(True)
+            self._end()
         return size < len(slice)
+
+    def _end(self) -> None:
+        """Keep the entries behind the snapshot, unless they block the ring for good.
+
+        A follower that lags too far can't learn whether its last entries are committed. They then
+        keep all later sectors in use, also those of transfers that were broken off. If that leaves
+        no room for the leader's snapshot, which replaces them, the node gives them up.
+        """
+        store, log = self._store, self._core.log
+        keeps = True
+        if log.offered > log.last == log.durable > self._core.commit == self.coming.index:
+            # The leader's snapshot, and the room that is kept for the next own one
+            needed = 2 * (store.newest - self.coming.first + 2) + RESERVE
+            keeps = store.newest - store.needed_from(self.coming, True) + needed < store.sectors
+        if not keeps:
+            store.append(True, store.term, store.vote, 0, (), max(store.doubt, log.last))
+        store.end_snapshot(keeps)
+        if not keeps:
+            self._core.lose_uncommitted()
 
     def _fill(self, slice: memoryview) -> int:
         """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""

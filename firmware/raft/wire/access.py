@@ -23,7 +23,8 @@ alone; what that is made of names the channel, so that nobody takes somebody els
 
 import struct
 
-from raft.interpreter import SMALL_HEAP, ticks_diff
+from raft.interpreter import ticks_diff
+from raft.limits import MAX_CHANNELS, MAX_CREDENTIALS
 from raft.wire import messages
 from raft.wire.messages import (
     HEADER_BYTES,
@@ -45,11 +46,9 @@ ROLES = ("", "read", "write", "admin")
 OWNER = 0  # the credential of whoever has the cluster's key
 UNKNOWN, TOO_OFTEN = 0, 1  # of a request: why it isn't let in
 EVERYBODY = 0  # a request to all who hear it, which is answered with STALE
-MAX_CHANNELS = 28 if SMALL_HEAP else 64  # that a node remembers
 MAX_OWN_CHANNELS = MAX_CHANNELS // 4  # of them, of one credential but the owner's
 REQUESTS_PER_S = 100  # of one credential but the owner's, and as many at once
 STRANGERS_PER_S = 500  # requests by channels that a node doesn't know that it looks into
-MAX_CREDENTIALS = 4 if SMALL_HEAP else 8  # that a node keeps ready
 
 TRAILER = "<HB8sII"
 TRAILER_BYTES = 19 + TAG_BYTES
@@ -153,7 +152,7 @@ class Gate:
         self._buf = buf
         self._view = memoryview(buf)
         self._credentials = {}  # (key's number, number, role) -> (Credential, Limit)
-        self._channels = {}  # (key's number, number, role, channel) -> _Channel
+        self.channels = {}  # (key's number, number, role, channel) -> _Channel
         self._clock = 0
         self.has_missed = False
 
@@ -182,7 +181,7 @@ class Gate:
             return None
         number, role, challenge, channel, copy = struct.unpack_from(TRAILER, frame, trailer)
         name = (key.number, number, role, channel)
-        through = self._channels.get(name)
+        through = self.channels.get(name)
         is_known = through is not None and through.challenge == challenge
         if is_known and not is_to_all and not through.is_new(copy):
             self.repeated += 1
@@ -246,30 +245,30 @@ class Gate:
     def _begin(self, name):
         """A new channel of that name, let in with the present challenge."""
         challenge = self.challenge  # to forget another channel may change it
-        if name not in self._channels:
-            own = [other for other in self._channels if other[1] == name[1]]
+        if name not in self.channels:
+            own = [other for other in self.channels if other[1] == name[1]]
             if name[1] != OWNER and len(own) >= MAX_OWN_CHANNELS:
                 self._forget_one(own)
-            while len(self._channels) >= self.most:
-                self._forget_one(self._channels)
-        channel = self._channels[name] = _Channel(challenge)
+            while len(self.channels) >= self.most:
+                self._forget_one(self.channels)
+        channel = self.channels[name] = _Channel(challenge)
         return channel
 
     def channel(self, guest):
         """Of a guest; None if it was forgotten."""
         known, channel, _ = guest
-        return self._channels.get((known.key_number, known.number, known.role, channel))
+        return self.channels.get((known.key_number, known.number, known.role, channel))
 
     def forget_all(self) -> None:
         """Free the memory of all channels and credentials; their clients need a new challenge."""
-        self._channels = {}
+        self.channels = {}
         self._credentials = {}
         self.challenge = nonce(self._draw)
 
     def _forget_one(self, names):
         """Of these channels the one that is unused longest; nothing that came by it may again."""
-        name = min(names, key=lambda name: self._channels[name].used)
-        if self._channels.pop(name).challenge == self.challenge:
+        name = min(names, key=lambda name: self.channels[name].used)
+        if self.channels.pop(name).challenge == self.challenge:
             self.challenge = nonce(self._draw)
 
     def reply(self, guest, request, status, leader, result=b"", pace=0):

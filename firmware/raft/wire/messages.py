@@ -89,12 +89,12 @@ from struct import pack_into, unpack_from
 
 from raft.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
+from raft.limits import DATAGRAM_BUFFER_BYTES, SMALL_ENTRIES_BYTES
 from raft.members import is_valid
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
 
 MAX_DATAGRAM = 1400  # bytes; lwIP never delivers a fragmented one (over 1,472)
-# Room for what a leader has under way to one peer: two appends, or three pieces of a snapshot
-BUFFER_BYTES = 1800 if SMALL_HEAP else 2 * MAX_DATAGRAM
+BUFFER_BYTES = DATAGRAM_BUFFER_BYTES
 _first = [bytearray(BUFFER_BYTES)]  # made now: a small heap has no such piece once all is loaded
 HEADER_BYTES = 8
 PEER_BYTES = 28  # header and body of a message between nodes
@@ -103,7 +103,6 @@ ENTRY_HEADER_BYTES = 7
 HIDDEN = 0x80  # in the kind of a frame: see cipher.py
 ROOM = 32  # bytes by which that may make it longer
 # Of entries in one datagram; a longer one goes alone
-SMALL_ENTRIES_BYTES = 800
 ENTRIES_BYTES = SMALL_ENTRIES_BYTES if SMALL_HEAP else MAX_DATAGRAM - EMPTY_BYTES - ROOM
 MAX_DATA = 1200  # bytes of one entry's data
 PIECE_HEADER_BYTES = 12

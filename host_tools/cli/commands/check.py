@@ -106,7 +106,7 @@ def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[st
             f"{signs[0]}, but TLS needs 33 KB of the radio's memory, which a node without PSRAM "
             f"({kind}) can't spare: {budget.MORE_MEMORY}"
         )
-    if not built.budget.missing and built.budget.reserve < built.budget.full_reserve:
+    if not built.budget.missing and built.budget.is_tight:
         notes.append(
             f"the app leaves the node a reserve of {built.budget.reserve:,} bytes of heap, and "
             f"many clients at once need {built.budget.full_reserve:,}: see `raftctl deploy --check`"
@@ -126,6 +126,7 @@ def _as_object(kind: str, built: Built, is_small: bool, notes: list[str]) -> dic
         "modules": built.budget.modules,
         "room_kb": built.budget.room_kb if is_small else None,
         "reserve": built.budget.reserve + built.budget.missing if is_small else None,
+        "heap_loan": built.budget.loan if is_small else 0,
         "missing": built.budget.missing if is_small else 0,
         "warnings": notes + from_board,
     }
@@ -135,7 +136,9 @@ def _print(kind: str, estimated: Budget, is_small: bool) -> None:
     rows = [("node", estimated.node), *estimated.modules.items()]
     if is_small:
         last = ("missing", estimated.missing) if estimated.missing else None
-        rows = [*estimated.rows(), ("heap", estimated.heap), *filter(None, [last])]
+        rows = [*estimated.rows(), ("heap", estimated.heap + estimated.loan)]
+        rows += [("of that, from the radio", estimated.loan)] * bool(estimated.loan)
+        rows += filter(None, [last])
     table = tables.plain_table(kind, "bytes", left=(kind,))
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")

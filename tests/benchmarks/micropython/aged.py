@@ -29,7 +29,7 @@ for age in AGES:
 before = solo.node.store.snapshot.index
 while solo.node.store.snapshot.index == before:
     solo.command()
-while solo.node.compaction._writer is None:
+while solo.node.compaction.writer is None:
     solo.command()
 used = solo.node.store.used_sectors()
 chip.read = 0
@@ -44,7 +44,7 @@ figures["recovery.sectors"] = used
 
 # What a snapshot takes of the node's time: written slice by slice, and read back
 node, compaction = solo.node, solo.node.compaction
-while compaction._writer is not None:
+while compaction.writer is not None:
     compaction.step(node.applied)
 compaction.is_due = lambda: True  # type: ignore[method-assign]
 turn = turn_us()

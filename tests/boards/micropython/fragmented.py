@@ -17,13 +17,17 @@ from tests.boards.micropython import in_world  # noqa: E402
 
 del sys.modules[POWER_ON]
 
+from tests.boards.micropython import sockets  # noqa: E402
+from tests.boards.micropython.memory import Memory  # noqa: E402
+
 world = in_world.world
-wedges = [None] * 512
+wedges = [None] * 768
 count = due_ms = 0
 
 
 def cut():
     global count
+    memory, before = sockets.memory, count
     gc.collect()
     gc.disable()
     try:
@@ -34,6 +38,7 @@ def cut():
                 count += 1
     except MemoryError:
         gc.enable()
+    memory._base += BLOCK_BYTES * (count - before)
     gc.collect()
 
 
@@ -56,5 +61,7 @@ def run_until(time, plain=world.run_until):
 
 
 world.run_until = run_until
+# The wedges aren't the node's: they get the interpreter's surplus, and aren't counted.
+Memory._take_surplus = lambda memory: None
 
 import tests.boards.micropython.power_on  # noqa: E402, F401

@@ -21,11 +21,15 @@ RADIO_TAKES = (19 + 10) * 1024
 RADIO_LEAST = 10000  # left in that piece: with less it sends nothing
 ROOM = 1280  # the largest request that a node makes again and again
 PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM: its heap takes only that
-SURPLUS = 8192  # at most, beyond a heap that has grown once, which is taken away (SCARCE_HEAP)
-# MicroPython adds this table at 300 names outside its ROM; a node with ESP-NOW has 360 (seen on
-# 1.28). This interpreter has other tables, and made them earlier (`know_names` in power_on.py).
+# At most, beyond a heap that has grown once (SCARCE_HEAP). What the board doesn't borrow of it
+# (firmware/board/heap_loan.py) is taken away then.
+SURPLUS = 20480
+AREA_EXTRA = 2048  # that an area has beside an allocation which is larger than the heap
+# MicroPython adds this table at 300 names outside its ROM, and every node has more (seen on 1.28).
+# This interpreter has other tables, and made them earlier (`know_names` in power_on.py).
 NAMES_TABLE = 2272
 LOOK_MS = 250  # between two collections to find out what lives, unless the heap is full
+FINAL_LOOK_MS = 1000  # the same, once it can't grow any more
 
 
 class Memory:
@@ -43,37 +47,48 @@ class Memory:
         gc.collect()
         self._base = gc.mem_alloc() - OWN
         self._all = gc.mem_alloc() + gc.mem_free() - self._base
-        if 0 < self._all - 2 * FIRST < SURPLUS:
-            self._surplus = bytes(self._all - 2 * FIRST)
-            self._base += len(self._surplus)
-            self._all = 2 * FIRST
-        if os.getenv("BOARD_ESPNOW"):
-            self._names = bytes(NAMES_TABLE)
+        self._names = bytes(NAMES_TABLE)
+        # A heap that can't grow raises MemoryError by itself, and to count its bytes takes long.
+        self._is_scarce = self._all - 2 * FIRST < SURPLUS
         if self._all >= PSRAM_LEAST:
             self.heap = self._all
         self._tell()
 
     def look(self):
         """Let the heap grow if what lives has outgrown it."""
-        is_due = time.ticks_diff(time.ticks_ms(), self._looked) >= LOOK_MS
-        if is_due or self.used() + ROOM > self.heap:
+        is_final = self._is_scarce and self.heap > FIRST
+        pause_ms = FINAL_LOOK_MS if is_final else LOOK_MS
+        is_due = time.ticks_diff(time.ticks_ms(), self._looked) >= pause_ms
+        if is_due or not is_final and self.used() + ROOM > self.heap:
             self._measure()
 
     def _measure(self):
         gc.collect()
         self._looked = time.ticks_ms()
-        self.lives = self.used()
+        before, self.lives = self.lives, self.used()
+        largest = self.lives - before  # one allocation, if it is larger than the heap
         self.most = max(self.most, self.lives)
         while self.lives + ROOM > self.heap and self.left > ROOM:
             more, of = AREA_SHARE
-            area = min(self.heap * more // of, self.left)
+            area = min(max(self.heap * more // of, largest + AREA_EXTRA), self.left)
+            largest = 0
             self.left -= area
+            is_first = self.heap == FIRST
             self.heap += area * of // more
+            if is_first and self._is_scarce:
+                self._take_surplus()
         self._tell()
+
+    def _take_surplus(self):
+        """Leave the program no more than the heap has now."""
+        size = max(0, self._all - max(self.heap, 2 * FIRST))
+        self._surplus = bytes(size)
+        self._base += size
+        self._all -= size
 
     def left_now(self):
         """`left`, after the heap has grown if it has to."""
-        if self.used() + ROOM > self.heap:
+        if self.heap == FIRST or self.used() + ROOM > self.heap:
             self._measure()
         return self.left
 

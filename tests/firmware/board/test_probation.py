@@ -134,3 +134,22 @@ def test_the_led_shows_what_is_left_out_and_why_until_it_is_tried_again():
     seconds = board.hangs_in("+pump")[2]
     board.runs(seconds)
     assert board.led.trouble is None
+
+
+def test_the_app_is_blamed_only_for_memory_that_is_held() -> None:
+    def strikes_after(free, times):
+        board = Board()
+        free_heap, safe_mode.free_heap = safe_mode.free_heap, lambda: free
+        try:
+            for _ in range(times):
+                board.lives._life = 5000  # its node has run
+                board.lives.crashed(MemoryError())
+                board.start(machine.HARD_RESET)
+        finally:
+            safe_mode.free_heap = free_heap
+        assert not board.lives.is_loop
+        return board.lives.record[STRIKES], board.lives.facts.get("cause")
+
+    assert strikes_after(1000, 1) == (1, "memory")
+    assert strikes_after(9000, 2) == (0, None)
+    assert strikes_after(9000, 3) == (1, "crash")  # or the board would end in safe mode

@@ -9,8 +9,9 @@ import struct
 from binascii import crc32
 
 from raft.consensus.core import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE, Core
+from raft.limits import CACHED_BYTES
 from raft.members import founders
-from raft.storage.log import RAM_BYTES, Log
+from raft.storage.log import Log
 from raft.storage.ring import Compacted
 from raft.storage.store import Store
 from raft.wire.messages import (
@@ -151,7 +152,7 @@ class Member:
 
     def __init__(self, node: int, voters: tuple[int, ...], terms: tuple[int, ...] = (),
                  term: int = 0, vote: int = 0, draw: "Callable[[int, int], int]" = highest,
-                 ram_bytes: int = RAM_BYTES, sectors: int = SECTORS,
+                 ram_bytes: int = CACHED_BYTES, sectors: int = SECTORS,
                  **options: "int | bool") -> None:  # fmt: skip
         self.node = node
         self._options = options
@@ -317,7 +318,7 @@ class Group:
     """
 
     def __init__(self, count: int, draw: "Callable[[int, int], int]" = highest,
-                 ram_bytes: int = RAM_BYTES, sectors: int = SECTORS) -> None:  # fmt: skip
+                 ram_bytes: int = CACHED_BYTES, sectors: int = SECTORS) -> None:  # fmt: skip
         voters = tuple(range(1, count + 1))
         self.members = {
             n: Member(n, voters, draw=draw, ram_bytes=ram_bytes, sectors=sectors) for n in voters

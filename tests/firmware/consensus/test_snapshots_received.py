@@ -1,7 +1,9 @@
 """A follower alone that gets a snapshot: what it keeps, makes durable and answers (figure 13)."""
 
 from raft.consensus.core import FOLLOWER, LEADER
+from raft.storage.compaction import Compaction
 from raft.storage.sector import RECORD_BYTES
+from raft.storage.store import Store
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,
@@ -314,3 +316,41 @@ def test_a_leader_takes_no_snapshot_of_its_own_term() -> None:
 
     assert (node.core.role, node.core.commit) == (LEADER, 1)
     assert node.core.alarm is not None
+
+
+class Applied:
+    """The state machine of a `Compaction`: its snapshot has a few sectors."""
+
+    max_bytes = 12_000
+
+    def snapshot(self):
+        return iter([bytes(1000)] * 11)
+
+
+def test_broken_off_transfers_never_fill_the_ring_of_a_follower_for_good() -> None:
+    node = Member(1, VOTERS, terms=(1, 1, 1), term=5, sectors=32)
+    node.hear(APPEND, 2, 5, 1, 1, commit=1)  # it never learns whether 2 and 3 are committed
+    compaction = Compaction(node.store, node.core, Applied())
+    node._apply = lambda: None  # its snapshots aren't those of `snapshot_of`
+    doubts = []
+
+    def offer(index: int, share: int) -> None:
+        sent = pieces(snapshot_of(entries(1, *[1] * index), 11_000))
+        for piece in sent[: len(sent) * share // 4]:
+            node.hear(SNAPSHOT, 2, 5, index, 1, piece=piece)
+            while node.log.last < index and compaction.step(1):
+                pass
+            doubts.append(node.core.doubt)
+            # The entries that it has acknowledged are there, or it is known not to vouch for them.
+            assert node.log.last >= 3 or node.core.doubt == node.store.doubt == 3
+
+    for index in range(10, 22):
+        offer(index, 3)
+    restarted = Store(node.flash.copy(), 1)
+    assert doubts[0] == 0 and (restarted.last, restarted.doubt) == (1, 3)
+    assert node.stand() == []
+
+    offer(30, 4)
+    offer(31, 4)  # an own snapshot may have come between
+
+    assert node.log.snapshot().index >= 30 and node.core.doubt == node.store.doubt == 0

@@ -105,7 +105,7 @@ def test_a_follower_stays_awake_for_reads_and_not_for_heartbeats(monkeypatch) ->
 
 
 @pytest.mark.parametrize("waits", ["nobody", "write", "read"])
-def test_garbage_is_collected_only_while_nobody_waits(waits, monkeypatch) -> None:
+def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, monkeypatch) -> None:
     monkeypatch.setattr(raft.node, "WAKES_LATE", True)
     monkeypatch.setattr(raft.node, "ticks_ms", lambda: 0)  # so it never misses its followers
     node = of_three()
@@ -123,7 +123,8 @@ def test_garbage_is_collected_only_while_nobody_waits(waits, monkeypatch) -> Non
 
     asyncio.run(turns(node, 50))
 
-    assert (next(node.idle) > 0) == (waits == "nobody")
+    assert next(node.idle) > 0
+    assert bool(node.is_awaited()) == (waits != "nobody")
 
 
 def of_three():

@@ -24,7 +24,7 @@ LENGTHS = 0, 1, SHORT_VALUE, SHORT_VALUE + 1, 100, 490, 512, 700, kv.MAX_VALUE
 def small_heap(monkeypatch):
     for module in (raft.node, raft.storage.log):
         monkeypatch.setattr(module, "SMALL_HEAP", True)
-    monkeypatch.setattr("raft.server.service.free_heap", lambda: 20_000)
+    monkeypatch.setattr("raft.server.memory.free_heap", lambda: 20_000)
 
 
 class Board:

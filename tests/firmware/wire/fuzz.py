@@ -236,7 +236,7 @@ class Victim:
             "incarnation": node.seal.incarnation,
             "addresses": sorted([(peer, str(a)) for peer, a in node.addresses.items()]),
             "channels": sorted(
-                [(n, c._last, c._seen) for n, c in node.gate._channels.items()], key=str
+                [(n, c._last, c._seen) for n, c in node.gate.channels.items()], key=str
             ),
             "challenge": node.gate.challenge,
             "waiting": (len(node.service.writes), len(node.service._reads), node.service.held),

@@ -340,7 +340,7 @@ def test_memory_is_bounded_whoever_asks() -> None:
         wrong = bytearray(asked(client))
         wrong[-1] ^= 1
         assert at.hear(bytes(wrong)) is None
-    assert len(at._channels) <= MAX_CHANNELS
+    assert len(at.channels) <= MAX_CHANNELS
     assert len(at._credentials) <= access.MAX_CREDENTIALS
 
 

@@ -1,0 +1,41 @@
+"""Borrows heap from the radio, as much as the memory plan says. Loaded for the start only.
+
+MicroPython doubles a full heap, and the next time takes all that the radio has. But if one
+allocation is larger than the heap, the new area gets that size (py/gc.c, gc_try_add_heap). So a
+board with a large app makes such an allocation before its heap has grown. A radio with fewer
+buffers drops more datagrams in a burst, which costs less than a heap that runs out.
+"""
+
+import gc
+
+import esp32
+
+from raft.interpreter import GROWN_BYTES, enlarge_heap
+
+KEPT_BYTES = 12000  # of ESP-IDF's largest block: with less than 10,000 the radio sends nothing
+AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
+ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
+
+
+def borrow(wanted: int) -> list | None:
+    """Let the heap grow by `wanted` bytes more than it would, or by what the radio can spare.
+
+    Returns an object in the new area, or None if nothing was borrowed. The caller must keep that
+    object, because MicroPython gives back an area that is empty.
+    """
+    gc.collect()
+    largest = max([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
+    heap = gc.mem_alloc() + gc.mem_free() - largest
+    # An area also holds the collector's tables: a 43rd of it.
+    loan = min(wanted, (largest - KEPT_BYTES) * 42 // 43 - heap)
+    if loan <= 0 or heap > GROWN_BYTES * 3 // 4:  # it has grown already, for a large boot.py
+        return None
+    try:
+        anchor = [None] * (((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES) // 4)
+    except MemoryError:
+        return None
+    if max([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)]) < largest:
+        enlarge_heap(loan)
+    while len(anchor) > ANCHOR_ITEMS:
+        anchor.pop()  # a list shrinks in place
+    return anchor

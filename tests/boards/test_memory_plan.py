@@ -1,0 +1,68 @@
+"""The memory plan (host_tools/toolchain/budget.py, firmware/raft/limits.py) and its promises."""
+
+import re
+import runpy
+from unittest.mock import patch
+
+import pytest
+
+from host_tools.config.model import BOTH, WIFI
+from host_tools.ops import cable
+from host_tools.raftlib import FIRMWARE, interpreter
+from host_tools.toolchain import budget, building
+from tests.boards import deployed
+from tests.boards.fill import NODES, PROGRAMS
+
+# At 546fdb9, `deploy --check` gave these apps' node so many bytes. It left keys and values what was
+# over beside a reserve of 14,000, and refused an app that left less than 10,240 beside 2 KB.
+RELEASED_NODES = {("shared_settings", WIFI): 83_519, ("everything", WIFI): 90_938}
+RELEASED_NODES["shared_settings", BOTH] = 89_163 + 2_000  # with its larger reserve
+
+
+@pytest.mark.parametrize("app, link", RELEASED_NODES)
+def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_path, monkeypatch):
+    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
+    described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app), link)
+    plan = cable.built(deployed.config(described, 1)).budget
+    free = budget.HEAP - RELEASED_NODES[app, link]
+
+    for size in range(0, free - 10_240 - 2048 + 1, 64):  # of an app that uses the same of the API
+        larger = budget.Budget(plan.node, {"app": size}, plan.roaming, counting=plan.counting)
+
+        assert not larger.missing, size
+        assert larger.room_kb >= min((free - size - 14_000) // 1024, 8), size
+
+
+def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
+    plans = [budget.Budget(89_000, {"app": size}) for size in range(0, 30_000, 500)]
+
+    assert plans[0].loan == 0 and "heap_loan" not in plans[0].config()
+    assert max(plan.loan for plan in plans) == budget.MAX_LOAN and plans[-1].missing
+    assert all(plan.reserve >= budget.NODE_RESERVE for plan in plans if not plan.missing)
+
+
+def limits_of(is_small):
+    with patch.object(interpreter, "SMALL_HEAP", is_small):
+        return runpy.run_path(str(FIRMWARE / "raft" / "limits.py"))
+
+
+@pytest.mark.parametrize(
+    "row, name",
+    [
+        ("keys that expire", "EXPIRY_BATCH"),
+        ("uncommitted commands", "UNCOMMITTED_BYTES"),
+        ("waiting commands", "MAX_WAITING"),
+        ("waiting commands", "MAX_WAITING_BYTES"),
+        ("keys in one reply", "LISTING_BYTES"),
+        ("committed entries cached", "CACHED_BYTES"),
+        ("entries read per batch", "APPLY_BYTES"),
+        ("snapshot data in flight", "WINDOW_BYTES"),
+        ("watching clients", "MAX_WATCHERS"),
+        ("client [channels]", "MAX_CHANNELS"),
+    ],
+)
+def test_the_manual_has_the_limits_of_the_firmware(row, name):
+    page = (FIRMWARE / "LIMITS.md").read_text("utf-8")
+    (line,) = [line for line in page.splitlines() if line.startswith(f"| {row}")]
+
+    assert re.search(rf"\b{limits_of(False)[name]:,} \({limits_of(True)[name]:,}\b", line)
