@@ -41,7 +41,7 @@ COUNTING = 1_600  # more with locks or counters, for their code
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/heap_loan.py).
-OWN_RESERVE = 6_900
+OWN_RESERVE = 6_700
 MAX_LOAN = 11_264
 
 FLASH_KB = 32  # a node takes less if its partition can't hold that

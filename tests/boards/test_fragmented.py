@@ -27,6 +27,7 @@ class Fragmented(Greenhouse):
         symbols, checker = cable.built(deployed.config(self.described, 1)).symbols, Checker()
         self.watched = {board.id: Watched(board, symbols, checker) for board in self.boards}
         self.values = {}
+        self.world.air.lost = 0  # or a watch may move to a node that has no history yet
 
     def ask(self, work, *arguments):
         def with_client():

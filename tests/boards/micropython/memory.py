@@ -62,11 +62,12 @@ class Memory:
         if is_due or not is_final and self.used() + ROOM > self.heap:
             self._measure()
 
-    def _measure(self):
+    def _measure(self, is_one_piece=False):
+        """is_one_piece: what is new was one allocation, if it is larger than the heap."""
         gc.collect()
         self._looked = time.ticks_ms()
         before, self.lives = self.lives, self.used()
-        largest = self.lives - before  # one allocation, if it is larger than the heap
+        largest = (self.lives - before) * is_one_piece
         self.most = max(self.most, self.lives)
         while self.lives + ROOM > self.heap and self.left > ROOM:
             more, of = AREA_SHARE
@@ -89,7 +90,7 @@ class Memory:
     def left_now(self):
         """`left`, after the heap has grown if it has to."""
         if self.heap == FIRST or self.used() + ROOM > self.heap:
-            self._measure()
+            self._measure(True)  # firmware/board/heap_loan.py asks before and after its allocation
         return self.left
 
     def used(self):

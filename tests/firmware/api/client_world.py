@@ -59,6 +59,7 @@ class World:
     """
 
     is_offline = False
+    is_mixed = True  # its leader may be of an earlier version
     endpoint = None  # of a node without a second link
 
     def __init__(self, fate=None, opening_ms=0):

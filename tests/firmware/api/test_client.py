@@ -449,7 +449,7 @@ def test_a_session_is_asked_for_when_there_is_memory_for_the_code() -> None:
     small, free = board_client.SMALL_HEAP, board_client.free_heap
     board_client.SMALL_HEAP = True
     try:
-        board_client.free_heap = lambda: 2 * board_client.OPENING_BYTES - (world.now < 1000)
+        board_client.free_heap = lambda: board_client.OPENING_BYTES - (world.now < 1000)
         world.run(put)
         assert world.asked[0][0] >= 1000 and world.value() == b"v"
 
