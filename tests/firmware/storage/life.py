@@ -165,6 +165,8 @@ class Life:
     its begin was, and `arrives` more are under way. is_retry: the program before has failed.
     """
 
+    offered = 0  # as of a log
+
     def __init__(  # type: ignore[no-untyped-def]
         self,
         seed: int,
