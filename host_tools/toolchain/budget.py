@@ -38,6 +38,8 @@ LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the h
 NODE_RESERVE = RESERVE - 2_000  # the least of a node, which then forgets some clients' channels
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
+GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
+COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/heap_loan.py).
@@ -62,8 +64,9 @@ class Budget:
     """In bytes. node: its code and its objects. modules: of the app, by their files.
 
     uses_tls: signs that the app does, which takes memory outside of this heap (tls.py).
-    roaming, counting: ROAMING and COUNTING, or 0. heap: without the loan. chosen_kb: the room that
-    cluster.toml asks for, or 0. max_loan: 0 on a client board, whose app may need ESP-IDF's memory.
+    roaming: ROAMING or 0. counting: COUNTING and GUARDING, as far as they apply. heap: without the
+    loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
+    app may need ESP-IDF's memory.
     """
 
     node: int
@@ -152,12 +155,12 @@ def estimate(
     asks: bool,
     modules: Iterable[bytes],
     board: Collection[str] = (),
-    counts: bool = False,
+    parts: Collection[str] = (),
 ) -> Budget:
     """firmware, modules: the files of the node and of the app that stay loaded.
 
-    asks: whether the app asks the cluster. board: the keys of its configuration. counts: whether it
-    uses locks or counters. What the app allocates when it runs isn't known here.
+    asks: whether the app asks the cluster. board: the keys of its configuration. parts: of the API
+    that it uses (features.py). What the app allocates when it runs isn't known here.
     """
     is_node = CLIENT not in board
     node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
@@ -181,10 +184,12 @@ def estimate(
     if tables := sum(size for count, size in TABLES.items() if in_heap > count):
         sizes["table of names"] = tables
     roams = "espnow" in board and "offline" not in board
+    counting = any(part in parts for part in COUNTING_PARTS) * COUNTING
+    counting += ("output" in parts) * GUARDING
     heap, chosen_kb = boards.heap_bytes(board), boards.chosen_room_kb(board)
     return Budget(
         node, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
-        is_node * counts * COUNTING, is_node * MAX_LOAN,
+        is_node * counting, is_node * MAX_LOAN,
     )  # fmt: skip
 
 

@@ -20,7 +20,6 @@ from host_tools.toolchain.imports import Importer
 from host_tools.toolchain.symbols import Symbols
 
 PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the user
-COUNTING_PARTS = {"lock", "exclusive", "counter"}  # of the API
 
 
 @dataclass(frozen=True)
@@ -38,9 +37,12 @@ class Built:
     notes: tuple[str, ...] = ()
 
 
-def main_file(app: str) -> Path:
-    """That of the app of that name: the user's own, or else a shipped one. Raises BuildError."""
-    for place in (folders.work, *PLACES):
+def main_file(app: str, project: Path | None = None) -> Path:
+    """That of the app of that name: the user's own, or else a shipped one. Raises BuildError.
+
+    project: the folder of cluster.toml, if it isn't the one that the command works in.
+    """
+    for place in (project or folders.work, *PLACES):
         if (file := place / APPS / f"{app}.py").is_file():
             return file
     raise BuildError(f"there is no {APPS}/{app}.py")
@@ -112,7 +114,7 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
         used.asks,
         [app.files[path] for path in app.loaded],
         board,
-        bool(COUNTING_PARTS & set(used.parts)),
+        used.parts,
     )
     files = {**node.files, **app.files}
     return Built(files, node.symbols, estimated, app.entry, app.missing, app.notes)
