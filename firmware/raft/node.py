@@ -168,7 +168,7 @@ class Node:
         )  # fmt: skip
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
-            self.compaction.make_room = self.make_room
+            self.compaction.make_room = self.make_room  # type: ignore[assignment]
             self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
         if HAS_PSRAM:
             from raft.server.admission import Admission

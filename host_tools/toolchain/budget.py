@@ -35,7 +35,7 @@ RESERVE = (
     + limits.REVIEW_BYTES  # the largest of that code, and the holes between objects
 )
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
-NODE_RESERVE = RESERVE - 2_000  # the least of a node, which then forgets some clients' channels
+NODE_RESERVE = RESERVE - 2_100  # the least of a node, which then forgets some clients' channels
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held

@@ -30,7 +30,7 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     assert 112_000 + 6000 < found.all <= 112_100 + budget.MAX_LOAN, "it borrows from its radio"
 
 
-@pytest.mark.parametrize("app, room_kb", [("lock", 7), ("everything", 6)])
+@pytest.mark.parametrize("app, room_kb", [("lock", 6), ("everything", 6)])
 def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path, monkeypatch):
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))

@@ -181,7 +181,9 @@ def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
 
         # An ESP32's bound would leave 16,000 bytes less, which is below the least reserve.
         assert 16_000 < done["heap_free"] < 26_000 and done["room_kb"] > 2
-        assert "128,000" in desk.run("deploy", "--check").stdout
+        rows = [row.rsplit(None, 1) for row in desk.run("deploy", "--check").stdout.splitlines()]
+        sizes = {name: int(size.replace(",", "")) for name, size in rows[1:]}
+        assert sizes["heap"] - sizes.get("of that, from the radio", 0) == 128_000
         assert desk.done("deploy")["was_up"]
 
 

@@ -9,8 +9,9 @@ lie one behind the other.
 
 from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
+from raft.storage.ring import RESERVE
 from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
-from raft.storage.store import MIN_PIECE_BYTES, RESERVE
+from raft.storage.store import MIN_PIECE_BYTES
 from raft.wire.messages import MAX_NUMBER, MAX_PIECE
 
 # Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a

@@ -12,6 +12,7 @@ from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSH
 from raft.wire.messages import COMMAND
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read
+RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must go on
 
 
 class StoreError(Exception):

@@ -19,7 +19,7 @@ was programmed, or can't be erased, is left out, and what was to go there goes i
 import struct
 
 from raft.blobs import HEAD_BYTES, position_of
-from raft.storage.ring import Ring, Snapshot, StoreError, StoreFull
+from raft.storage.ring import RESERVE, Ring, Snapshot, StoreError, StoreFull
 from raft.storage.sector import (
     BEGIN,
     BLANK,
@@ -47,7 +47,6 @@ from raft.storage.sector import (
 
 PAGE_BYTES = 256  # what flash programs at once (W25Q32 datasheet, "Page Program")
 ERASED_AHEAD = 2  # sectors kept erased, so that none is erased while a command waits
-RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must go on
 MOST_LEFT_OUT = 4  # a fourth of the sectors
 MIN_PIECE_BYTES = 64  # of a snapshot's data, to fill a sector's end with
 

@@ -6,8 +6,8 @@ The linker moves here the methods of the store that nothing else calls.
 import struct
 
 from raft.blobs import size_of
+from raft.storage.ring import RESERVE
 from raft.storage.sector import DATA_AT, HEADER_BYTES
-from raft.storage.store import RESERVE
 from raft.wire.messages import MAX_PIECE
 
 

@@ -3,7 +3,7 @@
 from raft.consensus.core import Busy, NotLeader, TooLong
 from raft.consensus.state import UNCOMMITTED_BYTES
 from raft.fsm.sessions import command, entry
-from raft.storage.store import RESERVE
+from raft.storage.ring import RESERVE
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,

@@ -165,7 +165,7 @@ class Life:
     its begin was, and `arrives` more are under way. is_retry: the program before has failed.
     """
 
-    offered = 0  # as of a log
+    offered = last = 0  # as of a log, to which no leader has offered a snapshot
 
     def __init__(  # type: ignore[no-untyped-def]
         self,

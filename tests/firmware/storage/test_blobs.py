@@ -11,7 +11,7 @@ from raft.blobs import SHORT_VALUE
 from raft.fsm import sessions
 from raft.node import Node
 from raft.refusals import Full
-from raft.storage.store import RESERVE
+from raft.storage.ring import RESERVE
 from raft.wire.messages import COMMAND
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET

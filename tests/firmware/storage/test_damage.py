@@ -9,9 +9,9 @@ import struct
 import sys
 from binascii import crc32
 
-from raft.storage.ring import StoreError
+from raft.storage.ring import RESERVE, StoreError
 from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, record_bytes
-from raft.storage.store import RESERVE, Store
+from raft.storage.store import Store
 from raft.wire.messages import COMMAND, NOOP
 from tests.firmware.storage.cuts import Operation, WatchedFlash
 from tests.firmware.storage.model import NODE, Model, Write, contents, opened, random_write

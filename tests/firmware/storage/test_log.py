@@ -3,7 +3,8 @@
 import sys
 
 from raft.storage.log import ENTRY_RAM_BYTES, Log
-from raft.storage.store import RESERVE, Store
+from raft.storage.ring import RESERVE
+from raft.storage.store import Store
 from raft.wire.messages import COMMAND, ENTRIES_BYTES, ENTRY_HEADER_BYTES
 from tests.firmware.storage.model import NODE, opened
 from tests.support.dice import Dice

@@ -1,8 +1,8 @@
 """Hard state, sectors and programs of the flash ring, each rule by itself."""
 
-from raft.storage.ring import StoreError, StoreFull
+from raft.storage.ring import RESERVE, StoreError, StoreFull
 from raft.storage.sector import BUFFER_BYTES, HEADER_BYTES, RECORD_BYTES, record_bytes
-from raft.storage.store import ERASED_AHEAD, PAGE_BYTES, RESERVE, Store
+from raft.storage.store import ERASED_AHEAD, PAGE_BYTES, Store
 from raft.wire.messages import COMMAND, MAX_DATA, NOOP
 from tests.firmware.storage.model import NODE, Model, Write, contents, opened
 from tests.support.asserts import raises
