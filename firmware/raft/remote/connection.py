@@ -220,7 +220,8 @@ class Connection:
         """What `restore` takes after a sleep of that length. No command may follow in this life."""
         if self.leader not in self.addresses:
             return b""
-        host, port = self.addresses[self.leader]
+        address = self.addresses[self.leader]  # bytes on MicroPython's Unix port
+        port = address[1] if isinstance(address, tuple) else address[2] << 8 | address[3]
         left_ms = self._usable_ms - ticks_diff(ticks_ms(), self._used) - sleep_ms
         challenge = self._caller.knows(self.leader).challenge
         left_s = 0 if self._renewals else max(0, left_ms) // 1000
@@ -228,7 +229,7 @@ class Connection:
             SAVED, self._session, self._number, left_s, self._in_doubt, max(0, self._renewals - 1),
             self.leader, challenge,
         )  # fmt: skip
-        return facts + ("%s:%d" % (host, port)).encode()
+        return facts + ("%s:%d" % (udp.host_of(address), port)).encode()
 
     def restore(self, saved: bytes) -> None:
         """Continue a session. The same bytes must never be restored twice: the cluster would take
