@@ -13,6 +13,7 @@ from setuptools.command.build_py import build_py
 FOLDERS = ("firmware", "boards")
 SUFFIXES = (".py", ".toml", ".csv")
 SHIPPED = Path("host_tools", "shipped")
+LIBRARY = Path("firmware", "raft")
 
 
 def files() -> list[Path]:
@@ -28,9 +29,14 @@ class BuildWhole(build_py):  # type: ignore[misc]
         super().run()
         if not self.editable_mode:
             for file in files():
-                to = Path(self.build_lib) / SHIPPED / file
-                to.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copyfile(file, to)
+                self._copy(file, SHIPPED / file)
+                if file.is_relative_to(LIBRARY):  # for `import raft`, in an editor or a test
+                    self._copy(file, file.relative_to(LIBRARY.parent))
+
+    def _copy(self, file: Path, place: Path) -> None:
+        to = Path(self.build_lib) / place
+        to.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(file, to)
 
     def get_source_files(self) -> list[str]:
         """Of the sdist, too."""

@@ -6,7 +6,7 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, members, requests
+from raft import interpreter, kv, limits, members, requests, shared
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, listing, sessions
 from raft.fsm.machines import EXPIRING, Machines
@@ -48,6 +48,7 @@ __all__ = [
     "seal",
     "sectors_needed",
     "sessions",
+    "shared",
     "udp",
     "watchers",
 ]

@@ -18,8 +18,10 @@ from rich.text import Text
 from host_tools.raftlib import FIRMWARE
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
+from tests.host_tools.web import test_desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.viewed import viewed
+from tests.support import worked_example
 from tests.support.terminals import COLUMNS, PATIENCE_S, Shown, on_terminal
 
 FOLDER = FIRMWARE.parent / "host_tools" / "screenshots"
@@ -130,8 +132,18 @@ def view() -> None:
         browser.wait(lambda: "the leader has something else there" in browser.text("#events"))
 
 
+def greenhouse() -> None:
+    """The plug of the board that pumped was pulled, and another one's relay has closed."""
+    with tempfile.TemporaryDirectory() as name, opened(1280, 1040) as browser:
+        worked_example.save_for_boards(Path(name), every_s=600)
+        with viewed(Path(name), "--desk") as address:
+            test_desk.move_the_relay(browser, address, Path(name))
+            browser.driver.save_screenshot(str(FOLDER / "desk.png"))
+
+
 if __name__ == "__main__":
     FOLDER.mkdir(exist_ok=True)
+    greenhouse()
     view()
     demo()
     monitor()

@@ -1,11 +1,21 @@
 """How commands are used: the end of each one's help."""
 
 EXAMPLES = {
-    "init": ("raftctl init", "raftctl init --desk --nodes 5"),
+    "init": ("raftctl init", "raftctl init --desk --nodes 5", "raftctl init --starter"),
     "node": ("raftctl node --id 1", "raftctl node --id 1 --app hello.py --interpreter micropython"),
     "status": ("raftctl status", "raftctl status --flash"),
-    "view": ("raftctl view", "raftctl view --nodes 3 --slow 50", "raftctl view --record run.html"),
+    "view": (
+        "raftctl view",
+        "raftctl view --desk",
+        "raftctl view --nodes 3 --slow 50",
+        "raftctl view --record run.html",
+    ),
     "demo": ("raftctl demo", "raftctl demo --nodes 3 --seconds 30"),
+    "simulate": (
+        "raftctl simulate",
+        "raftctl simulate --pin 26 --set settings/enabled=true --seeds 120",
+        "raftctl simulate --seed 7",
+    ),
     "members": ("raftctl members",),
     "add": ("raftctl add 4 --wait",),
     "remove": ("raftctl remove 2",),

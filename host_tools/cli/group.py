@@ -18,6 +18,7 @@ from host_tools.version import version
 # `node` starts at once.
 SECTIONS = {
     "Cluster": {"init": "init", "node": "node", "status": "status", "view": "view", "demo": "demo"},
+    "Apps": {"simulate": "simulate"},
     "Members": {
         "members": "members",
         "add": "members",
@@ -127,7 +128,8 @@ def main() -> None:
     \b
     Exit status:
       0  success: any write is committed
-      1  negative result: no such key, or cas found another value
+      1  negative result: no such key, cas found another value, or simulate
+         found a fault
       2  invalid command line or configuration, port in use, or request
          refused by the cluster
       3  not committed, no effect: no reply, or no majority

@@ -213,9 +213,12 @@ def with_psram(kinds: Sequence[Board], types: Collection[str]) -> list[Board]:
     return [kind for kind in kinds if kind.psram in types] or list(kinds)
 
 
-def load(name: str, folder: Path | None = None) -> Board:
-    """The board of that name, of that folder alone if one is given. Raises BoardFileError."""
-    places = [folder] if folder else [folders.work / "boards", BOARDS]
+def load(name: str, folder: Path | None = None, project: Path | None = None) -> Board:
+    """The board of that name, of that folder alone if one is given. Raises BoardFileError.
+
+    project: the folder of cluster.toml, if it isn't the one that the command works in.
+    """
+    places = [folder] if folder else [(project or folders.work) / "boards", BOARDS]
     root, files = _read(name, places)
     root.known(
         "like", "by_name", "title", "chip", "flash_mb", "firmware_offset", *board_settings.KEYS,

@@ -137,9 +137,9 @@ def load(path: str | os.PathLike[str]) -> Cluster:
     return parse(path, read_text(path))
 
 
-def save(described: Cluster) -> None:
+def save(described: Cluster, app: dict[str, Any] | None = None) -> None:
     """Write its file. Raises OSError, and ClusterFileError if it could not be read again."""
-    text = described.to_toml()
+    text = described.to_toml(app)
     parse(described.path, text)
     described.path.write_text(text, encoding="utf-8")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.config import secrets_file
-from host_tools.config.cluster import Cluster
+from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import CLUSTER, Issued, Secrets, SecretsError
 from host_tools.raftlib import access, seal
 
@@ -102,3 +102,16 @@ def of_client(described: Cluster, client: int) -> list[str]:
         key.clients().derive(b"client board %d" % client).hex()
         for key in seal.keys_of(of(described.path), described.name)
     ]
+
+
+def client_board_config(described: Cluster, member: Member) -> dict[str, Any]:
+    """The configuration of a client board. Nothing in it gives away the cluster's key."""
+    credential = issued(described, f"client board {member.id}", member.role)
+    return described.client_config(for_micropython(credential)) | {
+        "id": member.id,
+        "keys": of_client(described, member.id)[:1],
+        "host": member.host,
+        "client_port": member.client_port,
+        "sleeps": member.sleeps,
+        "cache_kb": member.cache_kb,
+    }

@@ -68,6 +68,8 @@ state_kb = {state_kb}{habits}
 """
 APP = """
 # What runs on every board beside its node: a file in apps/ beside this one, and its settings.
+"""
+NO_APP = """\
 # [app]
 # name = "leader_led"
 # pin = 4
@@ -184,6 +186,11 @@ class Cluster:
         """The name and the settings of its app; empty if it has none."""
         return self.app if member.app is None else member.app
 
+    def running_app(self, member: Member) -> dict[str, Any]:
+        """As `app_of`, but `[app]` isn't for a computer among boards."""
+        is_computer = not member.mac and any(node.mac for node in self.nodes.values())
+        return {} if is_computer and member.app is None else self.app_of(member)
+
     def settings_of(self, member: Member) -> BoardSettings:
         return member.settings.over(self.settings)
 
@@ -252,8 +259,8 @@ class Cluster:
             config.setdefault("desk", {})["broadcast"] = list(self.broadcast)
         return config
 
-    def to_toml(self) -> str:
-        """The text of a new file for it."""
+    def to_toml(self, app: dict[str, Any] | None = None) -> str:
+        """The text of a new file for it. app: its table `[app]`, if it is to have one."""
         how = "`raftctl up` brings its boards to life."
         if not self.has_boards:
             how = "`raftctl node --id 1` runs one of its nodes here."
@@ -273,11 +280,12 @@ class Cluster:
             how=how, quoted=_quoted(self.name), founders=self.founders,
             options=options, remove=str(self.dead.remove).lower(), **vars(self),
         )  # fmt: skip
+        table = APP + tomlkit.dumps({"app": app}) if app else ""
         if self.has_boards:
-            text += APP + NODES + BOARD_NODES
+            text += (table or APP + NO_APP) + NODES + BOARD_NODES
         else:
             habits = f"\nhabits = {json.dumps(self.habits)}" if self.habits else ""
-            text += DESK.format(**vars(self) | {"habits": habits}) + NODES
+            text += DESK.format(**vars(self) | {"habits": habits}) + table + NODES
         return text + "".join("\n" + node_text(member) for member in self.nodes.values())
 
 

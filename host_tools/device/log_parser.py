@@ -38,6 +38,11 @@ REASONS = {
     "EXT_CPU": "by the other core",
     "GLITCH": "glitch of the supply voltage",
 }
+# Events that say little to whoever watches an app
+ROUTINE_EVENTS = (
+    "stat", "start", "boot", "recovered", "members", "found", "address", "follower", "precandidate",
+    "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed",
+)  # fmt: skip
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 UNPRINTABLE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")
 MOST_UNPRINTABLE = 0.3  # of a line that says something

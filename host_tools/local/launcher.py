@@ -13,9 +13,10 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
-from host_tools.toolchain import app_folder
+from host_tools.toolchain import app_folder, building
 from host_tools.toolchain.app_folder import CODE, DATA_LIST, FIXED, NODE_IMPORTS, RESERVED
 from host_tools.toolchain.errors import BuildError
+from host_tools.virtual.hardware.modules import FOLDER, IMITATED, INPUTS, PINS
 
 CPYTHON = "cpython"
 MICROPYTHON = "micropython"
@@ -28,7 +29,7 @@ FLASH_FILE = "raft.flash"
 # No data of an app, though they may lie beside it: what raftctl keeps, and a desk's hardware
 NOT_DATA = (
     *RESERVED, secrets_file.FILE, "backup", "credentials", "state", "symbols", FLASH_FILE,
-    "nvs.json", "rtc.bin",
+    "nvs.json", "rtc.bin", INPUTS, PINS, FOLDER,
 )  # fmt: skip
 ERASED_KB = b"\xff" * 1024
 ALL = "0.0.0.0"  # addresses of this machine
@@ -45,22 +46,26 @@ def become_node(
     interpreter: str = CPYTHON,
     state: Path | None = None,
     app: Path | None = None,
+    hardware: Path | None = None,
 ) -> None:
-    """Turn this process into that node. Doesn't return; raises DeskError, SecretsError.
+    """Turn this process into that node or client. Doesn't return; raises DeskError, SecretsError.
 
-    app: the program that has the node; its settings are those of `[app]` in the cluster's file.
+    app: the program that has the node; its settings are those of `[app]` in the cluster's file. A
+    client has its own by default. hardware: the folder of the user's fake devices.
     """
-    member = cluster.nodes.get(node)
+    member = cluster.everyone.get(node)
     if member is None:
         known = ", ".join(str(i) for i in sorted(cluster.nodes))
         raise DeskError(f"{cluster.path} has no node {node}: its nodes are {known}")
-    if member.mac:
+    if member.mac and not member.is_client:
         raise DeskError(
             f"node {node} is the board {member.mac}, and not on this machine: `raftctl up {node}` "
-            "starts it"
+            "starts it, and `raftctl view --desk` imitates all boards here"
         )
     command = interpreter_command(interpreter)
-    config = _config(cluster, node, app)
+    if member.is_client and not app:
+        app = app_file(cluster, member)
+    config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
     address = _listens_at(member)
     if address != LOOPBACK:
         config.setdefault("desk", {})["address"] = address
@@ -74,20 +79,38 @@ def become_node(
         if app:
             _warn_of_hidden(app.resolve().parent)
             _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
-        if not (state / FLASH_FILE).exists():
-            _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb)
+        if not (state / FLASH_FILE).exists():  # a client's is empty, and only marks its folder
+            _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb * (not member.is_client))
     except OSError as e:
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
     compat.become([*command, str(RUN), str(state), str(lock), *command], state)
 
 
-def _config(cluster: Cluster, node: int, app: Path | None) -> dict[str, Any]:
-    config = cluster.desk_config(node, keys.of(cluster.path))
+def app_file(cluster: Cluster, member: Member) -> Path | None:
+    """That of the app which cluster.toml gives the member; None for none. Raises DeskError."""
+    if not (app := cluster.running_app(member)):
+        return None
+    try:
+        return building.main_file(app["name"], cluster.path.parent).resolve()
+    except BuildError as e:
+        raise DeskError(f"{member.title}: {e}: correct `name` in {cluster.path}") from e
+
+
+def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) -> dict[str, Any]:
+    if member.is_client:
+        config = keys.client_board_config(cluster, member)
+        config["wifi"] = {"ssid": "desk", "password": ""}
+        if any(node.mac for node in cluster.nodes.values()):
+            config["desk"] = {"broadcast": list(cluster.broadcast)}
+    else:
+        config = cluster.desk_config(member.id, keys.of(cluster.path))
     if app is not None:
-        config |= app_settings.config(cluster.app_of(cluster.nodes[node]) | {"name": app.stem})
+        config |= app_settings.config(cluster.app_of(member) | {"name": app.stem})
         config["entry"] = APP_ENTRY
-        config.setdefault("desk", {}).update(apps=str(app.resolve().parent), main=app.name)
+        config.setdefault("desk", {}).update(
+            apps=str(app.resolve().parent), main=app.name, hardware=str(hardware.resolve())
+        )
     return config
 
 
@@ -102,7 +125,8 @@ def _remove_old_config(file: Path) -> None:
 def _warn_of_hidden(folder: Path) -> None:
     for name in (*FIXED, *NODE_IMPORTS):
         if (file := folder / f"{name}.py").is_file():
-            print(f"warning: `import {name}` may not give {file}: rename it", file=sys.stderr)
+            remedy = f"move it to {FOLDER}/ if it is a fake" if name in IMITATED else "rename it"
+            print(f"warning: `import {name}` may not give {file}: {remedy}", file=sys.stderr)
 
 
 def _data_list(folder: Path, cluster: Cluster) -> bytes:

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 from host_tools.compat import Process
 from host_tools.config.cluster import Cluster
@@ -47,9 +47,12 @@ class Processes:
         command += ["--cluster", str(self._cluster.path.resolve())]
         return [*command, "--interpreter", self._interpreter]
 
-    def start(self, node: int, environment: Mapping[str, str] | None = None) -> None:
-        """environment: what its own has beside ours."""
-        process = Process(self.command(node), PROJECT, {**os.environ, **(environment or {})})
+    def start(
+        self, node: int, environment: Mapping[str, str] | None = None, options: Sequence[str] = ()
+    ) -> None:
+        """environment: what its own has beside ours. options: more for `raftctl node`."""
+        command = [*self.command(node), *options]
+        process = Process(command, PROJECT, {**os.environ, **(environment or {})})
         self._running[node] = process
         self._readers[node] = threading.Thread(target=self._read, args=(node, process), daemon=True)
         self._readers[node].start()

@@ -108,7 +108,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     assert wifi
     kind = heaps.kind_of(described, member, kind)
     if member.is_client:
-        config = client_config(described, member)
+        config = keys.client_board_config(described, member)
     else:
         config = described.config(member.id, secrets.keys)
     config["board"] = board_config(described, member, kind)
@@ -147,19 +147,6 @@ def _uses_tls(app: Mapping[str, Any], kind: Board) -> bool:
         code = MACHINE_CODES[kind.chip]
         return bool(app) and (any(tls.in_settings(app)) or building.uses_tls(app["name"], code))
     return False
-
-
-def client_config(described: Cluster, member: Member) -> dict[str, Any]:
-    """Nothing in it gives away the cluster's key."""
-    credential = keys.issued(described, f"client board {member.id}", member.role)
-    return described.client_config(keys.for_micropython(credential)) | {
-        "id": member.id,
-        "keys": keys.of_client(described, member.id)[:1],
-        "host": member.host,
-        "client_port": member.client_port,
-        "sleeps": member.sleeps,
-        "cache_kb": member.cache_kb,
-    }
 
 
 def mark(config: Mapping[str, Any], micropython: str) -> str:

@@ -1,6 +1,7 @@
 """A simulated board: what it keeps between boots, and what can happen to it."""
 
 import json
+import math
 import shutil
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -12,11 +13,15 @@ from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.flash import Flash
-from host_tools.simulation.hardware import DEEPSLEEP_RESET, HARD_RESET, PWRON_RESET
+from host_tools.simulation.hardware import BEGIN_S, DEEPSLEEP_RESET, HARD_RESET, PWRON_RESET
 from host_tools.simulation.loop import Halt
 from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
+from host_tools.toolchain import app_folder
+from host_tools.virtual.hardware.chip import Chip
+from host_tools.virtual.hardware.circuit import Circuit
+from host_tools.virtual.hardware.modules import PIN_WAKE, TIMER_WAKE
 
 BOOT_MS = 300
 TEAR_MS = 1000  # that a power cut waits for a write to tear
@@ -31,11 +36,13 @@ class Board:
     These take effect at the next boot. habits: see virtual/habits.py. has_small_heap: it has the
     limits of a board without PSRAM. clock_rate: 1.0 if its clock is exact. modules: by name, what
     makes a module for its app; called with the `Boot`. edit: gets the name and the text of each
-    module, and returns the text to run.
+    module, and returns the text to run. fakes: the user's folder of fake modules and devices.
 
     on_line: gets the board, each line that it prints, and the time. on_node: gets the board and its
-    node, before that is opened. after_step: called after each callback of its event loop.
-    boot_ms: from a reset to `main.py`.
+    node, before that is opened. on_program: gets the boot and its module `raft.program`, before the
+    app starts. after_step: called after each callback of its event loop. boot_ms: from a reset to
+    `main.py`. on_error: gets the board and each exception, in place of a printed traceback.
+    pins: its outputs' levels; circuit: all else that is wired to it.
     """
 
     def __init__(
@@ -53,7 +60,10 @@ class Board:
         self.modules: dict[str, Callable[[Boot], Any]] = {}
         self.edit: Callable[[str, str], str] = lambda name, text: text
         self.on_line: Callable[[Board, str, int], None] | None = None
+        self.on_error: Callable[[Board, BaseException], None] | None = None
+        self.fakes: Path | None = None
         self.on_node: Callable[[Board, Any], None] | None = None
+        self.on_program: Callable[[Boot, Any], None] | None = None
         self.after_step: Callable[[], None] | None = None
         self.files = Files(folder)
         self.firmware: dict[str, Path] = {}
@@ -62,6 +72,9 @@ class Board:
         self.nvs: dict[str, dict[str, Any]] = {}
         self.rtc = b""
         self.pins = Pins()
+        self.circuit = Circuit(self.id)
+        self.wake_reason = 0
+        self.stalled_at = -math.inf  # when `stall` was called last
         self.boot_ms = BOOT_MS
         self.boot: Boot | None = None
         self.is_on = False
@@ -88,7 +101,7 @@ class Board:
         shutil.rmtree(self.files.locate("/versions"), ignore_errors=True)
         self.firmware.clear()
         self._install("", config, app, firmware)
-        self._restart()
+        self.restart()
 
     def update(
         self, config: Mapping[str, Any], app: Path | None = None, firmware: Path = FIRMWARE
@@ -102,7 +115,7 @@ class Board:
         if self.node and self.boot and self.boot.can_stop():
             self.boot.loop.call_soon(self.boot.stop_and_reset)
         else:
-            self._restart()
+            self.restart()
 
     def _install(
         self, folder: str, config: Mapping[str, Any], app: Path | None, firmware: Path
@@ -111,7 +124,7 @@ class Board:
         shutil.rmtree(root / "apps" if not folder else root, ignore_errors=True)
         root.mkdir(parents=True, exist_ok=True)
         if app:
-            shutil.copytree(app.parent, root / "apps", ignore=shutil.ignore_patterns("__pycache__"))
+            _copy_app(app.parent, root)
             self.app_module = f"apps.{app.stem}"
             config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
         self._deployments += 1
@@ -120,7 +133,8 @@ class Board:
         (root / CONFIG_FILES[is_early]).write_text(json.dumps(config), "utf-8")
         self.firmware[folder.rstrip("/")] = firmware
 
-    def _restart(self) -> None:
+    def restart(self) -> None:
+        """On purpose, if it has power."""
         if self.is_on:
             self.rtc = b""  # a reset that is wanted counts as no crash
             self.press_reset()
@@ -137,6 +151,7 @@ class Board:
         self.flash.on_tear = None
         if not self.is_on:
             self.is_on = True
+            self.circuit.clock_s = -BEGIN_S - self.timeline.now / 1000
             self.reset(PWRON_RESET)
 
     def cut_power(self) -> None:
@@ -145,6 +160,7 @@ class Board:
         self.flash.on_tear = None
         self.rtc = b""
         self.pins.float_all(self.timeline.now)
+        self.circuit.chip = None
 
     def cut_power_in_a_write(self) -> None:
         """During the next write to its flash, or after TEAR_MS if there is none."""
@@ -165,9 +181,22 @@ class Board:
         """Restart it, with the RTC's memory intact. after_ms: of deep sleep."""
         now = self.boot.loop.now() if self.boot else self.timeline.now
         self._end_boot()
+        self.wake_reason = 0
+        self.timeline.at(now + after_ms + self.boot_ms, self._start, cause, self._resets)
         if cause == DEEPSLEEP_RESET:
             self.pins.float_all(now)
-        self.timeline.at(now + after_ms + self.boot_ms, self._start, cause, self._resets)
+            self.wake_reason = TIMER_WAKE
+            if self.circuit.chip:
+                self.wake_if_due(self.circuit.chip)
+
+    def wake_if_due(self, chip: Chip) -> None:
+        """End a deep sleep if an input of the chip that began it says so."""
+        if self.is_on and not self.boot and self.wake_reason == TIMER_WAKE and chip.is_woken():
+            self._resets += 1
+            self.wake_reason = PIN_WAKE
+            self.timeline.at(
+                self.timeline.now + self.boot_ms, self._start, DEEPSLEEP_RESET, self._resets
+            )
 
     def press_reset(self) -> None:
         """Reset it from outside: now, also while its code blocks."""
@@ -185,6 +214,7 @@ class Board:
 
     def stall(self, ms: int) -> None:
         """Its code stands still for that long. The watchdog doesn't."""
+        self.stalled_at = self.timeline.now
         if self.boot:
             self.boot.loop.stall(ms)
 
@@ -193,6 +223,9 @@ class Board:
         self._unlinked_until = self.timeline.now + ms
         if self.boot:
             self.boot.has_link = False
+
+    def regain_link(self) -> None:
+        self._unlinked_until = 0
 
     # What the network and the boot ask
 
@@ -227,8 +260,25 @@ class Board:
 
     def _end_boot(self) -> None:
         self._resets += 1
+        self.circuit.outputs.clear()
         if self.boot:
             self.boot.end()
             self._ended.append(self.boot)
             self.boot = None
             self.timeline.at(0, self.unwind)
+
+
+def _copy_app(folder: Path, root: Path) -> None:
+    """With the list of its data files, which the firmware copies to where the app reads them."""
+    listed = []
+    for path, file in app_folder.files(folder).items():
+        is_code = path.endswith(".py")
+        if is_code or file.stat().st_size <= app_folder.MAX_BYTES:  # a deploy leaves the others out
+            data = app_folder.source(file) if is_code else app_folder.read(file)
+            place = f"{app_folder.APPS}/{path}"
+            (root / place).parent.mkdir(parents=True, exist_ok=True)
+            (root / place).write_bytes(data)
+            if not is_code and path.partition("/")[0] not in app_folder.RESERVED:
+                listed.append((data, place, path))
+    if listed:
+        (root / app_folder.DATA_LIST).write_bytes(app_folder.data_list(listed))

@@ -16,10 +16,12 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from host_tools.simulation import hardware, system
-from host_tools.simulation.importer import Importer
+from host_tools.simulation.importer import TURN, Importer
 from host_tools.simulation.loop import Halt, Loop, Running
 from host_tools.simulation.network import Socket
 from host_tools.virtual import habits
+from host_tools.virtual.hardware import modules
+from host_tools.virtual.hardware.circuit import NotImitated
 
 if TYPE_CHECKING:
     from host_tools.simulation.board import Board
@@ -27,14 +29,16 @@ if TYPE_CHECKING:
 IMPORT_MS = 40  # for a module that a running board loads: some 300 reads of its flash
 # What a small heap reports as free: enough to open a session, and too little to outgrow its store.
 FREE_BYTES = 8000
+FREE_TURNS, TURNS_MS = 10_000, 30  # of a loop, and what they take an ESP32
 
 
 class Boot:
     """cause: of the reset, as `machine.reset_cause` gives it. node: None until the board has one.
 
     sockets: that it has opened. is_saving: whether its radio saves power. has_link: whether it has
-    joined the network. watchdog_at: when the watchdog bites, if it isn't fed. timers: those that
-    run. is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
+    joined the network. watchdog_at: when the watchdog bites, if it isn't fed. chip, peripherals:
+    see virtual/hardware/. is_in_thread: a function runs that the board would run in another thread.
+    is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
     """
 
     def __init__(self, board: Board, cause: int) -> None:
@@ -44,7 +48,7 @@ class Boot:
         self.sockets: list[Socket] = []
         self.is_saving = self.has_link = False
         self.watchdog_at: int | None = None
-        self.timers: dict[int, hardware.Timer] = {}
+        self.is_in_thread = False
         self.is_interruptible = True
         self.reads_until_interrupt = 0
         self._tasks: Any = None  # the firmware's, beside its node
@@ -54,12 +58,19 @@ class Boot:
         self.loop.tick_ms = habits.RTOS_TICK_MS if "wakeups" in board.habits else 1
         self.loop.is_running_code = False
         self.loop.after_step = board.after_step
+        self.chip = hardware.BootChip(self)
+        self.peripherals = modules.attributes(self.chip, board.wake_reason)
+        self._turns = self._turned_at = self._spun_ms = 0
         self.importer = Importer(
             system.stand_ins(self) | hardware.stand_ins(self) | board.stand_ins(self),
             board.files.locate, dict(board.firmware), board.edit, self._on_load,
         )  # fmt: skip
-        self.importer.main = board.app_module
+        self.importer.main, self.importer.on_main = board.app_module, self._add_fakes
         self.importer.builtins.update(open=self._open, print=self._print, const=lambda value: value)
+        self.importer.builtins |= {
+            "micropython": self.importer.module("micropython"),
+            TURN: self._turn,
+        }
         self._line = ""
         self._error: BaseException | None = None  # to be raised in its thread
         self._own_turn, self._others_turn = threading.Semaphore(0), threading.Semaphore(0)
@@ -129,8 +140,11 @@ class Boot:
 
     def sleep(self, ms: int) -> None:
         """As `block`, but the callbacks of timers run meanwhile."""
-        until = self.loop.now() + ms
-        while (due := min([timer.due for timer in self.timers.values()], default=until)) < until:
+        until, alarms = self.loop.now() + ms, self.chip.alarms
+        while not self.chip.is_in_callback and not self.is_in_thread:
+            due = min([alarm.due for alarm in alarms.values()], default=until)
+            if due >= until:
+                break
             self.block(max(0, due - self.loop.now()))
         self.block(max(0, until - self.loop.now()))
 
@@ -138,6 +152,8 @@ class Boot:
         """Run no other code for that long. Raises Halt if the board is reset meanwhile."""
         self.check()
         until = self.loop.now() + ms
+        if self.is_in_thread:
+            return self._turn()
         if threading.current_thread() is self._thread:
             self.board.timeline.at(until, self._resume)
             self._wait()
@@ -147,8 +163,31 @@ class Boot:
             raise Halt
         else:
             self.loop.busy_until = until
-        for timer in [*self.timers.values()]:
-            timer.run_if_due()
+        for alarm in [*self.chip.alarms.values()]:
+            alarm.run_if_due()
+
+    def run_thread(self, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
+        """As `_thread.start_new_thread`, but to its end at once, in no time."""
+        self.is_in_thread, self._turns = True, 0
+        try:
+            function(*arguments)
+        except Exception as e:
+            self.print_exception(e)
+        finally:
+            self.is_in_thread = False
+
+    def _turn(self) -> None:
+        """A `while` loop of the app turns. If it does little else, time passes, and ever faster."""
+        if self._turned_at != self.loop.now():
+            self._turns = self._spun_ms = 0
+        self._turns += 1
+        if self._turns >= FREE_TURNS:
+            self._turns = 0
+            if self.is_in_thread:
+                raise NotImitated("_thread", "start_new_thread() of a function that never ends")
+            self._spun_ms = min(2 * self._spun_ms or TURNS_MS, 1000)
+            self.sleep(self._spun_ms)
+        self._turned_at = self.loop.now()
 
     def write(self, text: str) -> int:
         """Its `sys.stdout.write`."""
@@ -159,7 +198,10 @@ class Boot:
         return len(text)
 
     def print_exception(self, error: BaseException, file: Any = None) -> None:
-        (file or self).write("".join(traceback.format_exception(error)))
+        if self.board.on_error and not file and not self.loop.is_closed():
+            self.board.on_error(self.board, error)
+        else:
+            (file or self).write("".join(traceback.format_exception(error)))
 
     # Its thread
 
@@ -209,11 +251,27 @@ class Boot:
         named.pop("flush", None)
         builtins.print(*values, file=file or self, **named)
 
+    def _add_fakes(self) -> None:
+        folder, importer = self.board.fakes, self.importer
+        if not folder:
+            return
+
+        def variables_of(name: str) -> dict[str, Any]:
+            variables = {"__name__": name, "__file__": str(folder / f"{name}.py")}
+            importer.run(folder / f"{name}.py", name, variables)
+            return variables
+
+        importer.fakes = [folder]
+        names = [file.stem for file in folder.glob("*.py")]
+        modules.add_own(names, variables_of, importer.module, self.board.circuit)
+
     def _on_load(self, module: ModuleType) -> None:
         if module.__name__ == "raft.interpreter":
             vars(module).update(self._interpreter())
         elif module.__name__ == "board.start":
             module.Board.serve = self._noting_node(module.Board.serve)
+        elif module.__name__ == "raft.program" and self.board.on_program:
+            self.board.on_program(self, module)
         elif "flash" in self.board.habits and self.loop.is_running_code and self.node:
             self.block(IMPORT_MS)
 
@@ -236,7 +294,7 @@ class Boot:
             "ticks_ms": time.ticks_ms, "ticks_diff": time.ticks_diff,
             "read_into": lambda socket, buffer: socket.readinto(buffer),
             "free_heap": lambda: FREE_BYTES if is_small else None,
-            "forget": self._forget, "unload": self._unload,
+            "print_exception": self.print_exception, "forget": self._forget, "unload": self._unload,
         }  # fmt: skip
 
     def _forget(self, package: str, name: str) -> Any:

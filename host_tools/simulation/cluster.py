@@ -7,10 +7,10 @@ from pathlib import Path
 from random import Random
 from typing import Any, Self
 
-from host_tools.config import app_settings, secrets_file
+from host_tools.config import app_settings, keys, secrets_file
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
-from host_tools.ops import cable
+from host_tools.ops.cable import CLIENT_WATCHDOG_MS
 from host_tools.raftlib import seal
 from host_tools.simulation.board import Board
 from host_tools.simulation.computer import Computer
@@ -52,7 +52,7 @@ class Simulation:
 
     def __exit__(self, *exc_info: object) -> None:
         for board in self.boards.values():
-            board.on_line = None
+            board.on_line = board.on_error = None
             board.cut_power()
             board.unwind()
         for computer in self.computers:
@@ -79,7 +79,7 @@ class Simulation:
         """What `Board.deploy` takes for that board, with the settings of its app."""
         cluster, member = self.cluster, self.cluster.everyone[id]
         if member.is_client:
-            config, watchdog_ms = cable.client_config(cluster, member), cable.CLIENT_WATCHDOG_MS
+            config, watchdog_ms = keys.client_board_config(cluster, member), CLIENT_WATCHDOG_MS
         else:
             config, watchdog_ms = cluster.config(id, self._keys), WATCHDOG_MS
         if app := cluster.app_of(member):

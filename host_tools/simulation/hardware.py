@@ -1,4 +1,4 @@
-"""The modules `machine`, `esp32` and `network` of one boot: as much as the firmware uses."""
+"""The hardware of one boot: the shared peripherals, and its resets, flash and radio."""
 
 from __future__ import annotations
 
@@ -9,8 +9,10 @@ from types import ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 from host_tools.simulation.flash import Partition
-from host_tools.simulation.loop import Halt
+from host_tools.simulation.loop import Halt, Running
 from host_tools.simulation.system import HEAP_BYTES, module
+from host_tools.virtual.hardware.chip import Alarm, Chip
+from host_tools.virtual.hardware.circuit import NotImitated
 
 if TYPE_CHECKING:
     from host_tools.simulation.boot import Boot
@@ -18,11 +20,77 @@ if TYPE_CHECKING:
 PWRON_RESET, HARD_RESET, WDT_RESET, DEEPSLEEP_RESET = 1, 2, 3, 4
 NOT_FOUND = -0x1102  # as `esp32.NVS` raises it
 JOIN_MS = 300
+FOR_EVER_MS = 1 << 60
+BEGIN_S = 820_540_800  # 2026-01-01, from 2000 on: the date at which a simulation begins
 IDLE, CONNECTING, GOT_IP, NO_AP_FOUND = 1000, 1001, 1010, 201
 
 
+class BootChip(Chip):
+    """Its callbacks run between steps and in `time.sleep`, but not while `Boot.block` lasts."""
+
+    PRINTED = Exception, KeyboardInterrupt
+
+    def __init__(self, boot: Boot) -> None:
+        super().__init__(boot.board.circuit)
+        self._boot = boot
+        self.rate = boot.loop.rate
+
+    def now(self) -> int:
+        return self._boot.loop.now()
+
+    def real_time(self) -> float:
+        return BEGIN_S + self.now() / 1000
+
+    def sleep(self, ms: int) -> None:
+        self._boot.sleep(ms)
+
+    def print_exception(self, error: BaseException) -> None:
+        self._boot.print_exception(error)
+
+    def rtc_memory(self, data: bytes | None) -> bytes | None:
+        if data is None:
+            return self._boot.board.rtc
+        if not self._boot.loop.is_closed():
+            self._boot.board.rtc = data.encode() if isinstance(data, str) else bytes(data)
+        return None
+
+    def has_link(self) -> bool:
+        return self._boot.has_link
+
+    def check(self) -> None:
+        self._boot.check()
+
+    def level(self, pin: int) -> int | None:
+        return self._boot.board.pins.get(pin)
+
+    def drive(self, pin: int, level: int | None) -> None:
+        self.check()
+        self._boot.board.pins.drive(pin, level, self.now())
+
+    def on_alarm(self, alarm: Alarm) -> None:
+        self._boot.board.timeline.at(alarm.due, self._expire, alarm, alarm.due)
+
+    def on_edge(self, pin: int, level: int) -> None:
+        if self._boot.loop.is_closed():
+            self._boot.board.wake_if_due(self)
+        else:
+            super().on_edge(pin, level)
+
+    def _expire(self, alarm: Alarm, due: int) -> None:
+        loop, timeline = self._boot.loop, self._boot.board.timeline
+        if due != alarm.due or loop.is_closed():
+            return
+        if loop.busy_until > timeline.now:
+            timeline.at(loop.busy_until, self._expire, alarm, due)
+        else:
+            with suppress(Halt), Running(loop):
+                alarm.run_if_due()
+
+
 def stand_ins(boot: Boot) -> dict[str, Callable[[], Any]]:
-    return {make.__name__[1:]: partial(make, boot) for make in (_machine, _esp32, _network)}
+    own = {name: partial(module, name, **found) for name, found in boot.peripherals.items()}
+    del own["time"]
+    return own | {make.__name__[1:]: partial(make, boot) for make in (_machine, _esp32, _network)}
 
 
 def _machine(boot: Boot) -> ModuleType:
@@ -31,20 +99,15 @@ def _machine(boot: Boot) -> ModuleType:
         boot.board.reset(cause, ms)
         raise Halt
 
-    def memory(data: bytes | None = None) -> bytes | None:
-        if data is None:
-            return boot.board.rtc
-        if not boot.loop.is_closed():
-            boot.board.rtc = bytes(data)
-        return None
+    def deepsleep(time_ms: int = 0) -> None:
+        reset(DEEPSLEEP_RESET, time_ms or FOR_EVER_MS)
 
     return module(
         "machine", PWRON_RESET=PWRON_RESET, HARD_RESET=HARD_RESET, WDT_RESET=WDT_RESET,
-        DEEPSLEEP_RESET=DEEPSLEEP_RESET, reset=partial(reset, HARD_RESET),
-        deepsleep=partial(reset, DEEPSLEEP_RESET), reset_cause=lambda: boot.cause,
-        unique_id=lambda: bytes((2, 0, 0, 0, 0, boot.board.id)),
-        RTC=lambda: SimpleNamespace(memory=memory), WDT=partial(Watchdog, boot),
-        Timer=type("Timer", (Timer,), {"_boot": boot}), Pin=type("Pin", (Pin,), {"_boot": boot}),
+        DEEPSLEEP_RESET=DEEPSLEEP_RESET, reset=partial(reset, HARD_RESET), deepsleep=deepsleep,
+        soft_reset=partial(reset, HARD_RESET), reset_cause=lambda: boot.cause,
+        unique_id=lambda: bytes((2, 0, 0, 0, 0, boot.board.id)), WDT=partial(Watchdog, boot),
+        **boot.peripherals["machine"],
     )  # fmt: skip
 
 
@@ -68,83 +131,6 @@ class Watchdog:
             self._boot.board.reset(WDT_RESET)
 
 
-class Timer:
-    """Its callback runs between steps and in `time.sleep`, but not while `Boot.block` lasts."""
-
-    ONE_SHOT, PERIODIC = 0, 1
-    _boot: Boot
-
-    def __init__(self, id: int, **settings: Any) -> None:
-        self._id = id
-        self.due = 0
-        if settings:
-            self.init(**settings)
-
-    def init(
-        self, *, callback: Callable[[Timer], object], mode: int = PERIODIC, period: int = 1000
-    ) -> None:
-        self._boot.check()
-        self._callback, self._mode = callback, mode
-        self._period_ms = max(1, round(period / self._boot.loop.rate))
-        self._boot.timers[self._id] = self
-        self._schedule()
-
-    def deinit(self) -> None:
-        self._boot.timers.pop(self._id, None)
-
-    def run_if_due(self) -> None:
-        boot = self._boot
-        if self.due <= boot.loop.now() and boot.timers.get(self._id) is self:
-            self._schedule() if self._mode == self.PERIODIC else self.deinit()
-            try:
-                self._callback(self)
-            except (Exception, KeyboardInterrupt) as e:  # MicroPython prints it, and continues
-                boot.print_exception(e)
-
-    def _schedule(self) -> None:
-        self.due = self._boot.loop.now() + self._period_ms
-        self._boot.board.timeline.at(self.due, self._expire, self.due)
-
-    def _expire(self, due: int) -> None:
-        loop, timeline = self._boot.loop, self._boot.board.timeline
-        if due != self.due or loop.is_closed():
-            return
-        if loop.busy_until > timeline.now:
-            timeline.at(loop.busy_until, self._expire, due)
-        else:
-            with suppress(Halt):
-                self.run_if_due()
-
-
-class Pin:
-    """An output drives `Board.pins`; an input reads it, and is high by default."""
-
-    IN, OUT, PULL_DOWN, PULL_UP = 1, 3, 1, 2
-    _boot: Boot
-
-    def __init__(
-        self, id: int, mode: int = -1, pull: int | None = None, *, value: int | None = None
-    ) -> None:
-        self._id = id
-        if value is not None or mode == self.OUT:
-            self.value(self._boot.board.pins.get(id, 0) if value is None else value)
-
-    def value(self, level: object = None) -> int | None:
-        if level is None:
-            return self._boot.board.pins.get(self._id, 1)
-        self._boot.check()
-        self._boot.board.pins.drive(self._id, int(bool(level)), self._boot.loop.now())
-        return None
-
-    __call__ = value
-
-    def on(self) -> None:
-        self.value(1)
-
-    def off(self) -> None:
-        self.value(0)
-
-
 def _esp32(boot: Boot) -> ModuleType:
     def stall(ms: int) -> None:
         boot.check()
@@ -157,6 +143,7 @@ def _esp32(boot: Boot) -> ModuleType:
     return module(
         "esp32", Partition=SimpleNamespace(TYPE_DATA=1, find=find), NVS=partial(Nvs, boot),
         HEAP_DATA=4, idf_heap_info=lambda capabilities: [(HEAP_BYTES,) * 4],
+        **boot.peripherals["esp32"],
     )  # fmt: skip
 
 
@@ -212,9 +199,14 @@ class Station:
             self.disconnect()
         return self._is_active
 
-    def config(self, pm: int | None = None, **settings: object) -> None:
+    def config(self, name: str = "", *, pm: int | None = None, **settings: object) -> Any:
+        if name == "mac":
+            return bytes((2, 0, 0, 0, 0, self._boot.board.id))
+        if name:
+            raise NotImitated("network", f"WLAN.config({name!r})")
         if pm == self.PM_NONE:
             self._boot.is_saving = False
+        return None
 
     def connect(self, ssid: str, password: str, bssid: bytes | None = None) -> None:
         self._status = CONNECTING

@@ -1,5 +1,6 @@
 """Gives each start of a board its own modules, as if it had an interpreter to itself."""
 
+import ast
 import builtins
 import importlib
 import importlib.util
@@ -9,7 +10,10 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
+from host_tools.virtual.hardware.modules import MISSING_MODULES, missing_module
+
 FIRMWARE_PACKAGES = ("raft", "board")
+TURN = "__turn__"  # the built-in function that each turn of an app's `while` loop calls
 
 
 class Importer:
@@ -34,6 +38,8 @@ class Importer:
         self.path = ["", "/lib"]
         self.builtins = {**vars(builtins), "__import__": self.import_}
         self.main = ""  # the module that runs as `__main__`
+        self.on_main: Callable[[], None] | None = None  # called before it does
+        self.fakes: list[Path] = []  # folders of the host, which go before the board's own
         self._stand_ins = stand_ins
         self._locate = locate
         self._firmware = firmware
@@ -69,9 +75,9 @@ class Importer:
         """Run the file with those globals. name: of its module."""
         variables["__builtins__"] = self.builtins
         is_firmware = name.partition(".")[0] in FIRMWARE_PACKAGES
-        text = _firmware_text(file) if is_firmware else file.read_text("utf-8-sig")
+        text = _firmware_text(file) if is_firmware else file.read_text("utf-8-sig", "replace")
         shown = str(file) if is_firmware else variables.get("__file__", file.name)
-        exec(_compiled(self._edit(name, text), shown), variables)
+        exec(_compiled(self._edit(name, text), shown, not is_firmware), variables)
 
     def _load(self, name: str) -> None:
         package, _, own = name.rpartition(".")
@@ -88,6 +94,8 @@ class Importer:
             self.modules[name] = self.module(name[1:])
         elif name.partition(".")[0] in (*FIRMWARE_PACKAGES, "apps"):
             raise ModuleNotFoundError(f"no module named {name!r}", name=name)
+        elif name in MISSING_MODULES:
+            raise missing_module(name)
         else:
             self.modules[name] = importlib.import_module(name)
 
@@ -101,10 +109,11 @@ class Importer:
         elif own in FIRMWARE_PACKAGES:
             folders = [self._firmware[entry] for entry in self.path if entry in self._firmware]
         else:
-            folders = [*self.path]
+            folders = [*self.fakes, *self.path]
+        look_in = _in_firmware if name.partition(".")[0] in FIRMWARE_PACKAGES else _in_folder
         for folder in folders:
             if isinstance(folder, Path):
-                if found := _in_firmware(folder, own):
+                if found := look_in(folder, own):
                     return found, found
             elif _is_module(found := self._locate(f"{folder or '.'}/{own}")):
                 return found, "/" + found.relative_to(self._locate("/")).as_posix()
@@ -122,6 +131,8 @@ class Importer:
         if name == self.main:
             variables["__name__"] = "__main__"
         try:
+            if name == self.main and self.on_main:
+                self.on_main()
             if not is_package or file.exists():
                 self.run(file, name, variables)
         except BaseException:
@@ -141,9 +152,11 @@ def _is_aliased(name: str, stand_ins: Mapping[str, object]) -> bool:
     return name in stand_ins or name in others.split()
 
 
-@cache
-def _in_firmware(folder: Path, name: str) -> Path | None:
+def _in_folder(folder: Path, name: str) -> Path | None:
     return folder / name if _is_module(folder / name) else None
+
+
+_in_firmware = cache(_in_folder)
 
 
 @cache
@@ -152,5 +165,11 @@ def _firmware_text(file: Path) -> str:
 
 
 @cache
-def _compiled(text: str, file: str) -> CodeType:
-    return compile(text, file, "exec")
+def _compiled(text: str, file: str, counts_turns: bool) -> CodeType:
+    if not counts_turns:
+        return compile(text, file, "exec")
+    tree = ast.parse(text, file)
+    for loop in [node for node in ast.walk(tree) if isinstance(node, ast.While)]:
+        call = ast.Expr(ast.Call(ast.Name(TURN, ast.Load()), [], []))
+        loop.body.insert(0, ast.copy_location(call, loop))
+    return compile(ast.fix_missing_locations(tree), file, "exec")

@@ -80,6 +80,8 @@ class Loop:
         self.wake()
         return handle
 
+    call_soon_threadsafe = call_soon
+
     def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
         handle = Handle(callback, arguments, context)
         if delay < math.inf:

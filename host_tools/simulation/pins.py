@@ -24,10 +24,20 @@ class Pins(dict[int, int]):
         super().__init__()
         self.changes: list[tuple[int, int, int | None]] = []
 
-    def drive(self, pin: int, level: int, time: int) -> None:
+    def drive(self, pin: int, level: int | None, time: int) -> None:
         if self.get(pin) != level:
-            self[pin] = level
+            if level is None:
+                del self[pin]
+            else:
+                self[pin] = level
             self.changes.append((time, pin, level))
+
+    def level_at(self, pin: int, time: int) -> int | None:
+        """Unlike `get`, it ignores what blocking code has done ahead of that time."""
+        if not self.changes or self.changes[-1][0] <= time:
+            return self.get(pin)
+        past = (level for at, one, level in reversed(self.changes) if one == pin and at <= time)
+        return next(past, None)
 
     def undo_after(self, time: int) -> None:
         """The board stops then. Code that blocks runs ahead of time, and may have gone further."""

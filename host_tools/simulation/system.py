@@ -10,7 +10,7 @@ import os
 import random
 import socket
 import sys
-import time
+import threading
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path, PurePosixPath
@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from host_tools.simulation.network import Address, Socket
 from host_tools.virtual import habits, lwip
+from host_tools.virtual.dialect import ThreadSafeFlag
 
 if TYPE_CHECKING:
     from host_tools.simulation.boot import Boot
@@ -57,20 +58,31 @@ def module(name: str, *bases: object, **attributes: Any) -> ModuleType:
 
 def stand_ins(boot: Boot) -> dict[str, Callable[[], Any]]:
     makers = _asyncio, _gc, _micropython, _os, _random, _select, _socket, _sys, _time
-    return {make.__name__[1:]: partial(make, boot) for make in makers}
+    threads = partial(_threads, boot)
+    return {make.__name__[1:]: partial(make, boot) for make in makers} | {"_thread": threads}
 
 
 def _asyncio(boot: Boot) -> ModuleType:
     loop = boot.loop
     return module(
         "asyncio", asyncio, run=boot.run, BaseEventLoop=type(loop), get_event_loop=lambda: loop,
-        sleep_ms=lambda ms: asyncio.sleep(ms / 1000),
+        sleep_ms=lambda ms: asyncio.sleep(ms / 1000), ThreadSafeFlag=ThreadSafeFlag,
         wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
     )  # fmt: skip
 
 
 def _gc(boot: Boot) -> ModuleType:
-    return module("gc", collect=lambda: None, mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0)
+    return module(
+        "gc", mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0, threshold=lambda *size: -1,
+        **dict.fromkeys(("collect", "enable", "disable"), lambda: None),
+    )  # fmt: skip
+
+
+def _threads(boot: Boot) -> ModuleType:
+    return module(
+        "_thread", start_new_thread=boot.run_thread, allocate_lock=threading.Lock,
+        stack_size=lambda size=0: 0, get_ident=lambda: 1 + boot.is_in_thread,
+    )  # fmt: skip
 
 
 def _micropython(boot: Boot) -> ModuleType:
@@ -78,7 +90,10 @@ def _micropython(boot: Boot) -> ModuleType:
         boot.is_interruptible = character >= 0
 
     decorators = dict.fromkeys(("const", "native", "viper"), lambda same: same)
-    return module("micropython", kbd_intr=kbd_intr, **decorators)
+    return module(
+        "micropython", kbd_intr=kbd_intr, schedule=boot.chip.defer,
+        alloc_emergency_exception_buf=lambda size: None, **decorators,
+    )  # fmt: skip
 
 
 def _os(boot: Boot) -> ModuleType:
@@ -128,7 +143,10 @@ def _socket(boot: Boot) -> ModuleType:
     def open_(family: int = socket.AF_INET, type: int = socket.SOCK_STREAM) -> lwip.Socket:
         boot.check()
         if type != socket.SOCK_DGRAM:
-            raise OSError("the simulation has only UDP sockets")
+            raise OSError(
+                "the simulation has only UDP sockets: put a fake of the library that needs TCP "
+                "into the project's desk/"
+            )
         return BoardSocket(boot)
 
     def getaddrinfo(host: str, port: int, *how: int) -> list[tuple[int, int, int, str, Address]]:
@@ -170,8 +188,8 @@ def _time(boot: Boot) -> ModuleType:
     return module(
         "time", ticks_ms=ticks_ms, ticks_us=lambda: ticks_ms() * 1000 % period,
         ticks_diff=habits.ticks_diff, ticks_add=lambda ticks, delta: (ticks + delta) % period,
-        time=lambda: int(loop.time()), localtime=lambda s=None: time.gmtime(s or loop.time())[:8],
         sleep=sleep, sleep_ms=lambda ms: sleep(ms / 1000), sleep_us=lambda us: sleep(us / 1e6),
+        **boot.peripherals["time"],
     )  # fmt: skip
 
 

@@ -5,6 +5,7 @@ A board imports the compiled app instead (host_tools/toolchain/app.py).
 
 import sys
 
+from host_tools.virtual import desk
 from raft.program import hosts
 
 
@@ -24,19 +25,22 @@ def main() -> None:
     settings = hosts[0][1]
     folder, module = settings["desk"]["apps"], "apps." + settings["app"]["name"]
     path = folder + "/" + settings["desk"]["main"]
-    if sys.implementation.name != "micropython":
+    hardware = settings["desk"]["hardware"]
+    if sys.implementation.name == "micropython":
+        sys.modules["time"] = sys.modules["utime"] = desk.begin(hardware)
+    else:
         from host_tools.virtual import dialect
 
-        dialect.install([folder, folder + "/lib"])
+        dialect.install([folder, folder + "/lib"], desk.chip.defer)
+        dialect.give_apps([folder, hardware], "time", desk.chip.board_time)
+        desk.begin(hardware)
     with open(path, "rb") as file:
-        source = file.read()
-    if source[:3] == b"\xef\xbb\xbf":  # what editors of Windows put in front
-        source = source[3:]
+        source = file.read().lstrip(b"\xef\xbb\xbf")
     # As on a board, relative imports need the name of a module in a package.
     is_relative = any(line.lstrip().startswith(b"from .") for line in source.split(b"\n"))
     variables = {"__name__": module if is_relative else "__main__", "__file__": path}
     sys.modules[module] = Namespace(variables)  # type: ignore[assignment]
-    exec(compile(source, path, "exec"), variables)
+    exec(desk.compiled(path), variables)
 
 
 main()

@@ -11,6 +11,7 @@ import traceback
 import types
 
 from host_tools.virtual import habits
+from host_tools.virtual.hardware import modules
 
 # MicroPython has these with a `u` before their names, too.
 ALIASED = (
@@ -26,8 +27,54 @@ FIXED = (
 HEAP_BYTES = 1 << 22  # what `gc.mem_free` says: a desk has no lack
 
 
-def install(folders) -> None:
-    """folders: of the app's modules, which are in `sys.path` already."""
+class ThreadSafeFlag:
+    """As MicroPython's: an interrupt's handler sets it, and one task waits for it."""
+
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+        self._loop = None
+
+    def set(self) -> None:
+        if self._loop and asyncio._get_running_loop() is not self._loop:
+            self._loop.call_soon_threadsafe(self._event.set)
+        else:
+            self._event.set()
+
+    def clear(self) -> None:
+        self._event.clear()
+
+    async def wait(self) -> None:
+        self._loop = asyncio.get_running_loop()  # type: ignore[assignment]
+        await self._event.wait()
+        self._event.clear()
+
+
+class _Missing:
+    """The last of `sys.meta_path`: says how to supply a module that only a board has."""
+
+    @staticmethod
+    def find_spec(name, path=None, target=None):
+        if name in modules.MISSING_MODULES:
+            raise modules.missing_module(name)
+
+
+def give_apps(folders, name: str, module) -> None:
+    """Code from those folders gets that module; CPython's library keeps its own."""
+    plain = builtins.__import__
+    prefixes = tuple(os.path.join(os.path.normpath(folder), "") for folder in folders)
+
+    def import_(wanted, globals=None, locals=None, fromlist=(), level=0):
+        if wanted == name and not level:
+            if os.path.normpath((globals or {}).get("__file__") or "").startswith(prefixes):
+                return module
+        return plain(wanted, globals, locals, fromlist, level)
+
+    builtins.__import__ = import_
+    sys.modules["u" + name] = module
+
+
+def install(folders, schedule) -> None:
+    """folders: of the app's modules, which are in `sys.path` already. schedule: `micropython`'s."""
     path = sys.path[:]
     sys.path[:] = [folder for folder in path if folder not in folders]
     for name in (*ALIASED, "machine", "network"):
@@ -35,7 +82,8 @@ def install(folders) -> None:
     sys.path[:] = path
     sys.modules.update({"u" + name: sys.modules[name] for name in ALIASED})
     _prefer_own_modules(folders)
-    _add_micropython()
+    sys.meta_path.append(_Missing)
+    _add_micropython(schedule)
     _add_ticks()
     _keep_one_loop()
 
@@ -53,20 +101,20 @@ def _unchanged(value):
     return value
 
 
-def _add_micropython() -> None:
+def _add_micropython(schedule) -> None:
     module = types.ModuleType("micropython")
     vars(module).update(
         const=_unchanged,
         native=_unchanged,
         viper=_unchanged,
-        schedule=lambda function, argument: function(argument),
+        schedule=schedule,
         alloc_emergency_exception_buf=lambda size: None,
     )
     sys.modules["micropython"] = module
     # The compiler knows these without an import.
     casts = dict.fromkeys(("ptr", "ptr8", "ptr16", "ptr32"), _unchanged)
     vars(builtins).update(casts, micropython=module, const=_unchanged, uint=int)
-    vars(gc).update(mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0)
+    vars(gc).update(mem_free=lambda: HEAP_BYTES, mem_alloc=lambda: 0, threshold=lambda *size: -1)
     vars(sys).update(
         print_exception=lambda error, file=None: traceback.print_exception(
             error, file=file or sys.stdout
@@ -79,6 +127,7 @@ def _add_ticks() -> None:
     vars(time).update(
         ticks_ms=lambda: time.monotonic_ns() // 1_000_000 % period,
         ticks_us=lambda: time.monotonic_ns() // 1000 % period,
+        ticks_cpu=lambda: time.monotonic_ns() % period,
         ticks_add=lambda ticks, delta: (ticks + delta) % period,
         ticks_diff=habits.ticks_diff,
         sleep_ms=lambda ms: time.sleep(ms / 1000),
@@ -86,6 +135,7 @@ def _add_ticks() -> None:
     )
     vars(asyncio).update(
         sleep_ms=lambda ms: asyncio.sleep(ms / 1000),
+        ThreadSafeFlag=ThreadSafeFlag,
         wait_for_ms=lambda awaited, ms: asyncio.wait_for(awaited, ms / 1000),
     )
 

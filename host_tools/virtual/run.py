@@ -6,7 +6,8 @@ STATE: the folder, with the configuration and `raft.flash`. LOCK_FD: the open fi
 processes out of it. What follows is how to start the interpreter again: `machine.reset()` does.
 In that, `desk` may name a folder of programs in the place of the shipped apps (`apps`), the
 address where the node listens (`address`), those where it looks for boards (`broadcast`), and
-habits of a real board (`habits.py`).
+habits of a real board (`habits.py`). With `main`, the app's file, the node gets a board's
+peripherals (`desk.py`).
 """
 
 import os
@@ -44,7 +45,16 @@ def main():
     clock_and_routing.apply()
     habits.apply()
     tracing.apply()
-    desk = config.read().get("desk", {})
+    settings = config.read()
+    desk = settings.get("desk", {})
+    if "credential" in settings:
+        from raft import interpreter
+
+        interpreter.IS_CLIENT = True
+    if "main" in desk:
+        from host_tools.virtual.desk import install
+
+        install(settings)
     loopback.take(loopback.ADDRESSES[0])
     listen_at(desk.get("address"))
     broadcast_to(desk.get("broadcast", ()))

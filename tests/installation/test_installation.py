@@ -24,3 +24,10 @@ def test_a_wheel_runs_clusters_of_processes_and_of_boards(raftctl: Path, tmp_pat
 
     trial.try_boards(raftctl, tmp_path)
     assert files(raftctl) == before  # nothing is written there
+
+
+def test_a_wheel_tests_and_simulates_the_starter_project(raftctl, tmp_path):
+    def call(program, *words, status=0):
+        return ways.run(raftctl.with_name(program), *words, cwd=tmp_path, status=status)
+
+    trial.try_starter(call, tmp_path)

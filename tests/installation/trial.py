@@ -3,7 +3,7 @@
 import re
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -11,6 +11,7 @@ from host_tools.config.cluster import on_free_ports
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk, Monitor
 from tests.installation.ways import run
+from tests.support.projects import NAIVE_PUMP
 
 PATIENCE_S = 60.0
 
@@ -48,6 +49,21 @@ def try_cluster(raftctl: Path, folder: Path) -> None:
         while subprocess.run([raftctl, "put", "lamp", "on"], cwd=folder).returncode:
             assert time.monotonic() - began < PATIENCE_S
         assert run(raftctl, "get", "lamp", cwd=folder) == "on\n"
+
+
+def try_starter(call: Callable[..., str], folder: Path) -> None:
+    """call(program, *words, status): runs "raftctl" or "python" in that empty folder."""
+    call("raftctl", "init", "--desk", "--starter")
+    assert "1 passed" in call("python", "-m", "pytest", "-p", "no:cacheprovider")
+    call("python", "-c", "from raft import Node; from raft.requests import ClusterError")
+    short = "simulate", "--seeds", "2", "--minutes", "2"
+    assert "Nothing found." in call("raftctl", *short)
+
+    (folder / "apps" / "pump.py").write_text(NAIVE_PUMP, "utf-8", newline="\r\n")
+    said = call("raftctl", *short, "--pin", "26", status=1)
+    found = re.search(r"(?s)(overlap at .*?)  Replay: (raftctl .*?)\n", said)
+    assert found, said
+    assert found[1] in call(*found[2].split(), status=1)
 
 
 def try_boards(raftctl: Path, folder: Path) -> None:

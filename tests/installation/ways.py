@@ -15,9 +15,9 @@ LEFT_OUT = (".git", ".venv", ".tools", "build", "state", "*.egg-info", "__pycach
 SDIST = "import sys; from setuptools import build_meta; print(build_meta.build_sdist(sys.argv[1]))"
 
 
-def run(*command: str | Path, cwd: Path | None = None) -> str:
+def run(*command: str | Path, cwd: Path | None = None, status: int = 0) -> str:
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
-    assert done.returncode == 0, (command, done.stdout[-3000:], done.stderr[-3000:])
+    assert done.returncode == status, (command, done.stdout[-3000:], done.stderr[-3000:])
     return done.stdout
 
 

@@ -132,7 +132,7 @@ def test_after_an_orderly_stop_finally_has_run_and_a_successor_starts_soon(tmp_p
 def test_ctrl_c_amid_a_step_of_the_node_still_gives_the_lock_back(tmp_path, reads):
     with running(tmp_path, STEADY) as pump:
         holder = settled_holder(pump, leads=False)
-        holder.boot.timers.clear()  # whose callback would swallow it
+        holder.boot.chip.alarms.clear()  # whose callback would swallow it
 
         holder.interrupt(after_reads=reads)
 

@@ -22,7 +22,7 @@ def test_one_led_is_lit_at_a_time_and_each_has_its_turn(app, seed):
         def run(seconds):
             for _ in range(seconds):
                 for board in boards.boards:
-                    board.pins[BUTTON] = simulation.random.randrange(2)
+                    board.circuit.set_input(BUTTON, simulation.random.randrange(2))
                 simulation.run(1)
 
         for _ in range(10):

@@ -27,6 +27,8 @@ QUICK_TESTS = (
     "tests/product/test_pump.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_job_that_blocks",
     "tests/host_tools/simulation/",
+    "tests/host_tools/testing/test_simulate.py::test_the_starter_passes",
+    "tests/host_tools/virtual/test_hardware.py",
     "tests/lab/test_elections.py",
     "tests/host_tools/linker/test_modules.py",
     "tests/host_tools/bridge/test_service.py::test_commands_are_checked",

@@ -2,6 +2,7 @@
 
 import re
 
+from host_tools.config.model import AUTO, BOTH, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.local.supervisor import PROJECT
 
 PAGE = PROJECT / "boards" / "GREENHOUSE.md"
@@ -38,3 +39,15 @@ def save_apps(folder):
 def card():
     """The ids of its entities in Home Assistant."""
     return re.findall(r"^  - (\S+)$", *_blocks("yaml"), re.M)
+
+
+def save_for_boards(folder, every_s):
+    """The whole project, as `raftctl init` and the reader leave it. Returns its cluster.toml."""
+    nodes = {
+        id: Member(id, AUTO, PORT, CLIENT_PORT, f"24:0a:c4:00:00:0{id}", "esp32_psram")
+        for id in (1, 2, 3)
+    }
+    file = folder / "cluster.toml"
+    file.write_text(Cluster(file, NAME, nodes, 100, (400, 800), link=BOTH).to_toml(), "utf-8")
+    save(file, 1883, every_s)
+    return file

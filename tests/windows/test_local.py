@@ -15,7 +15,7 @@ from host_tools.cli.commands.lock import LOST
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.client import Client
 from tests.host_tools.web.viewed import heard, refusal, speaking
-from tests.installation.trial import with_free_ports
+from tests.installation.trial import try_starter, with_free_ports
 from tests.windows.wine import (
     CTRL_C,
     PATIENCE_S,
@@ -155,3 +155,22 @@ def test_the_view_serves_its_page_and_pauses_kills_and_starts_nodes(folder: Path
         shown.type(CTRL_C)
         assert until_ended(shown, process) == 0
     assert "<html" in (folder / "run.html").read_text("utf-8")
+
+
+def test_the_starter_project_is_tested_simulated_and_viewed(folder):
+    def call(program, *words, status=0):
+        programs = {"raftctl": RAFTCTL, "python": PYTHON_EXE}
+        return run(programs[program], *words, folder=folder, status=status)
+
+    try_starter(call, folder)
+
+    def pumps(record):
+        return record[0] == "h" and record[3].get("outputs") == {"26": 1}
+
+    with on_console(RAFTCTL, "view", "--desk", "--no-browser", folder=folder) as (shown, process):
+        with speaking(until_shown(shown, r"(http://127\.0\.0\.1:\d+/[\w-]+/)Ctrl-C")[1]) as page:
+            first = heard(page, pumps)[2]
+            page.send(json.dumps({"do": "plug", "with": {"board": first, "on": False}}))
+            heard(page, lambda record: pumps(record) and record[2] != first)
+        shown.type(CTRL_C)
+        assert until_ended(shown, process) == 0

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from host_tools import starter
 from host_tools.cli import completion, prompts
 from host_tools.cli.options import (
     NOT_POSSIBLE,
@@ -28,6 +29,11 @@ from host_tools.ui import tables
 MAX_NODES = 9
 DEFAULT_NODES = 3
 PASSWORD_VARIABLE = "RAFTCTL_WIFI_PASSWORD"
+STARTER_STEPS = """\
+Wrote the app {} and its test {}. Try it without boards:
+  raftctl view --desk    shows the boards in a browser, where you can pull their plugs
+  raftctl simulate       runs the app through an hour of faults
+  pytest                 runs the test, after `pip install pytest`"""
 
 
 @click.command()
@@ -73,6 +79,10 @@ PASSWORD_VARIABLE = "RAFTCTL_WIFI_PASSWORD"
     metavar="N",
     help="Wi-Fi channel for --link espnow.",
 )
+@click.option(
+    "--starter", "has_starter", is_flag=True,
+    help="Also write an app to start from, which runs a pump on one board at a time, and its test.",
+)  # fmt: skip
 @click.option("--force", is_flag=True, help="Overwrite an existing file.")
 def init(
     cluster_file: Path,
@@ -84,6 +94,7 @@ def init(
     ssid: str | None,
     link: str,
     channel: int,
+    has_starter: bool,
     force: bool,
 ) -> None:
     """Write a cluster.toml for the boards here, or for this machine.
@@ -97,23 +108,33 @@ def init(
             f"{cluster_file} exists: give another name with --cluster, or --force to overwrite it",
             NOT_POSSIBLE,
         )
+    if has_starter and (files := starter.existing(cluster_file.parent)):
+        raise Failure(f"{files[0]} exists: move it away, or use an empty folder", NOT_POSSIBLE)
     names = () if desk else names or tuple(ports.found())
     try:
         if names:
-            _for_boards(cluster_file, name, names, kind, ssid, link, channel)
+            _for_boards(cluster_file, name, names, kind, ssid, link, channel, has_starter)
         else:
-            _for_desk(cluster_file, name, nodes, desk)
+            _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
+    if has_starter:
+        click.echo(STARTER_STEPS.format(*starter.FILES))
 
 
-def _for_desk(file: Path, name: str, nodes: int, is_wanted: bool) -> None:
+def _save(described: Cluster, has_starter: bool) -> None:
+    if has_starter:
+        starter.write(described.path.parent)
+    cluster.save(described, starter.APP if has_starter else None)
+
+
+def _for_desk(file: Path, name: str, nodes: int, is_wanted: bool, has_starter: bool) -> None:
     wrote = _with_key(file, name, None)
-    cluster.save(replace(cluster.on_desk(file, nodes), name=name))
+    _save(replace(cluster.on_desk(file, nodes), name=name), has_starter)
     if not is_wanted:
         click.echo("No board is plugged in, so this is a cluster on this machine.")
-    click.echo(f"{wrote}. Start each of its {nodes} nodes with")
-    click.echo("  raftctl node --id N")
+    how = "" if has_starter else f" Start each of its {nodes} nodes with\n  raftctl node --id N"
+    click.echo(f"{wrote}.{how}")
 
 
 def _for_boards(
@@ -124,6 +145,7 @@ def _for_boards(
     ssid: str | None,
     link: str,
     channel: int,
+    has_starter: bool,
 ) -> None:
     click.echo(f"Asking the boards at {', '.join(names)} ...")
     found = detect.ask_all(names)
@@ -143,7 +165,7 @@ def _for_boards(
     wifi = None if (is_known or link == ESPNOW) and ssid is None else _asked_wifi(ssid)
     described = replace(_described(file, name, answered, found_kinds), link=link, channel=channel)
     wrote = _with_key(file, name, wifi)
-    cluster.save(described)
+    _save(described, has_starter)
     rows = tables.plain_table("node", "board", "MAC", "now at", left=("board", "MAC", "now at"))
     for member, board in zip(described.nodes.values(), answered, strict=True):
         rows.add_row(str(member.id), member.board, member.mac, board.port)

@@ -35,16 +35,27 @@ from host_tools.local import launcher
     metavar="FILE.py",
     help="The app that runs the node, like `[app]` on a board.",
 )
+@click.option(
+    "--hardware",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="The app's fake devices and modules.  [default: desk/ beside the cluster file]",
+)
 def node(
-    cluster_file: Path, node: int, interpreter: str, state: Path | None, app: Path | None
+    cluster_file: Path,
+    node: int,
+    interpreter: str,
+    state: Path | None,
+    app: Path | None,
+    hardware: Path | None,
 ) -> None:
-    """Run a node on this machine, in the foreground.
+    """Run a node or a client board on this machine.
 
-    Prints its events to stdout, one per line. SIGTERM and Ctrl-C stop it; a leader transfers
-    leadership first. Acknowledged writes survive even SIGKILL.
+    Runs in the foreground, and prints its events to stdout, one per line. SIGTERM and Ctrl-C stop
+    it; a leader transfers leadership first. Acknowledged writes survive even SIGKILL.
     """
     described = cluster.load(cluster_file)
     try:
-        launcher.become_node(described, node, interpreter, state, app)
+        launcher.become_node(described, node, interpreter, state, app, hardware)
     except launcher.DeskError as e:
         raise Failure(str(e), NOT_POSSIBLE) from e

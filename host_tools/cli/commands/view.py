@@ -17,7 +17,8 @@ from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster
 from host_tools.device import ports
-from host_tools.local import launcher
+from host_tools.local import launcher, twin
+from host_tools.local.twin import Twin
 
 NODES = 5
 SPARE = 2  # that can be added
@@ -35,6 +36,12 @@ NEEDED = "`raftctl view` needs websockets: `pip install websockets`, or `make vi
     metavar="N",
     help="Start this many local nodes, ignoring any cluster file.  [default: 5 if there is no "
     "cluster file]",
+)
+@click.option(
+    "--desk",
+    is_flag=True,
+    help="Run all nodes and clients of the cluster file on this machine, with their apps and "
+    "imitated pins, in place of its boards.",
 )
 @click.option(
     "--slow",
@@ -62,6 +69,7 @@ NEEDED = "`raftctl view` needs websockets: `pip install websockets`, or `make vi
 def view(
     cluster_file: Path,
     nodes: int | None,
+    desk: bool,
     slow: str,
     interpreter: str,
     port: int,
@@ -74,6 +82,8 @@ def view(
     Shows the cluster of cluster.toml, or starts a temporary one. Ctrl-C stops the view and the
     nodes that it started.
     """
+    if desk and nodes:
+        raise click.UsageError("--desk runs the nodes of the cluster file: leave out --nodes")
     try:
         launcher.interpreter_command(interpreter)
     except launcher.DeskError as e:
@@ -81,10 +91,14 @@ def view(
     with ExitStack() as stack:
         source = click.get_current_context().get_parameter_source("cluster_file")
         is_named = source is not ParameterSource.DEFAULT
-        is_own = nodes is not None or not (is_named or os.path.lexists(cluster_file))
+        is_own = desk or nodes is not None or not (is_named or os.path.lexists(cluster_file))
+        local = None
         if is_own:
-            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="raft-view-"))
-            cluster = own_cluster(Path(folder) / "cluster.toml", nodes or NODES)
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="raft-view-")))
+            local = twin.make(cluster_module.load(cluster_file), folder) if desk else None
+            cluster = (
+                local.cluster if local else own_cluster(folder / "cluster.toml", nodes or NODES)
+            )
         else:
             cluster = cluster_module.load(cluster_file)
         has_boards = any(member.mac for member in cluster.nodes.values())
@@ -93,7 +107,9 @@ def view(
             # Windows' default loop stops reading a UDP socket after its first error.
             with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
                 runner.run(
-                    show(cluster, is_own, interpreter, int(slow), port, record, browser, names)
+                    show(
+                        cluster, is_own, interpreter, int(slow), port, record, browser, names, local
+                    )
                 )
         except OSError as e:
             raise Failure(f"{e.filename or f'port {port}'}: {e.strerror}", NOT_POSSIBLE) from e
@@ -122,6 +138,7 @@ async def show(
     record: Path | None,
     browser: bool,
     names: list[str],
+    local: Twin | None,
 ) -> None:
     """Until SIGINT or SIGTERM. names: of ports with boards."""
     try:
@@ -135,9 +152,11 @@ async def show(
     ended = asyncio.Event()
     compat.on_stop_signals(ended.set)
     pages = Pages(port)
-    pages.stage = Stage(cluster, is_own, interpreter, slow, pages.take, names)
+    pages.stage = Stage(cluster, is_own, interpreter, slow, pages.take, names, local)
     async with pages.stage, pages:
         click.echo(f"{pages.address}\nCtrl-C ends it.")
+        if local:
+            click.echo(f"Other commands reach these boards with --cluster {cluster.path}")
         if browser:
             await asyncio.to_thread(webbrowser.open, pages.address)
         await ended.wait()

@@ -10,8 +10,10 @@ from host_tools.aio import AsyncClient, ClusterError, Gone
 from host_tools.client.status import leader_of
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.device.log_parser import parse
+from host_tools.local.twin import Twin
 from host_tools.text import link as link_of
 from host_tools.ui.web.boards import Boards
+from host_tools.ui.web.circuits import Circuits
 from host_tools.ui.web.history import History, Record, text_of
 from host_tools.ui.web.nodes import Nodes
 from host_tools.ui.web.scenes import LEAST_VOTERS, SCENES, Scene
@@ -24,6 +26,7 @@ ANSWER_S = 0.5  # the longest wait for all answers
 TOLD = ("role", "term", "leader", "commit", "last")  # of a node's status
 AT_ONCE = 3  # so many of them are told by a board that is plugged in, as soon as they change
 MOST_MS = 1000  # of delay
+WATCHDOG_CODE = -14  # of a process that SIGALRM has ended
 PEERS = "its links can't be changed: this view hasn't started it"
 SILENT = "it doesn't answer, and isn't on this machine"
 ELSEWHERE = "somebody else has started it: end it there"
@@ -37,7 +40,7 @@ class Impossible(Exception):
 class Stage:
     """An async context manager. is_own: the cluster was made for this view, and ends with it.
 
-    ports: of boards that are plugged in.
+    ports: of boards that are plugged in. twin: of which `cluster` is, if its members run apps.
     on_text(text): records in JSON, as `History` has them. facts: of each node, its latest state
     (virtual/trace_records.py).
     """
@@ -50,6 +53,7 @@ class Stage:
         slow: int,
         on_text: Callable[[str], None],
         ports: Sequence[str] = (),
+        twin: Twin | None = None,
     ) -> None:
         self.cluster = cluster
         self.is_own = is_own
@@ -58,12 +62,15 @@ class Stage:
         self.nodes = Nodes(
             cluster, interpreter, self.history.begun, self._take_records, self._take_line
         )
+        self._circuits = twin and Circuits(twin, self._is_on, self.tell)
+        self.nodes.options = {id: twin.options(id) for id in cluster.everyone} if twin else {}
         self._boards = Boards(cluster, ports, self._take_state, self._take_words, self.say)
         self.client = AsyncClient(cluster.path, CLIENT_S)
         self._asking = AsyncClient(cluster.path, ANSWER_S)
         self._on_text = on_text
         self._cuts: set[tuple[int, int]] = set()
-        self._world = {"slow": slow if is_own else 1, "delay": 10 if is_own else 0, "loss": 0}
+        slow = slow if is_own and not twin else 1
+        self._world = {"slow": slow, "delay": 10 if is_own else 0, "loss": 0}
         self._lives: dict[int, list[str]] = {}
         self._values: dict[str, Record] = {}
         self._heard: dict[int, float] = {}  # who was asked, when it has answered last
@@ -78,11 +85,13 @@ class Stage:
             self.nodes.order(node, **self._world, all=not self.is_own)
         self._tell_world()
         if self.is_own:
-            for node in self.cluster.founders:
+            for node in (*self.cluster.founders, *self.cluster.clients):
                 self.nodes.start(node)
         self._boards.__enter__()
         for task in (self._look(), self._watch(), self._boards.listen()):
             self._tasks.append(asyncio.create_task(task))
+        if self._circuits:
+            self._tasks.append(asyncio.create_task(self._circuits.run()))
         return self
 
     async def __aexit__(self, *exc_info: object) -> None:
@@ -109,6 +118,9 @@ class Stage:
     def life(self, node: int) -> str:
         return self._lives[node][0] if node in self._lives else "down"
 
+    def _is_on(self, board: int) -> bool:
+        return board in self.nodes.processes.nodes
+
     def tell(self, *records: Record) -> None:
         """Each without its time."""
         now = self.history.now()
@@ -125,6 +137,8 @@ class Stage:
         self._take_text(text)
 
     def _take_line(self, node: int, line: str) -> None:
+        if self._circuits:
+            return self._circuits.take_line(node, line)
         event = parse(line)
         if event is None or event.what in ("crash", "alarm", "damage", "wiped", "restored"):
             self.tell(["p", node, line])
@@ -144,9 +158,13 @@ class Stage:
                 self._heard[node] = now
                 self._take_status(node, status)
             heard = {node for node in others if now - self._heard.get(node, -SILENT_S) < SILENT_S}
-            for node in self.nodes.processes.ended():
+            for node, code in self.nodes.processes.ended().items():
                 self.nodes.kill(node)
-                self.tell(["p", node, "its process has ended by itself"])
+                if self._circuits and code == WATCHDOG_CODE:
+                    self._circuits.poll(node)
+                    self.nodes.start(node, is_bitten=True)
+                else:
+                    self.tell(["p", node, "its process has ended by itself"])
             self._tell_lives(heard | self._boards.heard)
             if self.history.is_part_over():
                 self._begin_part()
@@ -190,13 +208,14 @@ class Stage:
     def _tell_world(self) -> None:
         scenes = [[name, *SCENES[name][:2]] for name in self._scenes()]
         told = {"cuts": sorted(self._cuts), "own": self.is_own, "scenes": scenes}
-        self.tell(["w", {**self._world, **told}])
+        self.tell(["w", {**self._world, **told, **({"apps": True} if self._circuits else {})}])
 
     def _begin_part(self) -> None:
         self.history.begin_part()
         self._tell_world()
         known: list[Record] = [["s", node, facts] for node, facts in self.facts.items()]
         known += [["n", node, *life] for node, life in self._lives.items()]
+        known += self._circuits.records() if self._circuits else []
         self.tell(*known, *self._values.values())
         for node in self.nodes.running:
             self.nodes.tell(node, whole=1)
@@ -248,7 +267,7 @@ class Stage:
 
     def _scenes(self) -> list[str]:
         is_enough = self.is_own and len(self.cluster.founders) >= LEAST_VOTERS
-        return list(SCENES) if is_enough else []
+        return list(SCENES) if is_enough and not self._circuits else []
 
     def kill(self, node: int) -> None:
         self._started(node)
@@ -266,6 +285,8 @@ class Stage:
 
     def pause(self, node: int) -> None:
         self._started(node)
+        if self._circuits:
+            raise Impossible("a board's watchdog wouldn't let it stand still: cut its links")
         self.nodes.pause(node)
         self.say(f"You paused node {node}: it stands still.")
         self._tell_lives()
@@ -280,6 +301,23 @@ class Stage:
         self._started(node)
         self.nodes.tell(node, do="timeout")
         self.say(f"You let node {node}'s election timeout run out.")
+
+    def plug(self, board: int, on: bool) -> None:
+        """Of a twin's node or client."""
+        if not self._circuits or board not in self.cluster.everyone:
+            raise Impossible(f"board {board} has no plug here")
+        if on != self._is_on(board):
+            (self.nodes.start if on else self.nodes.kill)(board)
+            title = self.cluster.everyone[board].title
+            self.say(f"You plugged {title} in." if on else f"You pulled the plug of {title}.")
+            self._circuits.poll(board)
+            self._tell_lives()
+
+    def input(self, board: int, name: str, value: str) -> None:
+        if not self._circuits:
+            raise Impossible("only `raftctl view --desk` has inputs")
+        self._circuits.set_input(board, name, value)
+        self._circuits.poll(board)
 
     def cut(self, one: int, other: int) -> None:
         """Cut the link between them, or mend it."""
@@ -315,6 +353,8 @@ class Stage:
         """Change what is given: see virtual/tracing.py."""
         if slow and slow not in PACES or delay > MOST_MS or loss > 100:
             raise Impossible(f"slow is one of {PACES}, a delay at most {MOST_MS} ms")
+        if self._circuits and slow > 1:
+            raise Impossible("apps run at real speed")
         given = {"slow": slow or None, "delay": delay, "loss": loss}
         changed = {name: value for name, value in given.items() if value is not None and value >= 0}
         self._world.update(changed)

@@ -18,7 +18,7 @@ class Nodes(asyncio.DatagramProtocol):
 
     An async context manager that leaves none behind. on_records(records, text): what one has told,
     and the same as JSON without the brackets. on_line(node, line): what one has printed.
-    begun: see `History`.
+    begun: see `History`. options: for each one's `raftctl node`.
     """
 
     def __init__(
@@ -36,6 +36,7 @@ class Nodes(asyncio.DatagramProtocol):
         self._world: dict[int, dict[str, Any]] = {}  # the orders that hold
         self._paused: set[int] = set()
         self._on_line = on_line
+        self.options: dict[int, list[str]] = {}
         self.processes = Processes(cluster, interpreter, self._hear_line)
 
     async def __aenter__(self) -> "Nodes":
@@ -57,11 +58,13 @@ class Nodes(asyncio.DatagramProtocol):
     def paused(self) -> set[int]:
         return set(self._paused)
 
-    def start(self, node: int) -> None:
+    def start(self, node: int, is_bitten: bool = False) -> None:
+        """is_bitten: its watchdog has ended it (virtual/stubs/machine.py)."""
         port = self._transport.get_extra_info("sockname")[1]
         slow = self._world.get(node, {}).get("slow", 1)
         view = f"{port} {self._secret} {self._begun} {slow}"
-        self.processes.start(node, {"RAFT_DESK_VIEW": view})
+        environment = {"RAFT_DESK_VIEW": view} | ({"RAFT_DESK_RESET": "3"} if is_bitten else {})
+        self.processes.start(node, environment, self.options.get(node, ()))
 
     def kill(self, node: int) -> None:
         self._paused.discard(node)

@@ -23,7 +23,7 @@ FLUSH_S = 0.05  # between two messages to the pages
 MOST_ORDER = 4096  # bytes of what a page sends
 DEEDS = (
     "kill", "start", "pause", "resume", "timeout", "cut", "sever", "world", "put", "transfer",
-    "add", "remove", "scene",
+    "add", "remove", "scene", "plug", "input",
 )  # fmt: skip
 NO_PAGE = b"There is nothing here: use the whole address that `raftctl view` has printed.\n"
 

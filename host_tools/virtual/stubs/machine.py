@@ -1,5 +1,7 @@
 """Stands in for the module `machine` of a board.
 
+This is what the firmware needs. A node that runs an app gets the rest from virtual/desk.py.
+
 A reset starts main.py anew in the same process, with what is in the RTC's memory. The end of
 the process is a power cut, but for its death by SIGALRM: the watchdog has bitten. Whoever then
 starts it again says so, with RAFT_DESK_RESET=3 (WDT_RESET) in its environment.
@@ -31,13 +33,13 @@ _RESERVE_BYTES = 4096
 _reserve = [bytearray(_RESERVE_BYTES)]  # a board's reset takes no memory, the one here does
 
 
-def reset():
+def reset(cause=HARD_RESET):
     """Start anew from main.py: the process keeps its number, and the RTC its memory."""
     _reserve.clear()
     gc.collect()
     kill_after(0)  # a watchdog has to be set up again
-    os.putenv(_CAUSE, str(HARD_RESET))
-    os.putenv(_MEMORY, RTC.contents.hex())
+    os.putenv(_CAUSE, str(cause))
+    os.putenv(_MEMORY, _RTC.contents.hex())
     state, lock, interpreter = sys.argv[1], sys.argv[2], sys.argv[3:]
     replace_process(interpreter + [sys.argv[0], state, lock] + interpreter, int(lock))
 
@@ -81,17 +83,20 @@ class RTC:
     def memory(self, data=None):
         """Replace it, or tell it (bytes)."""
         if data is None:
-            return RTC.contents
+            return _RTC.contents
         if len(data) > RTC_BYTES:
             raise ValueError("buffer too long")
-        RTC.contents = bytes(data)
-        if RTC.outlives_process:
-            RTC.keep()
+        _RTC.contents = bytes(data)
+        if _RTC.outlives_process:
+            _RTC.keep()
 
     @staticmethod
     def keep():
         with open(config.path(_MEMORY_FILE), "wb") as f:
-            f.write(RTC.contents)
+            f.write(_RTC.contents)
+
+
+_RTC = RTC  # virtual/desk.py replaces the public name
 
 
 class WDT:
@@ -105,8 +110,8 @@ class WDT:
         if id != 0 or timeout <= 0:
             raise ValueError("the watchdog is number 0, and its timeout is in ms")
         self._timeout_ms = timeout
-        RTC.outlives_process = True
-        RTC.keep()
+        _RTC.outlives_process = True
+        _RTC.keep()
         self.feed()
 
     def feed(self):

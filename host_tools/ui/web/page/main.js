@@ -1,6 +1,7 @@
 // @ts-check
 // The page: a run that its server tells, or one that was kept.
 
+import { Cards } from "view/cards.js";
 import { connect, toast } from "view/live.js";
 import { Logs, made } from "view/logs.js";
 import { leaderOf, Run, shownNodes } from "view/model.js";
@@ -50,6 +51,7 @@ const act = kept ? null : connect(
   },
 );
 const panel = new Panel(run, act);
+const cards = new Cards(at("boards"), act);
 const logs = new Logs(at("logs"), run.texts);
 const ring = new Ring(at("ring"), {
   node: (id) => {
@@ -83,6 +85,7 @@ function draw() {
   ring.draw(state, time, chosen);
   if (performance.now() - drawn > (state.world.slow > 1 ? TEXT_MS : RUSH_MS)) {
     drawn = performance.now();
+    cards.draw(state);
     logs.draw(state);
     panel.draw(state, time, chosen);
   }

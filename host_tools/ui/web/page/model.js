@@ -13,9 +13,12 @@
  *   term: number, index: number, logTerm: number, commit: number, ctx: number, entries: number[],
  *   more: number}} Letter
  * @typedef {{key: string, value: string, index: number}} Value
- * @typedef {{slow: number, delay: number, loss: number, cuts: number[][], own: boolean}} World
+ * @typedef {{title: string, app: string, on: boolean, inputs: Record<string, number>,
+ *   outputs?: Record<string, any>, lines: string[]}} Board never changed, only replaced
+ * @typedef {{slow: number, delay: number, loss: number, cuts: number[][], own: boolean,
+ *   apps?: boolean}} World
  * @typedef {{nodes: Map<number, Node>, world: World, letters: Letter[], values: Map<string, Value>,
- *   leaderless: number|null, scene: string}} State
+ *   boards: Map<number, Board>, leaderless: number|null, scene: string}} State
  * @typedef {{at: number, text: string, node: number, kind: string}} Happening
  */
 
@@ -33,6 +36,7 @@ const blank = () => ({
   world: { slow: 1, delay: 0, loss: 0, cuts: [], own: false },
   letters: [],
   values: new Map(),
+  boards: new Map(),
   leaderless: 0,
   scene: "",
 });
@@ -57,6 +61,7 @@ const copied = (state) => ({
   }])),
   letters: [...state.letters],
   values: new Map(state.values),
+  boards: new Map(state.boards),
 });
 
 /** @param {State} state @returns {Node|undefined} who leads, as far as anybody knows */
@@ -198,6 +203,7 @@ export class Run {
         state.letters = state.letters.filter((letter) => letter.from !== node.id); // never sent
       }
     } else if (what === "w") state.world = rest[0];
+    else if (what === "h") state.boards.set(rest[0], { ...state.boards.get(rest[0]), ...rest[1] });
     else if (what === "k") {
       const [key, value, index] = rest;
       if (value === null) state.values.delete(key);

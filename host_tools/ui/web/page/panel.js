@@ -214,6 +214,7 @@ export class Panel {
     at("delay-told").textContent = `${world.delay} ms`;
     at("loss-told").textContent = `${world.loss} %`;
     for (const id of ["slow", "delay", "loss", "mend"]) at(id).disabled = !world.own;
+    if (world.apps) at("slow").disabled = true;
     at("foreign").hidden = world.own;
   }
 

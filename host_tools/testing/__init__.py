@@ -1,0 +1,13 @@
+"""Test a project's apps on simulated boards, in virtual time (host_tools/DESK.md).
+
+with Project("cluster.toml") as project:
+    (first,) = project.wait_for(lambda: project.driving(26))
+    first.cut_power()
+    project.wait_for(lambda: project.driving(26), seconds=30)
+"""
+
+from host_tools.testing.board import Board
+from host_tools.testing.findings import Finding
+from host_tools.testing.project import Project
+
+__all__ = ["Board", "Finding", "Project"]

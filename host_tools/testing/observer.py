@@ -1,0 +1,174 @@
+"""Watches a simulation's apps: their exceptions, resets, jobs and outputs."""
+
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import wraps
+from pathlib import Path
+from typing import Any
+
+from host_tools.device.log_parser import ROUTINE_EVENTS, parse
+from host_tools.simulation import Board, Simulation, pins
+from host_tools.simulation.boot import Boot
+from host_tools.testing import findings
+from host_tools.testing.findings import OVERLAP, RESET, TRACEBACK, Finding
+from host_tools.testing.journal import Entry, Journal, printable
+from host_tools.text import listed
+
+MAX_FINDINGS = 100
+# A stall that was caused from outside may make the watchdog bite that much later, as it should.
+STALL_EXCUSES_MS = 20_000
+RESET_CAUSES = {
+    "watchdog": "its watchdog: a task has blocked for too long",
+    "panic": "machine.reset()",
+    "crash": "an exception in its node",
+}
+
+Function = Callable[..., Awaitable[object]]
+
+
+@dataclass
+class Job:
+    """A function under `exclusive` or `leader_only`.
+
+    ttl_s: of its lock. boards: whose apps have it. running: on which it runs. starts: how often
+    it has begun. has_returned: it has come to its end by itself, so it isn't meant to run always.
+    """
+
+    name: str
+    ttl_s: int
+    boards: set[int] = field(default_factory=set)
+    running: list[int] = field(default_factory=list)
+    starts: int = 0
+    has_returned: bool = False
+
+
+class Observer:
+    """findings: the first of each subject. guarded: the boards by (pin, active level, lock).
+
+    apps: the file of each board's. on_line: gets each line that a board prints, and its id.
+    """
+
+    def __init__(
+        self,
+        simulation: Simulation,
+        apps: Mapping[int, Path | None],
+        journal: Journal,
+        on_line: Callable[[int, str], None],
+    ) -> None:
+        self.findings: dict[str, Finding] = {}
+        self.jobs: dict[str, Job] = {}
+        self.guarded: dict[tuple[int, int, str], set[int]] = {}
+        self._simulation = simulation
+        self._apps = apps
+        self._journal = journal
+        self._on_line = on_line
+        for board in simulation.boards.values():
+            board.on_line, board.on_error = self._read_line, self._read_error
+            board.on_program = self._watch_program
+
+    def report(self, finding: Finding) -> None:
+        if len(self.findings) < MAX_FINDINGS:
+            self.findings.setdefault(finding.subject, finding)
+
+    def periods(self, pin: int, level: int, ids: set[int] | None = None) -> list[pins.Period]:
+        """In which boards have driven that level. ids: of the boards; by default all."""
+        boards = self._simulation.boards
+        found = pins.periods({id: boards[id].pins for id in ids or boards}, pin, level)
+        return [period for period in found if period.start <= self._simulation.now]
+
+    def overlap(self, pin: int, level: int, ids: set[int] | None = None) -> Finding | None:
+        """The first time that two of them have driven it at once."""
+        if not (both := pins.first_overlap(self.periods(pin, level, ids))):
+            return None
+        start, end = int(both[1].start), int(min(both[0].end, both[1].end, self._simulation.now))
+        boards = sorted(period.board for period in both)
+        message = f"boards {listed(boards)} both drive pin {pin} to {level}, for {end - start} ms"
+        timeline = self._journal.before(start, self._changes(pin, boards))
+        return Finding(OVERLAP, f"pin {pin}", message, start, timeline)
+
+    def check_guarded(self) -> None:
+        for (pin, level, _), ids in self.guarded.items():
+            if finding := self.overlap(pin, level, ids):
+                self.report(finding)
+
+    def _changes(self, pin: int, ids: list[int]) -> Iterator[Entry]:
+        for id in ids:
+            for ms, changed, level in self._simulation.boards[id].pins.changes:
+                if changed == pin and level is not None:
+                    yield Entry(ms, id, f"drives pin {pin} to {level}")
+
+    # What boards print and raise
+
+    def _read_line(self, board: Board, line: str, ms: int) -> None:
+        self._on_line(board.id, line)
+        event = parse(line)
+        if event is None:
+            self._journal.add(ms, board.id, line, is_printed=True)
+        elif event.what == "leader":
+            self._journal.add(ms, board.id, "becomes the leader")
+        elif event.what not in ROUTINE_EVENTS:
+            self._journal.add(ms, board.id, line.split(" ", 3)[3])
+        if event and event.what == "restarted" and ms > board.stalled_at + STALL_EXCUSES_MS:
+            cause = RESET_CAUSES.get(event.facts["after"], event.facts["after"])
+            message = f"board {board.id} was reset by {cause}"
+            self.report(Finding(RESET, f"reset by {cause}", message, ms, self._journal.before(ms)))
+
+    def _read_error(self, board: Board, error: BaseException) -> None:
+        ms = board.boot.loop.now() if board.boot else self._simulation.now
+        subject, summary, lines = findings.describe(error, self._apps[board.id])
+        if subject not in self.findings:
+            message = f"board {board.id}: {summary}"
+            self.report(Finding(TRACEBACK, subject, message, ms, self._journal.before(ms), lines))
+        for line in ("Traceback (most recent call last):", *(f"  {one}" for one in lines), summary):
+            self._on_line(board.id, line)
+        self._journal.add(ms, board.id, f"raises {summary}")
+
+    # What apps declare
+
+    def _watch_program(self, boot: Boot, program: Any) -> None:
+        node = program.Node
+        exclusive, leader_only, output = node.exclusive, node.leader_only, node.output
+
+        def watch_exclusive(own: Any, name: str, ttl_s: int = 10) -> Callable[[Function], Function]:
+            def start(function: Function) -> Function:
+                exclusive(own, name, ttl_s)(self._watched(boot, function, name, ttl_s))
+                return function
+
+            return start
+
+        def watch_leader_only(own: Any, function: Function) -> Function:
+            leader_only(own, self._watched(boot, function, "", 0))
+            return function
+
+        def watch_output(own: Any, pin: int, lock: str, safe: int = 0) -> Any:
+            made = output(own, pin, lock, safe)
+            self.guarded.setdefault((pin, 1 - safe, lock), set()).add(own.id)
+            return made
+
+        node.exclusive, node.leader_only = watch_exclusive, watch_leader_only
+        node.output = watch_output
+
+    def _watched(self, boot: Boot, function: Function, lock: str, ttl_s: int) -> Function:
+        """All functions under one lock count as one job, since they exclude each other."""
+        name = printable(getattr(function, "__name__", "task")) + "()"
+        job = self.jobs.setdefault(lock or name, Job(name, ttl_s))
+        job.boards.add(boot.board.id)
+
+        def note(text: str) -> None:
+            if not boot.loop.is_closed():
+                self._journal.add(boot.loop.now(), boot.board.id, f"{text} {name}")
+
+        @wraps(function)
+        async def run(*arguments: object) -> object:
+            job.running.append(boot.board.id)
+            job.starts += 1
+            note("starts")
+            try:
+                result = await function(*arguments)
+                job.has_returned = True
+                return result
+            finally:
+                job.running.remove(boot.board.id)
+                note("ends")
+
+        return run

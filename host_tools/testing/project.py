@@ -1,0 +1,195 @@
+"""A user's project on simulated boards."""
+
+import os
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Self, TypeVar
+
+from host_tools.client import Client
+from host_tools.config import boards, cluster
+from host_tools.config.model import DEFAULT_FILE, WIFI, Cluster, Member
+from host_tools.raftlib import shared
+from host_tools.simulation import Simulation
+from host_tools.testing.board import Board
+from host_tools.testing.findings import Finding
+from host_tools.testing.journal import Journal, clock
+from host_tools.testing.observer import Observer
+from host_tools.toolchain import building
+from host_tools.virtual.hardware.modules import FOLDER
+
+T = TypeVar("T")
+
+USUAL_KIND = "esp32_generic"  # of nodes that cluster.toml gives no board
+QUIRKS = "empty", "mailbox", "mtu", "wakeups", "wrap"  # of virtual/habits.py
+POLL_S = 0.01  # between two checks of a condition
+TIMEOUT_S = 30.0  # of `get`, `set` and `delete`
+
+
+class Project:
+    """The nodes and clients of a cluster.toml, each with its app; a context manager.
+
+    path: the file, or its folder. seed: decides all that is left to chance. check: whether the end
+    of the `with` block raises AssertionError if there are `findings`. Raises ClusterFileError.
+
+    The boards get their power at time 0. Time passes only in `run`, `wait_for`, `get`, `set` and
+    `delete`. Nothing is written to the project's folder, and no socket is opened.
+
+    boards: by id. has_router: false between `cut_router` and `restore_router`.
+    """
+
+    def __init__(
+        self, path: str | os.PathLike[str] = DEFAULT_FILE, seed: int = 1, check: bool = True
+    ) -> None:
+        file = Path(path, DEFAULT_FILE) if Path(path).is_dir() else Path(path)
+        config, folder = cluster.load(file), file.resolve().parent
+        apps = {id: _app_file(config, one, folder) for id, one in config.everyone.items()}
+        types = {id: _board_type(one, folder) for id, one in config.everyone.items()}
+        self.has_router = True
+        self._check = check
+        self._journal = Journal()
+        self._simulation = simulation = Simulation(_on_boards(config, types.values()), seed)
+        self.boards = {id: Board(inner, self._journal) for id, inner in simulation.boards.items()}
+        self._observer = Observer(
+            simulation, apps, self._journal, lambda id, line: self.boards[id].lines.append(line)
+        )
+        try:
+            for id, inner in simulation.boards.items():
+                inner.habits, inner.has_small_heap = {*QUIRKS}, not types[id].has_psram
+                inner.fakes = folder / FOLDER
+                inner.deploy(simulation.config(id), apps[id])
+                inner.restore_power()
+        except BaseException:
+            simulation.__exit__()
+            raise
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, error_type: object, *rest: object) -> None:
+        __tracebackhide__ = True  # for pytest
+        found = self.findings
+        self._journal.on_entry = None
+        self._simulation.__exit__()
+        if found and self._check and error_type is None:
+            raise AssertionError("\n\n".join(map(str, found)))
+
+    # Time
+
+    @property
+    def now(self) -> float:
+        """Seconds of virtual time since the start."""
+        return self._simulation.now / 1000
+
+    def run(self, seconds: float = 0, *, minutes: float = 0, hours: float = 0) -> None:
+        """Let that much time pass."""
+        self._simulation.run(seconds + 60 * minutes + 3600 * hours)
+
+    def wait_for(self, condition: Callable[[], T | None], seconds: float = 120) -> T:
+        """Run until the condition is true, and return its value. Raises AssertionError."""
+        __tracebackhide__ = True
+        end = self.now + seconds
+        while not (value := condition()):
+            if self.now >= end:
+                now = self._simulation.now
+                lines = f"the condition is still false after {seconds:g} s, at {clock(now)}"
+                timeline = "\n  ".join([lines, *self._journal.before(now)])
+                raise AssertionError("\n\n".join([timeline, *map(str, self.findings)]))
+            self.run(POLL_S)
+        return value
+
+    # The boards
+
+    @property
+    def leader(self) -> Board | None:
+        """Of boards that take themselves for the leader, the one with the latest term."""
+        nodes = [self._simulation.boards[id].node for id in self._simulation.cluster.nodes]
+        terms = [(node.core.term, node.id) for node in nodes if node and node.core.leading]
+        return self.boards[max(terms)[1]] if terms else None
+
+    def driving(self, pin: int, level: int = 1) -> list[Board]:
+        """The boards that drive that pin to that level now."""
+        return [board for board in self.boards.values() if board.pin(pin) == level]
+
+    def overlap(self, pin: int, level: int = 1) -> Finding | None:
+        """The first time that two boards have done so at once, however briefly."""
+        return self._observer.overlap(pin, level)
+
+    @property
+    def findings(self) -> list[Finding]:
+        """So far: exceptions of the apps, resets that they caused, overlaps of guarded outputs."""
+        self._observer.check_guarded()
+        return sorted(self._observer.findings.values(), key=lambda finding: finding.ms)
+
+    # Keys and values, as `node.dict` has them. These raise what `host_tools.client` does.
+
+    def get(self, key: str, default: Any = None) -> Any:
+        """key: such as "settings/limit", or the name of a counter."""
+        value = self._client.get(key)
+        return default if value is None else shared.decoded(value)  # type: ignore[no-untyped-call]
+
+    def set(self, key: str, value: Any, ttl_s: int | None = None) -> None:
+        """value: anything that JSON can hold."""
+        self._client.put(key, shared.encoded(value), ttl_s)  # type: ignore[no-untyped-call]
+
+    def delete(self, key: str) -> bool:
+        """Returns whether it was there."""
+        return self._client.delete(key)
+
+    @cached_property
+    def _client(self) -> Client:
+        return self._simulation.computer().client(TIMEOUT_S)
+
+    # The network
+
+    def cut_router(self) -> None:
+        """With `link = "both"` or "espnow", nodes still reach each other."""
+        self._journal.add(self._simulation.now, 0, "the router fails")
+        self._set_router(False)
+
+    def restore_router(self) -> None:
+        self._journal.add(self._simulation.now, 0, "the router is back")
+        self._set_router(True)
+
+    def partition(self, *apart: Board) -> None:
+        """Split the network: these boards reach only each other, though all keep their links.
+
+        It replaces any earlier partition. Without boards, the network is whole again.
+        """
+        inner = self._simulation.boards
+        inside = {inner[board.id].host for board in apart}
+        outside = {board.host for board in inner.values()} - inside
+        pairs = {(one, other) for one in inside for other in outside}
+        self._simulation.network.cuts = pairs | {(other, one) for one, other in pairs}
+        ids = ", ".join(str(board.id) for board in apart)
+        text = f"board{'s' * (len(apart) > 1)} {ids}: cut off from the others"
+        self._journal.add(self._simulation.now, 0, text if apart else "the partition ends")
+
+    def _set_router(self, is_on: bool) -> None:
+        self.has_router = is_on
+        config = self._simulation.cluster
+        for id in config.everyone if config.link == WIFI else config.clients:
+            self.boards[id]._set_router(is_on)
+
+
+def _app_file(config: Cluster, member: Member, folder: Path) -> Path | None:
+    app = config.running_app(member)
+    return building.main_file(app["name"], folder) if app else None
+
+
+def _board_type(member: Member, folder: Path) -> boards.Board:
+    return boards.load(member.board or USUAL_KIND, project=folder)
+
+
+def _on_boards(config: Cluster, types: Iterable[boards.Board]) -> Cluster:
+    """As it would run: with all nodes as members, and no faster than boards can follow."""
+    nodes = {
+        id: replace(node, join=False, app=config.running_app(node))
+        for id, node in config.nodes.items()
+    }
+    if any(node.mac for node in config.nodes.values()):
+        return replace(config, nodes=nodes)
+    timings = [(one.election_ms, one.heartbeat_ms) for one in types]
+    election_ms, heartbeat_ms = max(*timings, (config.election_ms, config.heartbeat_ms))
+    return replace(config, nodes=nodes, election_ms=election_ms, heartbeat_ms=heartbeat_ms)

@@ -1,0 +1,231 @@
+"""The hardware of a local node that runs an app (host_tools/DESK.md).
+
+Two files in the node's folder connect it to the outside. It reads INPUTS, a JSON object of names
+and numbers, and writes PINS, which has its `inputs` and `outputs`.
+"""
+
+import _thread
+import asyncio
+import json
+import os
+import sys
+import time
+
+from host_tools.virtual import config, system
+from host_tools.virtual.hardware import modules
+from host_tools.virtual.hardware.chip import Chip
+from host_tools.virtual.hardware.circuit import Circuit
+from host_tools.virtual.hardware.clocks import EPOCH_S
+from host_tools.virtual.hardware.modules import INPUTS, PINS
+from raft import interpreter
+
+MAX_INPUTS_BYTES = 16384
+POLL_MS = 10
+FILES_MS = 40  # between two looks at INPUTS, and two writes of PINS
+# In the environment, which outlives a reset: `Circuit.clock_s`, driven pins and the wake reason
+_KEPT = "RAFT_DESK_KEPT"
+_BLANK = "host_tools.virtual.hardware.blank"
+
+# Before anything slows or replaces them
+_ticks_ms, _ticks_diff, _sleep = interpreter.ticks_ms, interpreter.ticks_diff, time.sleep
+
+chip: "DeskChip" = None  # type: ignore[assignment] # until `install`
+
+
+class DeskChip(Chip):
+    """board_time: the module `time` as the app gets it."""
+
+    def __init__(self, circuit: Circuit, rtc) -> None:
+        super().__init__(circuit)
+        self.board_time = None
+        self._rtc = rtc
+        self._thread = _thread.get_ident()
+        self._ticks, self._now = _ticks_ms(), 0
+        self._looked = -FILES_MS
+        self._read = self._written = ""
+
+    def now(self) -> int:
+        ticks = _ticks_ms()
+        self._now += _ticks_diff(ticks, self._ticks)
+        self._ticks = ticks
+        return self._now
+
+    def real_time(self) -> float:
+        return time.time() - EPOCH_S
+
+    def sleep(self, ms) -> None:
+        if _thread.get_ident() != self._thread:  # such as that of `node.in_thread`
+            return _sleep(ms / 1000)
+        end = self.now() + ms
+        while True:
+            _sleep(max(0, min(POLL_MS, end - self.now())) / 1000)
+            self.poll()
+            if self.now() >= end:
+                return None
+
+    def print_exception(self, error: BaseException) -> None:
+        interpreter.print_exception(error)
+
+    def rtc_memory(self, data):
+        return self._rtc.memory(data)
+
+    def input(self, pin: int) -> int:
+        self._look()  # for an app that waits for a level in a loop
+        return super().input(pin)
+
+    def poll(self) -> None:
+        self._look()
+        self.run_due()
+
+    def _look(self) -> None:
+        if self.now() - self._looked >= FILES_MS:
+            self._looked = self.now()
+            self._read_inputs()
+            self.write_pins()
+
+    def _read_inputs(self) -> None:
+        try:
+            with open(config.path(INPUTS)) as file:
+                text = file.read(MAX_INPUTS_BYTES).lstrip("\ufeff")
+            inputs = {} if text == self._read else json.loads(text)
+            values = [(name, float(inputs[name])) for name in inputs]
+        except (OSError, ValueError, TypeError):
+            return  # there is none, or it is being written
+        self._read = text
+        for name, value in values:
+            self.circuit.set(name, int(bool(value)) if name.isdigit() else value)
+
+    def write_pins(self) -> None:
+        circuit = self.circuit
+        inputs = {name: circuit.inputs.get(name, circuit.used[name]) for name in circuit.used}
+        text = json.dumps({"inputs": inputs, "outputs": circuit.outputs})
+        if text != self._written:
+            try:
+                with open(config.path(PINS), "w") as file:
+                    file.write(text)
+                self._written = text
+            except OSError:
+                pass  # on Windows while somebody reads it: again at the next look
+
+    def keep(self, wake_reason: int = 0) -> None:
+        """Before a reset."""
+        outputs = self.circuit.outputs
+        levels = {name: outputs[name] for name in outputs if name.isdigit()}
+        os.putenv(_KEPT, json.dumps([self.circuit.clock_s, levels, wake_reason]))
+
+
+def install(settings: dict) -> None:
+    """Give the node the whole `machine`, before the firmware imports that."""
+    global chip
+    import esp32  # type: ignore[import-not-found]
+    import machine  # type: ignore[import-not-found]
+
+    circuit = Circuit(settings["id"])
+    chip = DeskChip(circuit, machine.RTC())
+    power_on: list = [-chip.real_time(), {}, 0]
+    circuit.clock_s, circuit.outputs, wake_reason = json.loads(os.getenv(_KEPT) or "0") or power_on
+    reset = machine.reset
+
+    def restart() -> None:
+        chip.keep()
+        reset()
+
+    def deepsleep(time_ms: int = 0) -> None:
+        system.kill_after(0)
+        _end_at_signals()
+        circuit.outputs.clear()
+        chip.alarms.clear()
+        chip.handlers.clear()
+        end = chip.now() + time_ms
+        while not chip.is_woken() and (not time_ms or chip.now() < end):
+            chip.sleep(POLL_MS)
+        chip.keep(modules.PIN_WAKE if chip.is_woken() else modules.TIMER_WAKE)
+        reset(machine.DEEPSLEEP_RESET)
+
+    found = modules.attributes(chip, wake_reason)
+    found["machine"].update(reset=restart, soft_reset=restart, deepsleep=deepsleep)
+    _update(machine, found.pop("machine"))
+    _update(esp32, found.pop("esp32"))
+    chip.board_time = _new_module("time", found.pop("time"))
+    for name in found:
+        sys.modules[name] = _new_module(name, found[name])
+    sys.modules["umachine"] = machine
+
+
+def begin(folder: str):
+    """The app is about to start. Returns its module `time`. folder: the project's `desk/`."""
+    board_time = chip.board_time
+    own = dir(board_time)
+    _update(board_time, {name: getattr(time, name) for name in dir(time) if name not in own})
+    sleeps = {"sleep": 1000, "sleep_ms": 1, "sleep_us": 0.001}
+    _update(board_time, {name: _sleeping(sleeps[name]) for name in sleeps})
+    _use_own_modules(folder)
+    if sys.implementation.name == "micropython":
+        asyncio.create_task(_poll())  # noqa: RUF006
+    else:
+        _poll_in(asyncio.get_event_loop())
+    chip.poll()
+    return board_time
+
+
+def _end_at_signals() -> None:
+    """SIGINT and SIGTERM wait for asyncio, which doesn't run during a deep sleep."""
+    if sys.implementation.name == "micropython":
+        system.release_signals()
+    else:
+        import signal
+
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, lambda *_: os._exit(0))
+
+
+def _sleeping(unit_ms: float):
+    return lambda duration: chip.sleep(duration * unit_ms)
+
+
+async def _poll() -> None:
+    while True:
+        await asyncio.sleep(POLL_MS / 1000)
+        chip.poll()
+
+
+def _poll_in(loop) -> None:
+    """No task: CPython would complain that it is pending when the node ends."""
+    loop.call_later(POLL_MS / 1000, _poll_in, loop)
+    chip.poll()
+
+
+def _use_own_modules(folder: str) -> None:
+    def variables_of(name: str) -> dict:
+        path = "%s/%s.py" % (folder, name)
+        variables = {"__name__": name, "__file__": path}
+        exec(compiled(path), variables)
+        return variables
+
+    try:
+        names = [name[:-3] for name in os.listdir(folder) if name.endswith(".py")]
+    except OSError:
+        return
+    sys.path.insert(0, folder)
+    modules.add_own(names, variables_of, __import__, chip.circuit)
+
+
+def compiled(path: str):
+    """The code of one of the user's files."""
+    with open(path, "rb") as file:
+        source = file.read()
+    if source[:3] == b"\xef\xbb\xbf":  # what editors of Windows put in front
+        source = source[3:]
+    return compile(source, path, "exec")
+
+
+def _new_module(name: str, attributes: dict):
+    module = __import__(_BLANK, None, None, ("",))
+    del sys.modules[_BLANK]
+    _update(module, dict(attributes, __name__=name))
+    return module
+
+
+def _update(module, attributes: dict) -> None:
+    for name in attributes:
+        setattr(module, name, attributes[name])

@@ -1,0 +1,156 @@
+"""`host_tools.testing`, as a user's test calls it."""
+
+import pytest
+
+from host_tools.client import ClusterError
+from host_tools.config.cluster import ClusterFileError
+from host_tools.testing import Project
+from tests.support import projects, worked_example
+from tests.support.projects import CLIENT, printed
+
+PUMP = """
+relay = node.output(26, lock="pump")
+
+@node.exclusive("pump")
+async def pump(number):
+    relay.on()
+    await asyncio.sleep(1e6)
+"""
+
+
+def test_a_relay_moves_whatever_cuts_its_board_off(tmp_path):
+    with Project(projects.make(tmp_path, PUMP)) as project:
+        faults = (
+            (lambda board: board.cut_power(), lambda board: board.restore_power()),
+            (lambda board: board.cut_link(), lambda board: board.restore_link()),
+            (project.partition, lambda board: project.partition()),
+        )
+        for begin, end in faults:
+            (first,) = project.wait_for(lambda: project.driving(26))
+            begin(first)
+            project.run(seconds=25)
+
+            assert project.driving(26) not in ([], [first])
+            end(first)
+            project.run(seconds=20)
+        assert project.overlap(26) is None and project.leader
+
+
+def test_without_the_router_nothing_is_driven_or_read(tmp_path):
+    with Project(projects.make(tmp_path, PUMP) / "cluster.toml") as project:
+        project.set("settings/limits", {"low": 1.5})
+        project.wait_for(lambda: project.driving(26))
+        project.cut_router()
+        project.run(seconds=10)
+
+        assert not project.driving(26) and not project.leader
+        with pytest.raises(ClusterError):
+            project.get("settings/limits")
+        project.restore_router()
+        project.wait_for(lambda: project.driving(26))
+        assert project.get("settings/limits") == {"low": 1.5}
+        assert project.delete("settings/limits") and project.get("settings/limits", 7) == 7
+
+
+def test_the_greenhouse_waters_by_its_sensor_and_without_its_router(tmp_path):
+    with Project(worked_example.save_for_boards(tmp_path, every_s=20)) as project:
+        project.boards[21].set_input(34, 0)
+        project.set("schedule/enabled", True)
+        project.set("schedule/every_min", 1)
+        project.run(minutes=2)
+        assert project.get("soil/state") == "wet" and not project._observer.periods(26, 1)
+
+        project.cut_router()
+
+        assert project.wait_for(lambda: project.driving(26), seconds=180)
+
+
+def test_an_exception_fails_the_test_and_shows_the_apps_own_lines(tmp_path):
+    app = "import helper\n@node.task\nasync def work():\n    print('so far')\n    helper.divide(0)"
+    projects.make(tmp_path, app, 1, apps__helper="def divide(by):\n    return 1 / by\n")
+
+    with pytest.raises(AssertionError) as caught, Project(tmp_path) as project:
+        project.run(seconds=5)
+
+    text = str(caught.value)
+    assert text.count("traceback at") == 1 and "ZeroDivisionError" in text
+    assert 'File "apps/helper.py", line 2, in divide\n    return 1 / by' in text
+    assert "prints: so far" in text and "firmware" not in text
+
+
+def test_a_wait_that_fails_says_what_has_happened(tmp_path):
+    projects.make(tmp_path, "def broken(:", 1)
+
+    with Project(tmp_path, check=False) as project, pytest.raises(AssertionError) as caught:
+        project.wait_for(lambda: project.driving(26), seconds=3)
+
+    assert "still false after 3 s" in str(caught.value)
+    assert 'File "apps/mine.py", line 5' in str(caught.value)
+
+
+@pytest.mark.parametrize("body", ["while True: pass", "time.sleep(30)"])
+def test_a_task_that_blocks_is_found_by_its_reset(tmp_path, body):
+    projects.make(tmp_path, f"@node.task\nasync def work():\n    {body}", 1)
+
+    with Project(tmp_path, check=False) as project:
+        (finding,) = project.wait_for(lambda: project.findings, seconds=15)
+
+    assert finding.type == "reset" and "watchdog" in finding.message
+
+
+def test_a_pin_has_its_level_of_now_while_a_task_sleeps_with_it(tmp_path):
+    app = """
+    @node.task
+    async def pulse():
+        pin = machine.Pin(5, machine.Pin.OUT, value=1)
+        time.sleep(2)
+        pin.off()
+    """
+    with Project(projects.make(tmp_path, app, 1)) as project:
+        project.wait_for(lambda: project.driving(5))
+        began = project.now
+        project.wait_for(lambda: project.driving(5, level=0))
+
+        assert project.now - began == pytest.approx(2, abs=0.02)
+
+
+def test_a_pin_wakes_a_client_that_sleeps(tmp_path):
+    door = f"""{projects.HEAD}import esp32
+@node.task
+async def report():
+    await node.counter("opened").add(machine.wake_reason() == machine.PIN_WAKE)
+    esp32.wake_on_ext0(machine.Pin(4, machine.Pin.IN), esp32.WAKEUP_ALL_LOW)
+    await node.deep_sleep(3_600_000)
+node.run()
+"""
+    projects.make(tmp_path, "", more=f'{CLIENT}sleeps = true\napp = "door"\n', apps__door=door)
+    with Project(tmp_path) as project:
+        project.run(seconds=20)
+        assert project.get("opened") == 0
+
+        project.boards[21].set_input(4, 0)
+        project.run(seconds=0.1)
+        project.boards[21].set_input(4, 1)
+        project.run(seconds=10)
+
+        assert project.get("opened") == 1
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_apps_get_their_data_files_and_leave_the_folder_alone(tmp_path, encoding):
+    app = "with open('table.txt') as f: print(f.read(), 'ä')\nopen('log.txt', 'w').close()"
+    projects.make(tmp_path, app, 1, **{"apps__table.txt": "1 2"})
+    file = tmp_path / "apps" / "mine.py"
+    file.write_text(file.read_text("utf-8"), encoding, newline="\r\n")
+    before = sorted(tmp_path.rglob("*"))
+
+    with Project(tmp_path) as project:
+        project.run(seconds=2)
+
+    assert printed(project.boards[1].lines) == ["1 2 ä"]
+    assert sorted(tmp_path.rglob("*")) == before
+
+
+def test_a_folder_without_a_cluster_is_refused(tmp_path):
+    with pytest.raises(ClusterFileError, match="raftctl init"):
+        Project(tmp_path)

@@ -1,0 +1,116 @@
+"""`raftctl simulate` and `raftctl init --starter`."""
+
+import json
+import shlex
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools.cli.group import main
+from host_tools.config import cluster
+from tests.boards import deployed
+from tests.support import projects
+from tests.support.projects import NAIVE_PUMP
+
+SHORT = "simulate", "--seeds", "1", "--minutes"
+
+
+@pytest.fixture(autouse=True)
+def in_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def raftctl(*words, status=0):
+    result = CliRunner().invoke(main, words, catch_exceptions=False)
+    assert result.exit_code == status, result.output
+    return result.output
+
+
+def test_the_starter_passes_and_a_pump_without_a_lock_is_caught_and_replays(tmp_path):
+    raftctl("init", "--desk", "--starter")
+    said = raftctl("simulate", "--seeds", "2", "--minutes", "2")
+    assert said.endswith("checked pump(), pin 26.\nNothing found.\n") and "2 of 2 seeds" in said
+    (tmp_path / "apps" / "pump.py").write_text(NAIVE_PUMP)
+
+    report = json.loads(raftctl(*SHORT, "2", "--pin", "26", "--json", status=1))
+
+    (finding,) = report["findings"]
+    assert finding["type"] == "overlap" and "drives pin 26 to 1" in finding["timeline"][-1]
+    replayed = raftctl(*shlex.split(finding["replay"])[1:], status=1)
+    assert finding["message"] in replayed and "\n  ".join(finding["timeline"]) in replayed
+
+
+def test_the_starter_replaces_no_file(tmp_path):
+    (tmp_path / "test_pump.py").write_text("mine")
+
+    assert "test_pump.py exists" in raftctl("init", "--desk", "--starter", "--force", status=2)
+    assert [file.name for file in tmp_path.iterdir()] == ["test_pump.py"]
+
+
+def test_a_write_that_an_app_leaves_unguarded_is_a_traceback(tmp_path):
+    app = """
+    @node.task
+    async def count():
+        while True:
+            print("\\x1b[2J[red]")
+            await node.counter("ticks").add()
+            await asyncio.sleep(1)
+    """
+    projects.make(tmp_path, app)
+
+    said = raftctl(*SHORT, "2", status=1)
+
+    assert 'await node.counter("ticks").add()' in said and "Replay: raftctl simulate" in said
+    assert "\x1b" not in said and "[2J[red]" in said
+
+
+def test_a_job_that_the_leader_lacks_is_idle_and_one_that_has_returned_is_not(tmp_path):
+    app = """
+    @node.leader_only
+    async def watch():
+        await asyncio.sleep(1e6)
+
+    @node.exclusive("once")
+    async def prepare(number):
+        pass
+    """
+    projects.make(tmp_path, app, more="app = false\npriority = 9\n")
+
+    report = json.loads(raftctl("simulate", "--seeds", "2", "--json", status=1))
+
+    assert [(one["type"], one["subject"]) for one in report["findings"]] == [("idle", "watch()")]
+
+
+def test_a_pin_that_is_never_driven_proves_nothing(tmp_path):
+    app = """
+    @node.dict("settings").on_change
+    def follow(key, value):
+        machine.Pin(node.id, machine.Pin.OUT, value=value)
+    """
+    projects.make(tmp_path, app)
+
+    assert "No board drove pin 1 to 0" in raftctl(*SHORT, "1", "--pin", "1=0", status=1)
+    raftctl(*SHORT, "1", "--pin", "1=0", "--set", "settings/on=0")
+
+
+@pytest.mark.parametrize("app", ["leader_led", "lock", "shared_settings", "traffic_light"])
+def test_shipped_apps_pass(tmp_path, app):
+    cluster.save(deployed.cluster(tmp_path, 3, {}), deployed.settings_of(app))
+
+    raftctl(*SHORT, "3")
+
+
+@pytest.mark.parametrize(
+    "words, message",
+    [
+        (["--pin", "26=high"], "26=0 if 0 means on"),
+        (["--pin", "99"], "must be a pin"),
+        (["--set", "lamp"], "KEY=VALUE"),
+        (["--set", "lamp=" + "x" * 2000], "at most 64 bytes, and a value 1024"),
+        ([], "has no app to simulate"),
+    ],
+)
+def test_bad_input_is_refused(words, message):
+    raftctl("init", "--desk")
+
+    assert message in raftctl("simulate", *words, status=2)
