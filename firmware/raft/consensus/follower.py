@@ -8,6 +8,7 @@ from raft.consensus.state import ENTRY_ROOM, FOLLOWER, LEADER, NOBODY
 from raft.fsm.sessions import is_distinct
 from raft.interpreter import SMALL_HEAP
 from raft.members import Members
+from raft.storage.sector import SECTOR_BYTES
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,
@@ -192,7 +193,11 @@ class Following(Voting):
     def _can_take(self, m) -> bool:
         """Whether the next piece of a snapshot may be added now."""
         log = self.log
-        if not log.has_room(len(m.data), FOLLOWER_RESERVE - self.overfull_sectors):
+        reserve = FOLLOWER_RESERVE - self.overfull_sectors
+        if log.spent and not m.offset:
+            # It breaks off the node's own snapshot, which may be the only way to free sectors.
+            reserve += log.spent + m.size // SECTOR_BYTES + 1
+        if not log.has_room(len(m.data), reserve):
             return False
         # Entries that were acknowledged just now have to be durable before the last piece.
         return m.offset + len(m.data) < m.size or log.durable >= log.last

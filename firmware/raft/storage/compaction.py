@@ -138,9 +138,12 @@ class Compaction:
         has_written = writer is not None and store.coming is writer.coming
         if has_written and not writer.write_slice():
             self.writer = writer
-            store.snapshot_sectors = max(1, self._sectors - store.coming.next // _SECTOR_DATA_BYTES)
+            done = store.coming.next // _SECTOR_DATA_BYTES
+            self._core.log.spent = done + 1
+            store.snapshot_sectors = max(1, self._sectors - done)
         elif writer:
             self.writer = None
+            self._core.log.spent = 0
             store.snapshot_sectors = self._sectors
         if has_written:
             self._written = store.bytes

@@ -27,9 +27,10 @@ class Log:
     keeps: whether the log goes on behind it.
     ram_bytes: how much of the newest durable entries is kept in RAM, data and overhead.
     offered: the index of the latest snapshot that a leader has offered, which is committed.
+    spent: the sectors that the node's own snapshot has taken so far; 0 unless one is under way.
     """
 
-    offered = 0
+    offered = spent = 0
 
     def __init__(self, store, ram_bytes=CACHED_BYTES):
         self.store = store

@@ -354,3 +354,35 @@ def test_broken_off_transfers_never_fill_the_ring_of_a_follower_for_good() -> No
     offer(31, 4)  # an own snapshot may have come between
 
     assert node.log.snapshot().index >= 30 and node.core.doubt == node.store.doubt == 0
+
+
+class LargeApplied:
+    max_bytes = 40_000
+
+    def snapshot(self):
+        return iter([bytes(1000)] * 39)
+
+
+def test_a_leader_that_keeps_offering_lets_the_follower_finish_its_own_snapshot() -> None:
+    node = Member(1, VOTERS, terms=(1, 1, 1), term=5, sectors=64)
+    node.hear(APPEND, 2, 5, 1, 1, commit=1)
+    compaction = Compaction(node.store, node.core, LargeApplied())
+    node._apply = lambda: None
+
+    def offer(index: int, share: int) -> None:
+        """As a leader does: whenever the follower holds none of it, from the beginning."""
+        sent = pieces(snapshot_of(entries(1, *[1] * index), 39_000))
+        for _ in range(400):
+            coming = node.log.coming
+            at = coming.next if coming and coming.index == index else 0
+            if node.log.last >= index or at > 39_000 * share // 4:
+                return
+            node.hear(SNAPSHOT, 2, 5, index, 1, piece=next(p for p in sent if p[0] >= at))
+            if node.log.last < index:
+                compaction.step(1)
+
+    for index in range(10, 18):
+        offer(index, 3)
+    offer(30, 5)
+
+    assert node.log.snapshot().index == 30
