@@ -57,6 +57,7 @@ def describe(error: BaseException, app: Path | None) -> tuple[str, str, tuple[st
 
 
 def _is_ours(file: str) -> bool:
-    """Whether it is of the firmware, the simulator or asyncio."""
+    """Whether it is of the firmware, the simulator, asyncio or the import system."""
     path = Path(file)
-    return path.is_relative_to(FIRMWARE) or path.is_relative_to(PACKAGE) or "asyncio" in path.parts
+    is_python = "asyncio" in path.parts or file.startswith("<frozen ")
+    return is_python or path.is_relative_to(FIRMWARE) or path.is_relative_to(PACKAGE)

@@ -26,6 +26,8 @@ ANSWER_S = 0.5  # the longest wait for all answers
 TOLD = ("role", "term", "leader", "commit", "last")  # of a node's status
 AT_ONCE = 3  # so many of them are told by a board that is plugged in, as soon as they change
 MOST_MS = 1000  # of delay
+FOUNDING_S = 30  # the longest that a twin's clients wait for its nodes
+PROBE = b"raftctl-view"  # a key that tells whether they are ready
 WATCHDOG_CODE = -14  # of a process that SIGALRM has ended
 PEERS = "its links can't be changed: this view hasn't started it"
 SILENT = "it doesn't answer, and isn't on this machine"
@@ -85,14 +87,29 @@ class Stage:
             self.nodes.order(node, **self._world, all=not self.is_own)
         self._tell_world()
         if self.is_own:
-            for node in (*self.cluster.founders, *self.cluster.clients):
+            for node in self.cluster.founders:
                 self.nodes.start(node)
         self._boards.__enter__()
         for task in (self._look(), self._watch(), self._boards.listen()):
             self._tasks.append(asyncio.create_task(task))
         if self._circuits:
             self._tasks.append(asyncio.create_task(self._circuits.run()))
+            self._tasks.append(asyncio.create_task(self._start_clients()))
         return self
+
+    async def _start_clients(self) -> None:
+        """A new cluster refuses keys that expire until all nodes have announced themselves. A
+        client that sleeps would lose its first reading to that, and not try again for long."""
+        end = time.monotonic() + FOUNDING_S
+        while self.cluster.clients and time.monotonic() < end:
+            try:
+                await self.client.put(PROBE, b"", ttl_s=1)
+                break
+            except ClusterError:
+                await asyncio.sleep(ASK_S)
+        for client in self.cluster.clients:
+            if not self._is_on(client):
+                self.nodes.start(client)
 
     async def __aexit__(self, *exc_info: object) -> None:
         for task in (*self._tasks, *([self._playing] if self._playing else [])):

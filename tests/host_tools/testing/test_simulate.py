@@ -1,6 +1,7 @@
 """`raftctl simulate` and `raftctl init --starter`."""
 
 import json
+import re
 import shlex
 
 import pytest
@@ -8,6 +9,7 @@ from click.testing import CliRunner
 
 from host_tools.cli.group import main
 from host_tools.config import cluster
+from host_tools.folders import PACKAGE
 from tests.boards import deployed
 from tests.support import projects
 from tests.support.projects import NAIVE_PUMP
@@ -114,3 +116,16 @@ def test_bad_input_is_refused(words, message):
     raftctl("init", "--desk")
 
     assert message in raftctl("simulate", *words, status=2)
+
+
+def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_path):
+    page = (PACKAGE / "DESK.md").read_text("utf-8")
+    test, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    raftctl("init", "--desk", "--starter")
+    (tmp_path / "desk").mkdir()
+    (tmp_path / "desk" / "wiring.py").write_text(wiring)
+    names = {}
+    exec(test, names)
+
+    (function,) = [names[name] for name in names if name.startswith("test_")]
+    function()
