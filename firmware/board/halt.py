@@ -9,7 +9,7 @@ import time
 
 import machine
 
-from board.safe_mode import CRASHES, END, RETRY, WELL
+from board.safe_mode import CRASHES, END, RETRY, RTC, WELL
 from board.tasks import STEP_MS
 from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
 
@@ -24,7 +24,7 @@ _restarting = None  # the task of `restart`
 
 def end_well(how=WELL):
     """From now on no node runs in this life, and its end is no failure."""
-    memory = machine.RTC()
+    memory = RTC()
     record = bytearray(memory.memory())
     if len(record) > END:
         record[END] = how
@@ -90,12 +90,17 @@ def end_thread():
     from raft.worker import is_running
 
     if is_running():
-        import network
-
-        network.WLAN(network.STA_IF).disconnect()
+        _station().disconnect()
         began = ticks_ms()
         while is_running() and ticks_diff(ticks_ms(), began) < THREAD_MS:
             time.sleep(0.02)
+
+
+def _station():
+    """The real one, also where the app has got another (app_wifi.py)."""
+    import network
+
+    return getattr(network, "raft_station", None) or network.WLAN(network.STA_IF)
 
 
 async def is_held(pin):
@@ -127,9 +132,7 @@ def enter(reason, events, board, crashes=0):
         events("safe_mode", reason=reason)
         print("No node runs here. Put right what is wrong, then reset the board (Ctrl-D).")
     try:  # nothing must come in the way of the REPL
-        import network
-
-        network.WLAN(network.STA_IF).active(False)
+        _station().active(False)
         if "led" in board:
             from board.led import SAFE_MODE, Led
 

@@ -1,9 +1,15 @@
 """The layout of records in the RTC's memory (safe_mode.py) and in NVS. Constants only."""
 
+import sys
+
+# With the root, because the app may have changed the working directory (failure.py)
+FAILURE_FILE = "/raft-failure.txt" if sys.platform == "esp32" else "raft-failure.txt"
+
 # Offsets in the RTC's memory: whether this life runs the app; three bytes and the mark of a task
 # for probation.py; and the mark of the app's task that is running (watched.py).
 HAS_APP, STRIKES, WHY, WHOLE, BLAMED, RUNNING = 24, 25, 26, 27, 28, 49
 MARK_BYTES = 21
+RECORD_BYTES = 70  # what follows is the app's (firmware/board/app_rtc.py)
 
 # The first character of a mark says whether the board can run the app without that task.
 SUPERVISED, OWN = "+", "-"

@@ -14,7 +14,7 @@ import time
 
 import machine
 
-from board.record import HAS_APP, RUNNING
+from board.record import HAS_APP, RECORD_BYTES, RUNNING
 from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
 from raft.limits import SHORT_BYTES
 
@@ -36,9 +36,11 @@ UPDATING = 254  # the same, and the next life is one without the program
 RETRY = 253  # the board resets itself to try again what has failed: the counts are kept
 
 _MARK = "21s"
-_RECORD_BYTES = 70
+_OURS = _MAGIC, b"doze"  # how the RTC's memory begins after a life, and after a sleep (sleep.py)
 
 _POWER_ON = 1  # as a chip's register has it
+
+RTC = machine.RTC  # bound now: an app that uses it gets another (app_rtc.py)
 
 
 class Lives:
@@ -59,17 +61,18 @@ class Lives:
 
     def __init__(self):
         self.trial = None
-        self._memory = machine.RTC()
-        record = bytearray(self._memory.memory())
-        is_new = len(record) != _RECORD_BYTES or bytes(record[:4]) != _MAGIC
+        self._memory = RTC()
+        found = self._memory.memory()
+        record = bytearray(found[:RECORD_BYTES])
+        is_new = len(record) != RECORD_BYTES or found[:4] != _MAGIC
         if is_new:
-            record = bytearray(_RECORD_BYTES)
+            record = bytearray(RECORD_BYTES)
         _, crashes, end, _, before, last, restarts, failures = struct.unpack_from(_FORMAT, record)
         self.is_updating = end == UPDATING
         is_retry = end == RETRY and machine.reset_cause() in (machine.WDT_RESET, machine.HARD_RESET)
         end = 0 if end >= RETRY else end or _reset_by(is_new)
         if not (end or is_retry):
-            record = bytearray(_RECORD_BYTES)
+            record = bytearray(RECORD_BYTES)
             crashes = 0
         self.cause = CAUSES[end]
         self.crashes = min(crashes + bool(end), 0xFFFF)
@@ -86,7 +89,7 @@ class Lives:
         struct.pack_into(
             _FORMAT, record, 0, _MAGIC, self.crashes, 0, end, last, 0, restarts, failures
         )
-        self.record = record
+        self.record = record + found[RECORD_BYTES:] if found[:4] in _OURS else record
         self._life = 0
         self._begun = ticks_ms()
         self.note_running(b"")

@@ -8,19 +8,33 @@ import asyncio
 
 import machine
 
-from raft.interpreter import sleep_ms
+from board.record import RECORD_BYTES
+from board.safe_mode import RTC
+from raft.interpreter import sleep_ms, ticks_ms
 
-MAGIC = b"rest"
+# In place of the record of Lives: MAGIC, whether `raftctl logs` has read, the length of what the
+# connection has saved, and that.
+MAGIC = b"doze"
 FIRST_MS = 15000  # awake after any start that is no wake-up, so that a cable can reach the board
 WANTED_MS = 5000  # awake after raftctl was heard
 POLL_MS = 100
 
 
-def woken() -> bytes:
-    """What the connection has saved, if the board comes out of `deep_sleep`."""
-    memory = machine.RTC().memory()
-    is_ours = _has_slept() and memory[: len(MAGIC)] == MAGIC
-    return memory[len(MAGIC) :] if is_ours else b""
+def woken() -> tuple:
+    """What the connection has saved, and whether the log was read, before `deep_sleep`."""
+    memory = RTC().memory()
+    if _has_slept() and memory[:4] == MAGIC:
+        return memory[6 : 6 + memory[5]], bool(memory[4])
+    return b"", False
+
+
+def follow_again(node, tasks) -> None:
+    """Whoever has read the log before the sleep gets this life's from its beginning."""
+    if tasks.lives.is_followed:
+        from board.logs import follow
+
+        follow(tasks)
+        node.asked_at = ticks_ms()
 
 
 async def deep_sleep(node, tasks, ms: int) -> None:
@@ -32,7 +46,7 @@ async def deep_sleep(node, tasks, ms: int) -> None:
     ):  # fmt: skip
         await sleep_ms(POLL_MS)
     if not tasks.on_stop:
-        _sleep(node, ms)
+        _sleep(node, tasks, ms)
     # The app uses locks. Their jobs have to end first, and the caller may be one of them.
     asyncio.create_task(_stop_and_sleep(node, tasks, ms))  # noqa: RUF006
     while True:
@@ -41,12 +55,14 @@ async def deep_sleep(node, tasks, ms: int) -> None:
 
 async def _stop_and_sleep(node, tasks, ms: int) -> None:
     await tasks.stop()
-    _sleep(node, ms)
+    _sleep(node, tasks, ms)
 
 
-def _sleep(node, ms: int) -> None:
+def _sleep(node, tasks, ms: int) -> None:
     node.events("sleep", ms=ms, sent=node.connection.endpoint.sent)
-    machine.RTC().memory(MAGIC + node.connection.saved(ms))
+    saved = node.connection.saved(ms)
+    head = MAGIC + bytes((bool(tasks.log and tasks.log.has_reader), len(saved))) + saved
+    RTC().memory(head + bytes(RECORD_BYTES - len(head)) + tasks.lives.record[RECORD_BYTES:])
     machine.deepsleep(ms)
 
 

@@ -18,6 +18,7 @@ import json
 from board import safe_mode
 from board.checkpoint import save_commits
 from board.heap import collections
+from board.record import FAILURE_FILE
 from board.safe_mode import Lives
 from board.tasks import Tasks
 from board.versions import BACK, NEW
@@ -35,7 +36,7 @@ from raft.interpreter import (
 from raft.server.events import Events
 
 if IS_CLIENT:
-    from board.sleep import deep_sleep, woken
+    from board.sleep import deep_sleep, follow_again, woken
 
 # What a node consists of is loaded in these parts, with a collection behind each: what is loaded
 # takes a third more for a moment.
@@ -51,6 +52,7 @@ BACKLOG = 100  # entries, which a board applies in a fifth of a second
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
 JOINED_MS = 20  # between two looks whether the network is there
 CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
+FIRST_LOG_ORDER = 10  # of board/logs.py
 
 
 class Board:
@@ -219,6 +221,7 @@ class Board:
             if part:
                 part.node = node
         node.about["deployed"] = settings.get("deployed", "")
+        recall_failure(node)
         node.on_update = self._update
         if IS_CLIENT:
             collect_early(CLIENT_GARBAGE)
@@ -250,8 +253,14 @@ class Board:
         settings.clear()
         self._around = None
         forget_start([self, tasks, node] + parts + ([wifi] if wifi else []))
+        if IS_CLIENT:
+            follow_again(node, tasks)
 
     def _update(self, order):
+        if len(order) > 5 and order[5] >= FIRST_LOG_ORDER:
+            from board import logs
+
+            return logs.answer(self._tasks, order)
         from board.ota.orders import answer  # here: it takes heap only while there are orders
 
         return answer(self._tasks, order)
@@ -272,10 +281,11 @@ def is_halted(board, events):
 
 def prepared(board, folder, settings, events, tasks):
     """Prepare the board for its app; the name of the module to import."""
-    from board.app.launch import admit, prepare
+    from board.app.launch import admit, prepare, share
 
     admit(tasks, events, settings)
     entry = prepare(folder, settings, events, tasks.lives.trial)
+    share(settings, events, tasks)
     if APP_CREATES_TASKS:
         watch_own_tasks(board, tasks)
     unload("board.app", "launch")
@@ -293,6 +303,16 @@ def open_node(node):
 
     node.open(raft_partition(), identity)
     identity.restore_commit(node)
+
+
+def recall_failure(node) -> None:
+    """Let the status name the last failure of an earlier life (board/failure.py)."""
+    try:
+        with open(FAILURE_FILE, encoding="utf-8") as file:
+            task, error = file.readline()[:-1].split("\t", 1)
+        node.about["last_failure"] = [task, error]
+    except (OSError, ValueError):
+        pass
 
 
 def open_client(node, tasks, saved: bytes) -> None:
@@ -397,6 +417,10 @@ def restart(error, lives, events=None):
                 lives.trial.note(error)
         print_exception(error)
         (events or Events(0))("reset", error=repr(error))
+        if lives and not lives.trial:
+            from board.failure import keep
+
+            keep(None, "node", error)
     except Exception:
         gc.collect()  # it can't even be told: all that counts now is the restart
     safe_mode.restart()
@@ -417,10 +441,10 @@ def made(folder, state, mark):
 
         levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
         if IS_CLIENT:
-            saved = woken()  # before Lives overwrites it
+            kept = woken()  # before Lives overwrites it
         lives = Lives()
         if IS_CLIENT:
-            lives.saved = saved  # type: ignore[attr-defined]
+            lives.saved, lives.is_followed = kept  # type: ignore[attr-defined]
         if state == NEW:
             from board.ota.trial import Trial
 
@@ -455,7 +479,7 @@ def forget_start(objects):  # noqa: F811
     objects: that are the only ones of their classes.
     """
     global configuration, forget_start, give_up, is_halted, load_node, made, open_node, radio
-    global prepared, unchecked, writer
+    global prepared, recall_failure, unchecked, writer
 
     unload("board", "levels")
     if IS_CLIENT:
@@ -469,6 +493,7 @@ def forget_start(objects):  # noqa: F811
         unload("raft.storage", "recovery")
     configuration = give_up = is_halted = load_node = made = None  # type: ignore[assignment]
     open_node = prepared = radio = unchecked = writer = None  # type: ignore[assignment]
+    recall_failure = None  # type: ignore[assignment]
     Board._open = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None

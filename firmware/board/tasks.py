@@ -21,9 +21,10 @@ class Tasks:
     open. probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     excused_ms: what the node has taken of the running step of an app's task (watched.py).
     on_stop: None, or a coroutine function that gives the node's locks back (raft/release.py).
+    log: None unless somebody reads what the board prints (logs.py).
     """
 
-    node = probation = scale = on_stop = None
+    node = probation = scale = on_stop = log = None
     is_stopped = False
     excused_ms = 0
     _untold = 0
@@ -75,9 +76,12 @@ class Tasks:
             count = self.lives.task_failed()
             print_exception(error)
             self._events("failure", task=name, error=repr(error), count=count)
-            if self.lives.trial:
-                self.lives.trial.fail(error)
             self._untold = 0
+            if self.lives.trial:
+                return self.lives.trial.fail(error)
+            from board.failure import keep
+
+            keep(self, name, error)
         except Exception:
             gc.collect()  # whoever failed has left it
             self._untold += 1

@@ -1,6 +1,7 @@
 """Watches each step of an app's tasks, so that the one that blocks the event loop can be named."""
 
 import asyncio
+import sys
 
 from board.record import OWN
 from raft.interpreter import IS_CPYTHON, ticks_diff, ticks_ms
@@ -25,13 +26,14 @@ class Watched:
             scale.before(self._mark)
         tasks.lives.note_running(self._mark)
         tasks.excused_ms = 0
-        began = ticks_ms()
+        began, modules = ticks_ms(), len(sys.modules)
         try:
             return self._coroutine.throw(error) if error else self._coroutine.send(value)
         finally:
             tasks.lives.note_running(b"")
             try:
-                self._check(ticks_diff(ticks_ms(), began) - tasks.excused_ms)
+                if len(sys.modules) == modules:  # else the node may have loaded code for the task
+                    self._check(ticks_diff(ticks_ms(), began) - tasks.excused_ms)
                 if scale:
                     scale.after(self._mark)
             except Exception:

@@ -256,6 +256,7 @@ class Client:
         # Among nodes of this version the next `_open` will do, so the code may only load with ease.
         if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if self.node.is_mixed else 2):
             return await sleep_ms(MAX_RESEND_MS)
+        self.node.do(__import__, "raft.opening")  # as the node's step, not the app's
         from raft.opening import open_session
 
         forget("raft", "opening")

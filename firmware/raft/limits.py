@@ -44,6 +44,8 @@ MAX_CREDENTIALS = 4 if SMALL_HEAP else 8  # whose keys are kept ready
 SMALL_CHANNELS = 28
 MAX_CHANNELS = SMALL_CHANNELS if SMALL_HEAP else 64
 MIN_CHANNELS = 6  # while a small heap is nearly full
+LOG_BYTES = 1280 if SMALL_HEAP else 8192  # of printed lines, while `raftctl logs` reads them
+LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 
 # Free heap that a small heap must have to load code on demand (server/memory.py), in bytes. Each
 # figure includes some holes between objects, which are too small to be used.

@@ -78,7 +78,8 @@ class Node:
     (board/watchdog.py). facts: dicts of what `stat` events and the status tell beside the node's
     own; about: what only the status does. on_update: None, or answers orders of the cluster's owner
     that bring another version (board/ota/update.py). idle: None, or an iterator that takes a step
-    whenever the node has nothing to do (board/heap.py). Raises ConfigError.
+    whenever the node has nothing to do (board/heap.py). evict: None, or frees heap that the board
+    can do without (server/memory.py). Raises ConfigError.
 
     own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
     `smallest`. own_flash_bytes: its room for long values besides.
@@ -125,7 +126,7 @@ class Node:
         self.has_ticked = False
         self.facts = []
         self.about = {}
-        self.on_update = self.idle = None
+        self.on_update = self.idle = self.evict = None
         self._heartbeat_ms = config.get("heartbeat_ms", HEARTBEAT_MS)
         self.dead_ms = config.get("dead", {}).get("after_s", DEAD_S) * 1000
         self._report_ms = config.get("report_ms", REPORT_MS)

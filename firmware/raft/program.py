@@ -23,7 +23,7 @@ LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether 
 HAND_OVER_AT = 10
 WELL_MS = 60000  # a run of that length ends the row
 
-# (the board.start.Board that runs the app, the configuration), once there is one
+# (the board.start.Board that runs the app, the configuration), once there is one; then its node
 hosts = []
 
 
@@ -49,11 +49,16 @@ class Node(Driver):
 
     @classmethod
     def from_config(cls):
-        """The node that `raft-node.json` in the working directory describes. Raises ConfigError."""
+        """The node that `raft-node.json` in the working directory describes. Raises ConfigError.
+
+        A board has one node, so all modules of its app get the same.
+        """
+        if len(hosts) == 1:
+            hosts.append(cls(hosts[0][1]))
         if IS_CLIENT:
-            return cls(hosts[0][1])
+            return hosts[1]
         if hosts:
-            return cls(hosts[0][1])
+            return hosts[1]
         from raft.config import load
 
         return cls(load())
@@ -138,6 +143,8 @@ class Node(Driver):
 
     def local(self, query):
         """What its own copy of the state answers (bytes), perhaps an old one; None: malformed."""
+        if hosts and not (self.supervisor or self.is_served):
+            raise RuntimeError("shared data isn't loaded before node.run(): read it in a task")
         if IS_CLIENT:
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
         return self.sessions.machine.query(query)  # type: ignore[attr-defined]

@@ -13,8 +13,15 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
-from host_tools.toolchain import app_folder, building
-from host_tools.toolchain.app_folder import CODE, DATA_LIST, FIXED, NODE_IMPORTS, RESERVED
+from host_tools.toolchain import app_folder, building, conflicts, sharing
+from host_tools.toolchain.app_folder import (
+    CODE,
+    DATA_LIST,
+    FAILURE_FILE,
+    FIXED,
+    NODE_IMPORTS,
+    RESERVED,
+)
 from host_tools.toolchain.errors import BuildError
 from host_tools.virtual.hardware.modules import FOLDER, IMITATED, INPUTS, PINS
 
@@ -78,6 +85,7 @@ def become_node(
         _remove_old_config(state / OLD_CONFIG_FILE)
         if app:
             _warn_of_hidden(app.resolve().parent)
+            (state / FAILURE_FILE).unlink(missing_ok=True)  # the app may be another by now
             _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
         if not (state / FLASH_FILE).exists():  # a client's is empty, and only marks its folder
             _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb * (not member.is_client))
@@ -108,6 +116,11 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
     if app is not None:
         config |= app_settings.config(cluster.app_of(member) | {"name": app.stem})
         config["entry"] = APP_ENTRY
+        sources = conflicts.sources_beside(app)
+        config["shared"] = sharing.on_a_desk(sources)
+        for conflict in conflicts.find(sources, sharing.ALL):
+            if conflict.applies(member.is_client, is_small=False):
+                print(f"warning: on a board, {conflict.line}", file=sys.stderr)
         config.setdefault("desk", {}).update(
             apps=str(app.resolve().parent), main=app.name, hardware=str(hardware.resolve())
         )

@@ -14,7 +14,7 @@ from host_tools.device.flashing import Report
 from host_tools.device.repl import CHUNK, BoardFailed, Repl
 from host_tools.device.romfs import ROM
 from host_tools.ops.boot_check import DeployError
-from host_tools.toolchain.app_folder import APPS, BLOCK_BYTES, DATA_LIST
+from host_tools.toolchain.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
 from host_tools.toolchain.linked_firmware import MAIN
 
 CONFIG = "raft-node.json"
@@ -23,7 +23,7 @@ OURS_ALONE = ("raft", "board")  # anything else in these is left over from an ol
 FOLDERS = (*OURS_ALONE, APPS)
 VERSIONS = "versions"  # that came over the network since (firmware/board/versions.py)
 NEW = ".new"  # behind the name of a file that isn't whole yet
-AT_ROOT = tuple(name + end for name in (MAIN, CONFIG, DATA_LIST) for end in ("", NEW))
+AT_ROOT = (*(name + end for name in (MAIN, CONFIG, DATA_LIST) for end in ("", NEW)), FAILURE_FILE)
 
 # What the board does. held() tells the hash of each file that may be ours, one by one to spare the
 # heap; facts() the free bytes, the data files of the last deployment, and whether there are later

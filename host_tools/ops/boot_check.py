@@ -26,7 +26,7 @@ WATCH_MS = 5000  # of a node's life, in which its program may fail yet
 # What fails beside a node, and is no part of a program (firmware/board/)
 OF_BOARD = (
     "beat", "console", "espnow", "led", "link", "links", "lives", "peers",
-    "probation", "watchdog", "wifi",
+    "log", "probation", "watchdog", "wifi",
 )  # fmt: skip
 
 
@@ -107,6 +107,7 @@ class _Start:
         self._config = config
         self._program = config.get("app", {}).get("name", "")
         self._is_led = is_led
+        self._is_client = CLIENT in config.get("board", {})
         self._ip = ""
         self._has_vote = True
         self._has_leader = False
@@ -127,6 +128,9 @@ class _Start:
         what, facts = item.what, item.facts
         self.is_anew = item.kind == "reset"
         self.lives += self.is_anew
+        if self.is_anew and self._has_begun and "SLEEP" in facts["name"] and self._is_client:
+            self._has_vote = False  # its app has called machine.deepsleep(), which is no failure
+            return True
         if item.kind == "traceback":
             self._said = item.text
             self._trouble = item.text.rpartition("\n")[2]

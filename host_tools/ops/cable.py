@@ -117,6 +117,8 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         config |= app_settings.config(app)
         if (entry := built(config).entry) != f"apps.{app['name']}":
             config["entry"] = entry
+        if built(config).shared:
+            config["shared"] = list(built(config).shared)
     if member.is_client:
         return config
     if "small_heap" in config["board"]:

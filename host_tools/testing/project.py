@@ -16,7 +16,7 @@ from host_tools.testing.board import Board
 from host_tools.testing.findings import Finding
 from host_tools.testing.journal import Journal, clock
 from host_tools.testing.observer import Observer
-from host_tools.toolchain import building
+from host_tools.toolchain import building, conflicts, sharing
 from host_tools.virtual.hardware.modules import FOLDER
 
 T = TypeVar("T")
@@ -58,7 +58,9 @@ class Project:
             for id, inner in simulation.boards.items():
                 inner.habits, inner.has_small_heap = {*QUIRKS}, not types[id].has_psram
                 inner.fakes = folder / FOLDER
-                inner.deploy(simulation.config(id), apps[id])
+                app = apps[id]
+                shared = sharing.on_a_desk(conflicts.sources_beside(app)) if app else []
+                inner.deploy(simulation.config(id) | {"shared": shared}, app)
                 inner.restore_power()
         except BaseException:
             simulation.__exit__()

@@ -23,6 +23,7 @@ class App:
     files: by their paths on a board. loaded: the paths of the modules that it is seen to import.
     usage: of all modules that it may import. firmware: what it imports of `raft` and `board`, by
     module. missing: modules that only a board can have. notes: warnings, a line each.
+    sources: the files of the modules that it may import, by their paths in its folder.
     """
 
     entry: str
@@ -32,6 +33,7 @@ class App:
     firmware: Mapping[str, set[str]]
     missing: Mapping[str, Importer]
     notes: tuple[str, ...]
+    sources: Mapping[str, Path]
 
 
 def compile_app(main: Path, is_alone: bool, machine_code: str) -> App:
@@ -66,6 +68,7 @@ def compile_app(main: Path, is_alone: bool, machine_code: str) -> App:
         modules.firmware,
         modules.missing,
         tuple(notes),
+        {path: found[path] for path in modules.followed},
     )
 
 

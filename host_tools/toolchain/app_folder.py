@@ -39,10 +39,11 @@ NODE_IMPORTS = (
 # firmware/board/app/launch.py
 DATA_LIST = "raft-app.txt"
 HASH_DIGITS = 16
+FAILURE_FILE = "raft-failure.txt"  # firmware/board/failure.py
 # The node's own, at the root of a board
 RESERVED = (
     "main.py", "boot.py", "raft", "board", APPS, "versions", "rom", "raft-node.json", DATA_LIST,
-    "raft-files.txt", "raft-files.new",
+    "raft-files.txt", "raft-files.new", FAILURE_FILE,
 )  # fmt: skip
 
 

@@ -32,10 +32,10 @@ SESSION = 48
 RESERVE = (
     2 * limits.SMALL_SESSIONS * SESSION
     + limits.SMALL_CHANNELS * limits.CHANNEL_BYTES
-    + limits.REVIEW_BYTES  # the largest of that code, and the holes between objects
+    + limits.REVIEW_BYTES  # the largest of that code, and the holes; `logs` gives way to it
 )
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
-NODE_RESERVE = RESERVE - 2_100  # the least of a node, which then forgets some clients' channels
+ROUNDING = 1023  # by which a loan in whole KB may leave less than the full reserve
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
@@ -44,7 +44,8 @@ COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/heap_loan.py).
 OWN_RESERVE = 6_700
-MAX_LOAN = 11_264
+MAX_LOAN = 13_312
+USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
 
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
@@ -116,13 +117,14 @@ class Budget:
 
     @property
     def is_tight(self) -> bool:
-        """Whether even the largest loan leaves less than the full reserve."""
-        return self.free + self.max_loan - 1024 * self.room_kb < self.full_reserve
+        """Whether the full reserve needs more than the usual loan."""
+        loan = min(self.max_loan, USUAL_LOAN)
+        return self.free + loan - 1024 * self.room_kb < self.full_reserve
 
     @property
     def missing(self) -> int:
         """0 if it fits."""
-        least = NODE_RESERVE if self.max_loan else LEAST_RESERVE
+        least = RESERVE - ROUNDING if self.max_loan else LEAST_RESERVE
         return max(0, least + self.roaming + self.counting - self.reserve)
 
     def config(self) -> dict[str, int]:

@@ -9,11 +9,22 @@ from typing import Any
 from host_tools import folders
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain import budget, cache, features, pins, short_names, tls
+from host_tools.toolchain import (
+    budget,
+    cache,
+    conflicts,
+    features,
+    jobs,
+    pins,
+    sharing,
+    short_names,
+    tls,
+)
 from host_tools.toolchain.app import App, compile_app
 from host_tools.toolchain.app_folder import APPS
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.bytecode import Module
+from host_tools.toolchain.conflicts import Conflict
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.features import Features
 from host_tools.toolchain.imports import Importer
@@ -26,7 +37,7 @@ PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the 
 class Built:
     """files: all that goes onto a board beside its configuration, by its path there.
 
-    budget: of a heap without PSRAM. entry, missing, notes: see `app.App`.
+    budget: of a heap without PSRAM. entry, missing, notes: see `app.App`. shared: see sharing.py.
     """
 
     files: Mapping[str, bytes]
@@ -35,6 +46,8 @@ class Built:
     entry: str = ""
     missing: Mapping[str, Importer] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
+    shared: tuple[str, ...] = ()
+    conflicts: tuple[Conflict, ...] = ()
 
 
 def main_file(app: str, project: Path | None = None) -> Path:
@@ -76,6 +89,11 @@ def _pins(main: Path, numbers: frozenset[tuple[str, Hashable]], chip: str) -> fr
     return pins.uses(_loaded(main, MACHINE_CODES[chip]), numbers, chip)
 
 
+def jobs_of(app: str, machine_code: str) -> jobs.Jobs:
+    """Links nothing. Raises BuildError."""
+    return jobs.find(_loaded(main_file(app), machine_code))
+
+
 def _loaded(main: Path, machine_code: str) -> list[Module]:
     app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
     return [Module(app.files[path]) for path in app.loaded]
@@ -102,22 +120,28 @@ def _build(name: str, board: frozenset[str], *places: object) -> Built:
     used = features.of(app.usage, app.firmware, everything=computes_names)
     built = _with_firmware(app, used, board)
     has_room = built.budget.room_kb > budget.LEAST_ROOM_KB + 1 or built.budget.chosen_kb
-    if "small_heap" not in board or has_room and not built.budget.is_tight:
-        return built
-    return _squeezed(built, app, board)
+    if "small_heap" in board and (built.budget.is_tight or not has_room):
+        built = _squeezed(built, app, board)
+    return replace(built, conflicts=conflicts.find(app.sources, built.shared))
 
 
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
     node = cache.firmware(used, board)
-    estimated = budget.estimate(
-        [node.files[path] for path in node.loaded],
-        used.asks,
-        [app.files[path] for path in app.loaded],
-        board,
-        used.parts,
-    )
-    files = {**node.files, **app.files}
-    return Built(files, node.symbols, estimated, app.entry, app.missing, app.notes)
+    wanted = sharing.needed(app.usage, bool(app.missing), board)
+    # An app that only fits without the modules for sharing gets warnings in their place.
+    for shared in (wanted, ()):
+        added = sharing.files(shared)
+        estimated = budget.estimate(
+            [*(node.files[path] for path in node.loaded), *added.values()],
+            used.asks,
+            [app.files[path] for path in app.loaded],
+            board,
+            used.parts,
+        )
+        if "small_heap" not in board or not estimated.missing:
+            break
+    files = {**node.files, **added, **app.files}
+    return Built(files, node.symbols, estimated, app.entry, app.missing, app.notes, shared)
 
 
 def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:

@@ -73,7 +73,7 @@ def text(error):
 """
 # MicroPython lets files replace these modules, so each import of one searches all of sys.path, at
 # hundreds of reads of the flash. With a `u` before its name it takes the built-in one at once.
-EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|json|machine|os|select|socket|struct|time"
+EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|io|json|machine|os|select|socket|struct|time"
 EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
 NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is linked
 INTERNAL = re.compile(

@@ -7,13 +7,17 @@ coroutine. Loaded only for such apps.
 import asyncio
 
 from board.tasks import STEP_MS
-from raft.interpreter import sleep_ms
+from raft.interpreter import IS_CPYTHON, sleep_ms
 
 
 def start(board, lives, node, serve):
     """Start the node, once; return a coroutine that ends when the node has stopped."""
     if not board.has_node:
         board.has_node = True
+        if not IS_CPYTHON:
+            # Programs end with it to drop their tasks, and it would drop the node's as well.
+            for module in asyncio, asyncio.core:  # type: ignore[attr-defined]
+                module.new_event_loop = asyncio.get_event_loop
         running, lives.running = lives.running, b""  # this task is not the app's (watched.py)
         task = asyncio.create_task(_serve(board, node, serve))
         lives.running = running

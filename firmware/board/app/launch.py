@@ -10,7 +10,7 @@ import os
 import sys
 from hashlib import sha256
 
-from board.record import HAS_APP, STRIKES
+from board.record import HAS_APP, RECORD_BYTES, STRIKES
 
 # Both have a line for each data file: its hash, where it lies, and where it belongs, between tabs.
 WANTED = "raft-app.txt"  # beside the configuration of each version
@@ -60,6 +60,23 @@ def prepare(folder: str, settings, events, is_trial) -> str:
             table = table[key]
         table[path[-1]] = float(text)
     return settings.get("entry", "apps." + settings["app"]["name"])
+
+
+def share(settings, events, tasks) -> None:
+    """Divide with the app what it is seen to use of the node's (host_tools/toolchain/sharing.py).
+
+    These modules aren't linked, so they get only what keeps its name.
+    """
+    lives = tasks.lives
+    for name in settings.get("shared", ()):
+        __import__("board.app_" + name)
+        install = getattr(sys.modules["board.app_" + name], "install")  # noqa: B009
+        if name == "rtc":
+            install(lives.record, RECORD_BYTES, lambda: lives.note_running(lives.running))
+        elif name == "wifi":
+            install(settings["wifi"], events, lambda: not tasks.parts)
+        else:
+            install()
 
 
 def _set_paths() -> None:

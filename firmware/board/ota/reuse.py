@@ -5,6 +5,7 @@ Loaded while a new version comes (update.py). The functions are generators, whic
 piece of work.
 """
 
+import io  # for `open`: the built-in one may be an app's (board/app_files.py)
 import os
 from binascii import crc32
 from hashlib import sha256
@@ -65,7 +66,7 @@ def _compared(there: str, is_shared: bool):
     has_firmware = _exists(there + "board")
     is_tidy = _exists(there + WHOLE_LIST)
     kept = bytearray()
-    with open(there + WHOLE_LIST if is_tidy else there + LIST, "rb") as file:
+    with io.open(there + WHOLE_LIST if is_tidy else there + LIST, "rb") as file:
         old = file.readline() if is_tidy else b""
         for digest, path in _listed(there + LIST):
             while old and old[HASH_DIGITS + 1 : -1] < path.encode():
@@ -89,7 +90,7 @@ def _exists(path: str) -> bool:
 def create(path: str):
     """The file, empty and open for writing, with the folders that it needs."""
     try:
-        return open(path, "wb")
+        return io.open(path, "wb")
     except OSError:
         folders = path.split("/")
     for i in range(1, len(folders)):
@@ -97,11 +98,11 @@ def create(path: str):
             os.mkdir("/".join(folders[:i]))
         except OSError:
             pass  # it exists; for any other cause the file can't be opened either
-    return open(path, "wb")
+    return io.open(path, "wb")
 
 
 def _listed(path: str):
-    with open(path, "rb") as file:
+    with io.open(path, "rb") as file:
         for line in file:
             yield line[:-1].decode().split("\t")
 
@@ -118,7 +119,7 @@ def _has(path: str, digest: str, piece):
     """Returns whether there is such a file with that hash."""
     found = sha256()
     try:
-        with open(path, "rb") as file:
+        with io.open(path, "rb") as file:
             size = len(piece)
             while size == len(piece):
                 size = file.readinto(piece)
@@ -130,7 +131,7 @@ def _has(path: str, digest: str, piece):
 
 
 def _copy(source: str, target: str, piece):
-    with open(source, "rb") as old, create(target) as new:
+    with io.open(source, "rb") as old, create(target) as new:
         size = len(piece)
         while size == len(piece):
             size = old.readinto(piece)

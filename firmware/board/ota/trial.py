@@ -5,10 +5,11 @@ board starts anew, and takes the version before (board/versions.py). Loaded for 
 it needs at its end only then: a heap may be nearly full.
 """
 
+import os
 import sys
 
 from board import safe_mode
-from board.record import HAS_APP
+from board.record import FAILURE_FILE, HAS_APP
 from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms, unload
 
 WELL_S = 20
@@ -88,6 +89,8 @@ class Trial:
 
         versions.note(self._folder, versions.GOOD, "", "")
         self.node.about.pop("trial")
+        if self.node.about.pop("last_failure", None):  # of the version before
+            os.remove(FAILURE_FILE)
         if IS_CLIENT:
             pass
         else:

@@ -25,6 +25,7 @@ DONE, or FAILED and why. After CLEAR and COPY it tells whether there is more.
 
 import asyncio
 import gc
+import io  # for `open`: the built-in one may be an app's (board/app_files.py)
 import json
 import os
 import struct
@@ -117,7 +118,7 @@ class Update:
         if what == DATA:
             self._file.write(data)
         elif what == COPY:
-            self._source = self._source or open(self._here + self._path, "rb")  # noqa: SIM115
+            self._source = self._source or io.open(self._here + self._path, "rb")  # noqa: SIM115
             size = self._source.readinto(self._piece)
             self._file.write(memoryview(self._piece)[:size])
             return b"+" if size else b""
@@ -181,7 +182,7 @@ class Update:
         }
 
     def _failure(self):
-        with open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as f:
+        with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as f:
             f.seek(max(0, f.seek(0, 2) - PIECE_BYTES))
             return f.read()
 
@@ -200,7 +201,7 @@ class Update:
         """SHA-256 of that file, as the flash has it; nothing if there is none."""
         found = sha256()
         try:
-            file = open(path, "rb")  # noqa: SIM115
+            file = io.open(path, "rb")  # noqa: SIM115
         except OSError:
             return b""
         size = file.readinto(self._piece)

@@ -12,6 +12,7 @@ from raft.wire.access import OWNER, UNKNOWN, Gate
 from raft.wire.seal import keys_of
 
 UPDATE = b"\6"  # as in raft/server/service.py
+FIRST_LOG_ORDER = 10  # of board/logs.py
 
 
 class Agent:
@@ -26,8 +27,10 @@ class Agent:
         request = gate.hear(datagram, ticks_ms())
         if request is None or request[3][0].number != OWNER:
             return
-        node.asked_at = ticks_ms()
         kind, number, payload, guest = request
+        # Who follows the log keeps asking, and must not keep the board from its sleep.
+        if kind != messages.ADMIN or len(payload) <= 5 or payload[5] < FIRST_LOG_ORDER:
+            node.asked_at = ticks_ms()
         status, result = messages.BAD, b""
         if kind == UNKNOWN:
             status, result = messages.STALE, gate.challenge

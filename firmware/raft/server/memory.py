@@ -24,6 +24,8 @@ def make_room(node, size: int) -> bool:
 
 def _evict_code(node) -> None:
     """Unload what clients have caused the node to load. They ask again."""
+    if node.evict:
+        node.evict()
     node.service.told, node.service.watching = (0,), None
     forget("raft.server", "status")
     forget("raft.server", "watchers")

@@ -69,6 +69,11 @@ def _builds(described: Cluster) -> list[tuple[str, Built, bool, list[str]]]:
         built, is_small = building.build(app, board), "small_heap" in board
         notes = list(built.notes)
         notes += board_setup.notes(described, member, heaps.kind_of(described, member))
+        notes += [
+            conflict.line
+            for conflict in built.conflicts
+            if conflict.applies(member.is_client, is_small)
+        ]
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
         found[title, *sorted(board), *notes] = title, built, is_small, notes
@@ -108,8 +113,8 @@ def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[st
         )
     if not built.budget.missing and built.budget.is_tight:
         notes.append(
-            f"the app leaves the node a reserve of {built.budget.reserve:,} bytes of heap, and "
-            f"many clients at once need {built.budget.full_reserve:,}: see `raftctl deploy --check`"
+            f"the app nearly fills the heap, which borrows {built.budget.loan:,} bytes from the "
+            "radio: many clients at once are slower, and MicroPython 1.29 may not lend that much"
         )
     return notes
 

@@ -118,6 +118,15 @@ def init(
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
+    count = len(cluster.load(cluster_file).nodes)
+    if count % 2 == 0:
+        survived = (count - 1) // 2
+        what = f"as many failures as {count - 1} do" if survived else "no failure"
+        click.echo(
+            f"warning: {count} nodes survive {what}, because a majority of them is "
+            f"{count // 2 + 1}: use {count + 1}",
+            err=True,
+        )
     if has_starter:
         click.echo(STARTER_STEPS.format(*starter.FILES))
 

@@ -2,7 +2,7 @@
 
 The board has one of the addresses 127.0.0.x; what it sends to 255.255.255.255 goes to all of them.
 Addresses are tuples, as on an ESP32 (ports/esp32/modsocket.c). A board whose memory has no room
-left for its radio (memory.py) neither sends nor hears.
+left for its radio (memory.py) neither sends nor hears, nor does one whose station has no link.
 """
 
 import errno
@@ -12,6 +12,7 @@ from socket import getaddrinfo as real_getaddrinfo
 from socket import socket as RealSocket
 
 from host_tools.virtual.loopback import ADDRESSES
+from host_tools.virtual.stubs import network
 
 AF_INET = 2
 SOCK_STREAM = 1
@@ -36,6 +37,10 @@ def getaddrinfo(host, port, *how):
     raw = real_getaddrinfo(address if host == OWN else host, port)[0][-1]
     kind = how[1] if how[1:] and how[1] else SOCK_STREAM
     return [(AF_INET, kind, 0, "", _told(raw))]
+
+
+def _is_cut_off():
+    return memory.is_deaf() or network.WLAN._ssid and not network.WLAN._has_joined
 
 
 def _told(raw):
@@ -102,7 +107,7 @@ class Datagrams(io.IOBase):
         self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
     def sendto(self, data, to):
-        if memory.is_deaf():
+        if _is_cut_off():
             return len(data)
         if to[0] == BROADCAST:
             self._broadcast(data, to[1])
@@ -115,7 +120,7 @@ class Datagrams(io.IOBase):
             self._inner.sendto(data, _raw((host, port)))
 
     def recvfrom(self, most, flags=0):
-        is_deaf = memory.is_deaf()
+        is_deaf = _is_cut_off()
         data, sender = self._inner.recvfrom(most, 0 if is_deaf else flags)
         if is_deaf:
             raise OSError(errno.EAGAIN)
@@ -123,7 +128,7 @@ class Datagrams(io.IOBase):
 
     def readinto(self, buf):
         n = self._inner.readinto(buf)
-        return None if n is None or memory.is_deaf() else n
+        return None if n is None or _is_cut_off() else n
 
     def close(self):
         self._inner.close()

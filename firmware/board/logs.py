@@ -1,0 +1,150 @@
+"""Keeps the latest printed lines for `raftctl logs`. Loaded while somebody reads them.
+
+Its orders stand behind the byte UPDATE in an ADMIN frame, as those of ota/update.py do:
+
+    u32 any number, u8 what, u32 position
+    LINES    10    from the line with that number on, or from the oldest that is kept. The answer
+                   has u32 stream, u32 number of its first line, u32 number of the next line to be
+                   printed, u32 uptime in ms, the deployment's mark and a line feed, and the lines
+    FAILURE  11    the file of failure.py, from that offset on; nothing at its end
+
+An answer begins with "+", or is BUSY. Numbers count within a stream, which is drawn when the first
+reader comes. Reading removes nothing, so a request may be repeated, and several may read.
+"""
+
+import builtins
+import gc
+import struct
+
+from board.record import FAILURE_FILE
+from raft.interpreter import draw, forget, free_heap, ticks_diff, ticks_ms
+from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
+
+LINES, FAILURE = 10, 11
+BUSY = b"-busy"
+LINE_BYTES = 180  # a longer line is cut
+AROUND_BYTES = 24  # of heap for each line, beside its text
+IDLE_MS = 10000  # without an order: then nobody reads any more
+GAP_MS = 30  # between two answers, at least
+
+_print = print
+
+
+def answer(tasks, order: bytes):
+    """tasks: the board's tasks.Tasks."""
+    if len(order) != 10 or not follow(tasks):
+        return BUSY
+    return tasks.log.answer(order[5], struct.unpack_from("<I", order, 6)[0])
+
+
+def follow(tasks) -> bool:
+    """Keep the lines from now on, unless the heap is short; whether they are kept."""
+    if not tasks.log:
+        gc.collect()
+        free = free_heap()
+        if free is not None and free < SHORT_BYTES + LOG_BYTES:
+            forget("board", "logs")
+            return False
+        tasks.log = Log(tasks)
+    return True
+
+
+class Log:
+    """One of the tasks' parts. It takes the place of `print`, and of the events' writer."""
+
+    NAME = "log"
+    EVERY = 8  # steps: a second
+
+    def __init__(self, tasks) -> None:
+        self.has_reader = False
+        self._tasks = tasks
+        self._stream = draw(1, (1 << 30) - 1)
+        self._lines: list = []
+        self._first = self._bytes = 0  # the number of the oldest line, and the heap of all
+        self._half = b""  # of a line without an end
+        self._asked = ticks_ms()
+        node = tasks.node
+        self._write = node.events.write
+        node.events.write, node.evict = self._take_event, self.close
+        builtins.print = self._take_print  # type: ignore[assignment, unused-ignore]
+        tasks.parts.append(self)
+
+    def step(self) -> None:
+        if ticks_diff(ticks_ms(), self._asked) > IDLE_MS:
+            self.close()
+
+    def close(self) -> None:
+        tasks = self._tasks
+        builtins.print = _print
+        tasks.node.events.write = self._write
+        tasks.log = tasks.node.evict = None
+        tasks.parts.remove(self)
+        self._lines.clear()
+        forget("board", "logs")
+
+    def _take_event(self, line: str) -> None:
+        self._write(line)
+        self.add(line + "\n")
+
+    def _take_print(self, *values, **named) -> None:
+        if named.get("file"):
+            return _print(*values, **named)
+        gap, end = named.get("sep"), named.get("end")
+        text = (" " if gap is None else gap).join([str(value) for value in values])
+        _print(text, **named)
+        self.add(text)
+        return self.add("\n" if end is None else end)
+
+    def add(self, text: str) -> None:
+        """Without the memory for it, a line is lost, and whoever has printed it goes on."""
+        try:
+            begin = 0
+            while (end := text.find("\n", begin)) >= 0:
+                self._extend(text[begin : min(end, begin + LINE_BYTES)])
+                self._end_line()
+                begin = end + 1
+            self._extend(text[begin : begin + LINE_BYTES])
+        except MemoryError:
+            self._first += len(self._lines) + 1
+            self._lines.clear()
+            self._bytes, self._half = 0, b""
+
+    def _extend(self, text: str) -> None:
+        if text:
+            self._half = (self._half + text.encode())[:LINE_BYTES]
+
+    def _end_line(self) -> None:
+        self._lines.append(self._half)
+        self._bytes += len(self._half) + AROUND_BYTES
+        self._half = b""
+        while self._bytes > LOG_BYTES:
+            self._bytes -= len(self._lines.pop(0)) + AROUND_BYTES
+            self._first += 1
+
+    def answer(self, what: int, position: int):
+        if self.has_reader and 0 <= ticks_diff(ticks_ms(), self._asked) < GAP_MS:
+            return BUSY
+        self.has_reader, self._asked = True, ticks_ms()
+        return _failure(position) if what == FAILURE else self._lines_from(position)
+
+    def _lines_from(self, number: int) -> bytes:
+        node, end = self._tasks.node, self._first + len(self._lines)
+        if not self._first <= number <= end:
+            number = self._first
+        uptime = node.events.uptime() & 0xFFFFFFFF
+        result = b"+" + struct.pack("<IIII", self._stream, number, end, uptime)
+        result += node.about["deployed"].encode() + b"\n"
+        for line in self._lines[number - self._first :]:
+            if len(result) + len(line) >= LOG_ANSWER_BYTES:
+                break
+            result += line + b"\n"
+        return result
+
+
+def _failure(offset: int) -> bytes:
+    try:
+        with open(FAILURE_FILE, "rb") as file:
+            file.seek(offset)
+            return b"+" + file.read(LOG_ANSWER_BYTES - 1)
+    except OSError:
+        return b"+"
