@@ -16,6 +16,7 @@ EXAMPLES = {
         "raftctl simulate --pin 26 --set settings/enabled=true --seeds 120",
         "raftctl simulate --seed 7",
     ),
+    "logs": ("raftctl logs", "raftctl logs 2 --follow"),
     "members": ("raftctl members",),
     "add": ("raftctl add 4 --wait",),
     "remove": ("raftctl remove 2",),

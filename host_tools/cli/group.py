@@ -18,7 +18,7 @@ from host_tools.version import version
 # `node` starts at once.
 SECTIONS = {
     "Cluster": {"init": "init", "node": "node", "status": "status", "view": "view", "demo": "demo"},
-    "Apps": {"simulate": "simulate"},
+    "Apps": {"simulate": "simulate", "logs": "logs"},
     "Members": {
         "members": "members",
         "add": "members",

@@ -12,13 +12,13 @@ DEEDS = {
     "brown_out": "was running when the supply voltage fell",
 }
 OTHER_DEED = "was running when the node failed"
-THREAD = "run calls that block with `await node.in_thread(function, ...)`"
+THREAD = "run calls that block with `await node.in_thread(function, ...)`, and let loops await"
 REMEDIES = {
     "watchdog": THREAD,
     "memory": "reduce the app's memory use, and `raftctl deploy`",
     "brown_out": "give the board a better power supply",
 }
-OTHER_REMEDY = "see why with `raftctl monitor`"
+OTHER_REMEDY = "see why with `raftctl logs`"
 
 
 def troubles(facts: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -75,7 +75,7 @@ class Probed:
     it was asked. gone_back: the mark of a version that has failed there. crashes: in a row, when
     it came to its REPL. restarts, failures: since its power came, how often the node has failed,
     and tasks beside it. app_troubles: (what, remedy) if its app resets or blocks it. link: see
-    `text.link`.
+    `text.link`. last_failure: task and error, if it was asked over the network.
     """
 
     asked: Asked
@@ -97,6 +97,7 @@ class Probed:
     links: tuple[Link, ...] = ()
     app_troubles: tuple[tuple[str, str], ...] = ()
     link: str = ""
+    last_failure: str = ""
 
 
 def examine(found: Sequence[Asked], report: Report) -> list[Probed]:

@@ -34,19 +34,23 @@ def reach(described: Cluster, client: int) -> Reached | None:
     """The board, if it answers. One that sleeps is waited for, and then stays awake for a while."""
     place = described.around(client)
     if described.clients[client].sleeps:
-        _hail(place, client)
+        _await_waking(place, client)
     found = status(described, client)
     return Reached(found, place, (place,)) if found else None
 
 
-def _hail(place: Cluster, client: int) -> None:
+def _await_waking(place: Cluster, client: int) -> None:
     with Updater(place) as clock:
         end = clock.now() + WAKE_S
-        while clock.now() < end:
-            # A new client each time, since one that gets no reply asks ever more seldom.
-            with Updater(place, HAIL_S) as asks:
-                if asks.statuses([client]) or asks.has_found(client):
-                    return
+        while clock.now() < end and not hail(place, client):
+            pass
+
+
+def hail(place: Cluster, client: int) -> bool:
+    """Whether a board that sleeps is awake just now. Takes HAIL_S at most."""
+    # A new client each time, since one that gets no reply asks ever more seldom.
+    with Updater(place, HAIL_S) as asks:
+        return bool(asks.statuses([client])) or asks.has_found(client)
 
 
 def lacking_key(described: Cluster, number: int) -> Iterable[int]:

@@ -3,14 +3,17 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
-from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Silent
+from host_tools.device import app_failures
+from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
 from host_tools.ops.cable import OLDEST
-from host_tools.ops.findings import overfull, shortages
+from host_tools.ops.findings import last_failure, overfull, shortages
+from host_tools.ops.remote_logs import NETWORK
 from host_tools.raftlib import CLIENT, LEARNER, OUT
 from host_tools.text import failed
 
@@ -105,6 +108,19 @@ def findings(
     if described:
         found += timing(described.heartbeat_ms, described.election_ms, measured)
     return sorted(found, key=lambda finding: SEVERITIES.index(finding.severity))
+
+
+def as_told(member: Member, status: Mapping[str, Any], folder: Path) -> Probed:
+    """A board without a cable, by its status. folder: where cluster.toml is."""
+    role, version = status["role"], str(status["interpreter"]).rpartition(" ")[2]
+    asked = Asked(NETWORK, "", member.mac, version, member.id, role, status.get("deployed", ""))
+    return Probed(
+        asked, role, rssi=status.get("rssi") or None, heap=status.get("heap_free"),
+        term=status.get("term"), leader=status["leader"], gone_back=status.get("gone_back", ""),
+        restarts=status.get("restarts", 0), failures=status.get("failures", 0),
+        app_troubles=tuple(app_failures.troubles(status)),
+        last_failure=last_failure(status, folder),
+    )  # fmt: skip
 
 
 def member_of(board: Probed, described: Cluster | None) -> Member | None:
@@ -231,7 +247,10 @@ def _board(board: Probed) -> Iterator[Finding]:
         what = "it has rolled back, because its last update failed"
         yield Finding(ERROR, name, what, "`raftctl deploy` tries it again, and shows why")
     if told := failed(board.restarts, board.failures):
-        yield Finding(WARNING, name, told, f"see why with `raftctl monitor {board.asked.port}`")
+        told += f"; at last {board.last_failure}" * bool(board.last_failure)
+        is_remote = board.asked.port == NETWORK
+        command = f"logs {board.asked.node}" if is_remote else f"monitor {board.asked.port}"
+        yield Finding(WARNING, name, told, f"see why with `raftctl {command}`")
     for what, remedy in board.app_troubles:
         yield Finding(WARNING, name, what, remedy)
     yield from _clock(board)

@@ -1,11 +1,14 @@
 """Sentences about what needs attention in a cluster, from the statuses of its nodes."""
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from host_tools.client.status import _fullest, members_of, usage_of
+from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.raftlib import Store
 from host_tools.text import duration, failed, size
+from host_tools.toolchain import symbols
 
 NEARLY_FULL = 0.8
 MANY_REFUSED = 100  # datagrams; fewer are what any restart, or a doubling network, brings
@@ -78,6 +81,25 @@ def failures(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
         f"node {node}: {sentence}"
         for node, status in statuses.items()
         if (sentence := failed(status.get("restarts", 0), status.get("failures", 0)))
+    ]
+
+
+def last_failure(status: Mapping[str, Any], folder: Path) -> str:
+    """Task and error, or empty. folder: where cluster.toml is, with the board's symbols."""
+    if "last_failure" not in status:
+        return ""
+    task, error = status["last_failure"]
+    known = symbols.load(folder, status["node"], status.get("deployed", ""))
+    subject = {"app": "the app", "node": "the node"}.get(task, f"the task {task}")
+    return UNPRINTABLE.sub("\ufffd", f"{subject} raised {known.text(error) if known else error}")
+
+
+def last_failures(statuses: Mapping[int, Mapping[str, Any]], folder: Path) -> list[str]:
+    """A sentence for each node that has failed since it was deployed."""
+    return [
+        f"node {node}: last failure: {what}: `raftctl logs {node}` shows the traceback"
+        for node, status in statuses.items()
+        if (what := last_failure(status, folder))
     ]
 
 

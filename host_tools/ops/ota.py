@@ -87,6 +87,10 @@ class Updater(Asking):
         window = Window(node, [self._numbered(*order) for order in orders], self.timeout)
         return self._checked(node, self._run(_await(window)))
 
+    def ask(self, node: int, what: int, data: bytes) -> tuple[int, bytes] | None:
+        """Give an order that needs no turn; (status, answer), or None if the board is silent."""
+        return self._run(_ask(node, self._numbered(what, data), 0.0))
+
     def _numbered(self, what: int, data: bytes) -> bytes:
         self._number += 1
         return struct.pack("<BIB", admin.UPDATE, self._number, what) + data

@@ -1,5 +1,6 @@
 """What a cluster that may be running says of itself, for whoever is about to restart its nodes."""
 
+import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,6 +10,7 @@ from host_tools.client.membership import Membership
 from host_tools.config.cluster import ClusterFileError
 
 ASK_S = 2.0
+APPLY_S, LOOK_S = 30.0, 0.3
 ALIVE_MS = 3000  # heard by the leader since then
 CLOSE = 64  # entries that a node may lack and still confirm new ones at once
 
@@ -75,11 +77,18 @@ def applying(path: Path, nodes: Iterable[int]) -> set[int]:
     return {node for node, facts in able.items() if facts["commit"] - facts["applied"] > CLOSE}
 
 
-def hand_over(path: Path) -> bool:
-    """Let another node lead; whether one does."""
+def await_caught_up(path: Path, node: int) -> None:
+    """Until the node has applied its log, for APPLY_S at most."""
+    end = time.monotonic() + APPLY_S
+    while applying(path, [node]) and time.monotonic() < end:
+        time.sleep(LOOK_S)
+
+
+def hand_over(path: Path, successor: int = 0) -> bool:
+    """Let that node lead, or any other; whether it does."""
     try:
         with Client(path, ASK_S) as client:
-            client.transfer()
+            client.transfer(successor)
     except (ClusterError, ClusterFileError, OSError):
         return False
     return True

@@ -28,11 +28,12 @@ from host_tools.device.flashing import FlashError
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
-from host_tools.ops import cable, capacity, client_boards, ota, quorum
+from host_tools.ops import cable, capacity, client_boards, job_check, ota, quorum
 from host_tools.ops.boot_check import DeployError, Heap, ProgramError
 from host_tools.ops.ota import Reached
 from host_tools.ops.quorum import Voters
-from host_tools.toolchain import libraries, symbols
+from host_tools.toolchain import building, libraries, symbols
+from host_tools.toolchain.jobs import Jobs
 from host_tools.toolchain.usage import Need
 
 BOOT_S = 30.0  # the first start after flashing makes a file system
@@ -138,7 +139,50 @@ class Rollout:
         wanted = list(dict.fromkeys(nodes))
         members = [node for node in wanted if node in self._cluster.nodes]
         jobs = self._run_nodes(members, asked) if members else []
-        return jobs + self._run_clients([i for i in wanted if i not in members], asked)
+        jobs += self._run_clients([i for i in wanted if i not in members], asked)
+        if not any(job.problem for job in jobs):
+            self._watch_jobs([job for job in jobs if not (job.is_stranger or job.member.sleeps)])
+        return jobs
+
+    def _app_name(self, job: Job) -> str:
+        return str(self._cluster.app_of(job.member).get("name", ""))
+
+    def _jobs_of(self, job: Job) -> Jobs:
+        """What only one board at a time runs of its app."""
+        name, chip = self._app_name(job), boards.load(job.member.board).chip
+        return building.jobs_of(name, boards.MACHINE_CODES[chip]) if name else Jobs()
+
+    def _try_as_leader(self, job: Job) -> None:
+        """A board starts as a follower. Before others get its app, let it run what leaders do."""
+        node = job.member.id
+        if job.has_vote and not job.is_stranger and self._jobs_of(job).has_leader_only:
+            self._report(node, "trying the app as the leader", None)
+            quorum.await_caught_up(self._cluster.path, node)
+            if quorum.hand_over(self._cluster.path, node):
+                failure = job_check.watch(self._cluster, {node}, Jobs(True)).failures.get(node)
+                if failure:
+                    quorum.hand_over(self._cluster.path)
+                    raise self._program_error(job, failure)
+
+    def _watch_jobs(self, jobs: list[Job]) -> None:
+        """See the leader and the holders of locks run the app."""
+        owners = {job.member.id: job for job in jobs if self._jobs_of(job)}
+        if owners:
+            for node in owners:
+                self._report(node, "watching the app's jobs", None)
+            wanted = Jobs.joined(map(self._jobs_of, owners.values()))
+            seen = job_check.watch(self._cluster, owners.keys(), wanted)
+            for node, failure in seen.failures.items():
+                owners[node].problem = str(self._program_error(owners[node], failure))
+                owners[node].was_up = False
+            owners[min(owners)].notes += seen.notes
+
+    def _program_error(self, job: Job, failure: str) -> ProgramError:
+        job.failure = failure
+        what = f"apps/{name}.py" if (name := self._app_name(job)) else "the new version"
+        return ProgramError(
+            f"{what} fails: {failure.splitlines()[-1]}; correct it, and deploy again"
+        )
 
     def _note_address(self, member: Member, address: str) -> None:
         """Clients ask there first, so that they need no broadcast."""
@@ -190,8 +234,12 @@ class Rollout:
         for together in self._in_turn(at_once, [job for job in jobs if job.was_up]):
             self._each(together, lambda job: self._deploy(job, is_led and not job.is_stranger))
         seen |= {job.member.id for job in at_once if job.has_vote}
+        tried = set[str]()  # apps
         for job in sorted(rolling, key=lambda job: _is_leader(job, told)):
             self._each([job], lambda job: self._replace(job, seen))
+            if not job.is_done and self._app_name(job) not in tried:
+                tried.add(self._app_name(job))
+                self._each([job], self._try_as_leader)
         if not told and any(job.is_stranger for job in jobs):
             # Only the file was asked. The cluster may answer now, such as with a new key.
             if told := quorum.members(self._cluster.path):
@@ -204,10 +252,7 @@ class Rollout:
 
         up: those whose apps are known to run.
         """
-
-        def app(job: Job) -> str:
-            return str(self._cluster.app_of(job.member).get("name", ""))
-
+        app = self._app_name
         known = {"", *map(app, up)}
         left = []
         for job in jobs:
@@ -463,12 +508,7 @@ class Rollout:
             job.notes += (done.heap.warning,)
         job.room_kb = config.get("room_kb")
         if done.failure:
-            job.failure = done.failure
-            app = self._cluster.app_of(job.member)
-            what = f"apps/{app['name']}.py" if app else "the new version"
-            raise ProgramError(
-                f"{what} fails: {done.failure.splitlines()[-1]}; correct it, and deploy again"
-            )
+            raise self._program_error(job, done.failure)
 
     def _config(self, member: Member) -> dict[str, Any]:
         kind = boards.load(member.board)

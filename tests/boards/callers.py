@@ -12,7 +12,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from host_tools.client import connection, discovery, hints
-from host_tools.ops import rollout
+from host_tools.ops import job_check, quorum, rollout
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
 
@@ -122,7 +122,7 @@ class Outside:
 TAKEN = (
     (client_codec.draw.__globals__, "os"), (vars(connection), "os"), (vars(connection), "time"),
     (vars(connection), "connect"), (vars(rollout), "time"), (vars(discovery), "own_networks"),
-    (vars(hints), "board_names"),
+    (vars(hints), "board_names"), (vars(job_check), "time"), (vars(quorum), "time"),
 )  # fmt: skip
 OWN = [names[name] for names, name in TAKEN]
 
@@ -135,7 +135,7 @@ def take_over(world: World) -> None:
         monotonic=lambda: world.timeline.now / 1000, sleep=lambda s: sleep(round(1000 * s))
     )
     # None of this machine's networks is there, nor its name server.
-    own = chance, chance, clock, Socket, clock, tuple, lambda node: ()
+    own = chance, chance, clock, Socket, clock, tuple, lambda node: (), clock, clock
     for (names, name), value in zip(TAKEN, own, strict=True):
         names[name] = value
     world.air.boards[HOST] = Outside()

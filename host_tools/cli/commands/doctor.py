@@ -51,7 +51,8 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
 
     Checks each board, and measures round trips and packet loss between them. Running nodes keep
     running. Other software is stopped and restarted; a board without MicroPython is reset. Without
-    a cluster.toml, the checks that need it are skipped.
+    a cluster.toml, the checks that need it are skipped. If no board is on USB, the boards of
+    cluster.toml are asked over the network, which tells nothing of their links and clocks.
 
     --report prints the results for boards/README.md, without names, addresses, networks or keys.
 
@@ -62,9 +63,12 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     try:
         with _reporting(console, as_json or is_report) as report:
             report("asking the boards")
-            found = detect.ask_all(names or ports.candidates())
-            examined = examine([b for b in found if isinstance(b, Asked)], report)
-            examined = [_read(board, cluster_file.parent) for board in examined]
+            if described and not names and not ports.found():
+                found, examined = [], _over_the_network(described)
+            else:
+                found = detect.ask_all(names or ports.candidates())
+                examined = examine([b for b in found if isinstance(b, Asked)], report)
+                examined = [_read(board, cluster_file.parent) for board in examined]
             report("comparing what was deployed")
             marks, unknown = _marks(described, examined)
             statuses = capacity.statuses(described, described.nodes) if described else {}
@@ -99,6 +103,15 @@ def _described(file: Path) -> Cluster | None:
         return described
     click.echo(f"{file} is a cluster of this machine: checking the boards without it.", err=True)
     return None
+
+
+def _over_the_network(described: Cluster) -> list[Probed]:
+    told = {**capacity.statuses(described, described.nodes), **client_boards.statuses(described)}
+    return [
+        judging.as_told(member, status, described.path.parent)
+        for member in described.everyone.values()
+        if member.mac and (status := told.get(member.id))
+    ]
 
 
 def _absent_clients(described: Cluster, examined: Sequence[Probed]) -> list[Finding]:

@@ -10,8 +10,11 @@ from pathlib import Path
 import click
 
 from host_tools.cli import completion
+from host_tools.cli.commands.logs import members_named
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_of
+from host_tools.config import cluster
 from host_tools.device import ports
+from host_tools.ops import remote_logs
 from host_tools.terminal import has_keyboard
 from host_tools.ui import tables
 from host_tools.ui.monitor import (
@@ -54,10 +57,11 @@ def monitor(
     pattern: str,
     log_dir: Path | None,
 ) -> None:
-    """Watch boards over their serial ports, all at once.
+    """Watch boards over their serial ports or the network, all at once.
 
     NODES are ids, PORTS /dev/ttyUSB0, COM3, socket://host:port or rfc2217://host:port; without one,
     all boards on USB are watched. It never resets a board, and waits for a port that disappears.
+    If no board is on USB, those of cluster.toml are watched over the network.
 
     Tracebacks get their names and messages back from symbols/ beside cluster.toml, for boards that
     were deployed from here.
@@ -70,8 +74,14 @@ def monitor(
     """
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
-        found = ports_of(names, may_reset=False) or ports.candidates()
-        watch(found, cluster_file.parent, as_json, Filter(pattern), log_dir)
+        chosen = Filter(pattern)
+        if all(map(str.isdecimal, names)) and cluster_file.exists() and not ports.found():
+            described = cluster.load(cluster_file)
+            readers = remote_logs.Readers(described, members_named(described, map(int, names)))
+            watch(readers.names, readers, as_json, chosen, log_dir)
+        else:
+            found = ports_of(names, may_reset=False) or ports.candidates()
+            watch(found, Watcher(found, cluster_file.parent), as_json, chosen, log_dir)
     except re.error as e:
         raise click.BadParameter(f"{pattern!r} is not a valid regular expression: {e}") from e
     except (ports.PortError, LogError) as e:
@@ -81,13 +91,17 @@ def monitor(
 
 
 def watch(
-    names: Sequence[str], folder: Path, as_json: bool, chosen: Filter, log_dir: Path | None
+    names: Sequence[str],
+    watcher: Watcher | remote_logs.Readers,
+    as_json: bool,
+    chosen: Filter,
+    log_dir: Path | None,
 ) -> None:
-    """Until Ctrl-] is pressed. folder: see `Watcher`."""
+    """Until Ctrl-] is pressed."""
     glance, console = Glance(), tables.console()
     with ExitStack() as stack:
         logs = Logs(log_dir) if log_dir else None
-        watcher = stack.enter_context(Watcher(names, folder))
+        stack.enter_context(watcher)
         keyboard = None
         if console.is_terminal and has_keyboard():
             keyboard = stack.enter_context(Keyboard())

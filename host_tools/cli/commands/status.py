@@ -19,6 +19,7 @@ from host_tools.ops.findings import (
     doubts,
     failures,
     key_changes,
+    last_failures,
     overflows,
     refusals,
     shortages,
@@ -90,6 +91,8 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         ):  # fmt: skip
             for sentence in sentences(statuses):
                 click.echo(sentence)
+        for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
+            click.echo(sentence)
         for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
             click.echo(sentence)
     if not statuses:

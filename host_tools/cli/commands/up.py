@@ -114,7 +114,9 @@ def deploy(
 
     The app in cluster.toml is deployed with all files in its folder. It is refused if it is too
     large for a board's memory, or leaves too little for the stored keys and values; --check prints
-    the figures. If it fails in its first seconds on one board, the others don't get it.
+    the figures. If it fails in its first seconds on one board, the others don't get it. That
+    board also leads for a moment if the app has a leader_only job. At the end, the app's jobs are
+    watched; if one keeps failing, the exit status is 2.
     """
     if only_check:
         return check.report(cluster.load(cluster_file), as_json)

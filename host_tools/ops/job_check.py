@@ -1,0 +1,118 @@
+"""Watches an app's jobs after a deployment. A board's first seconds don't show them: it starts as a
+follower, and without a lock."""
+
+import time
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+from host_tools.client import Client, ClusterError
+from host_tools.client.status import leader_of
+from host_tools.config.cluster import Cluster
+from host_tools.ops import client_boards, findings, remote_logs
+from host_tools.ops.boot_check import OF_BOARD
+from host_tools.ops.ota import Updater
+from host_tools.toolchain import symbols
+from host_tools.toolchain.jobs import Jobs
+
+ASK_S, LOOK_S = 2.0, 0.5
+RUN_S = 4.0  # for which jobs are seen to run; one that fails is started again every second
+START_S = 20.0  # for a leader, and for the lock of a board that was reset to expire
+NO_LEADER_S = 5.0  # then there is no majority yet
+FAILURES = 2  # one may be a request that was lost in a change of leaders
+
+Statuses = Mapping[int, Mapping[str, Any]]
+
+
+@dataclass(frozen=True)
+class Seen:
+    """failures: a traceback for each board on which the app keeps failing. notes: warnings."""
+
+    failures: Mapping[int, str] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+
+
+def watch(described: Cluster, boards: Collection[int], jobs: Jobs) -> Seen:
+    """boards: the ids of those that were deployed to."""
+    try:
+        with Client(described.path, ASK_S) as client:
+            return _Watch(described, client, boards, jobs).run()
+    except OSError as e:
+        return _unseen(f"the cluster can't be reached ({e.strerror or e})")
+
+
+def _unseen(why: str) -> Seen:
+    return Seen(notes=(f"the app's jobs weren't seen to run: {why}; see `raftctl logs` later",))
+
+
+class _Watch:
+    def __init__(
+        self, described: Cluster, client: Client, boards: Collection[int], jobs: Jobs
+    ) -> None:
+        self._described = described
+        self._client = client
+        self._boards = boards
+        self._jobs = jobs
+        self._counts: dict[int, int] = {}  # of failures, when each board was first heard
+        self._locks: dict[str, bytes | None] = {}  # as they were first read
+
+    def run(self) -> Seen:
+        began = running = led = time.monotonic()
+        while True:
+            statuses, now = self._statuses(), time.monotonic()
+            if failing := self._failing(statuses):
+                return Seen({board: self._traceback(statuses[board]) for board in failing})
+            leader = leader_of({i: statuses[i] for i in statuses if i in self._described.nodes})
+            led = now if leader else led
+            obstacle = self._obstacle(statuses, leader)
+            running = now if obstacle else running
+            if now - running >= RUN_S:
+                return Seen()
+            if obstacle and (now - began >= START_S or now - led >= NO_LEADER_S):
+                return _unseen(obstacle)
+            time.sleep(LOOK_S)
+
+    def _statuses(self) -> Statuses:
+        found = dict(self._client.statuses())
+        for board in self._described.clients.keys() & self._boards:
+            if status := client_boards.status(self._described, board):
+                found[board] = status
+        return found
+
+    def _failing(self, statuses: Statuses) -> list[int]:
+        added = {}
+        for board in statuses.keys() & self._boards:
+            count = statuses[board].get("failures", 0)
+            first = self._counts.setdefault(board, count)
+            if count > first and statuses[board].get("last_failure", [""])[0] not in OF_BOARD:
+                added[board] = count - first
+        return sorted(added) if sum(added.values()) >= FAILURES else []
+
+    def _obstacle(self, statuses: Statuses, leader: int) -> str:
+        """Why a job may not have started on one of the boards; empty if all have."""
+        if not leader:
+            return "no leader answers"
+        if statuses[leader]["applied"] < statuses[leader]["commit"] - 64:
+            return "the leader is still reading its log"
+        for lock in sorted(self._jobs.locks):
+            try:
+                value = self._client.get(lock)
+            except ClusterError:
+                return "no leader answers"
+            # "number owner expiry" while it is held; an owner begins with its board's id
+            owner = b"".join((value or b"").split()[1:2]).partition(b"-")[0]
+            if owner.isdigit() and int(owner) not in self._boards:
+                return f"board {int(owner)}, which wasn't deployed to, holds the lock {lock}"
+            if owner and self._locks.setdefault(lock, value) == value:
+                return f"the lock {lock} wasn't renewed, and hasn't expired yet"
+        return ""
+
+    def _traceback(self, status: Mapping[str, Any]) -> str:
+        board, folder = status["node"], self._described.path.parent
+        known = symbols.load(folder, board, status.get("deployed", ""))
+        place = remote_logs.place_of(self._described, self._described.everyone[board])
+        with suppress(remote_logs.Unreadable), Updater(place, remote_logs.ANSWER_S) as asks:
+            if traceback := remote_logs.last_failure(asks, board, known)[1]:
+                return traceback
+        return findings.last_failure(status, folder) or "a task keeps raising"
