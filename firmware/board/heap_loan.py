@@ -1,4 +1,4 @@
-"""Borrows heap from the radio, as much as the memory plan says. Loaded for the start only.
+"""Sets the size of the heap: by a loan from the radio, or in PSRAM. Loaded for the start only.
 
 MicroPython doubles a full heap, and the next time takes all that the radio has. But if one
 allocation is larger than the heap, the new area gets that size (py/gc.c, gc_try_add_heap). So a
@@ -14,6 +14,7 @@ from raft.interpreter import GROWN_BYTES, enlarge_heap
 
 KEPT_BYTES = 12000  # of ESP-IDF's largest block: with less than 10,000 the radio sends nothing
 AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
+HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
@@ -24,18 +25,39 @@ def borrow(wanted: int) -> list | None:
     object, because MicroPython gives back an area that is empty.
     """
     gc.collect()
-    largest = max([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
+    largest = _largest()
     heap = gc.mem_alloc() + gc.mem_free() - largest
     # An area also holds the collector's tables: a 43rd of it.
     loan = min(wanted, (largest - KEPT_BYTES) * 42 // 43 - heap)
     if loan <= 0 or heap > GROWN_BYTES * 3 // 4:  # it has grown already, for a large boot.py
         return None
+    anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)
+    if anchor:
+        enlarge_heap(loan)
+    return anchor
+
+
+def widen() -> list | None:
+    """Give the heap a quarter of the PSRAM. Returns the same as `borrow`.
+
+    That heap starts as small as any other, and grows only when a collection frees too little. It
+    would be full, and be collected in the middle of a write, long before an idle moment comes.
+    """
+    return _add_area(gc.mem_free() // 4)
+
+
+def _add_area(size: int) -> list | None:
+    largest = _largest()
     try:
-        anchor = [None] * (((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES) // 4)
+        anchor = [None] * (size // 4)
     except MemoryError:
         return None
-    if max([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)]) < largest:
-        enlarge_heap(loan)
+    has_grown = _largest() < largest
+    del anchor[ANCHOR_ITEMS + HALVINGS :]
     while len(anchor) > ANCHOR_ITEMS:
-        anchor.pop()  # a list shrinks in place
-    return anchor
+        anchor.pop()  # each halves the list's room, in place
+    return anchor if has_grown else None
+
+
+def _largest() -> int:
+    return max([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])

@@ -24,6 +24,7 @@ from board.tasks import Tasks
 from board.versions import BACK, NEW
 from board.watched import watch_own_tasks
 from raft.interpreter import (
+    HAS_PSRAM,
     IS_CLIENT,
     LEAST_GARBAGE,
     WAKES_LATE,
@@ -387,6 +388,11 @@ def radio(folder):
         from board.heap_loan import borrow
 
         wifi.anchor = borrow(settings["heap_loan"])  # type: ignore[attr-defined]
+        unload("board", "heap_loan")
+    elif HAS_PSRAM and WAKES_LATE:  # on a board
+        from board.heap_loan import widen
+
+        wifi.anchor = widen()  # type: ignore[attr-defined]
         unload("board", "heap_loan")
     return wifi
 

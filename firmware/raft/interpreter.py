@@ -63,7 +63,8 @@ if sys.implementation.name == "micropython":
         """
         gc.collect()
         if HAS_PSRAM:
-            room = free_heap() // 4
+            # A board has taken a quarter of its PSRAM for the heap (board/heap_loan.py).
+            room = free_heap() // (16 if WAKES_LATE else 4)
         else:
             room = small_bytes or max(free_heap() - SPARED_BYTES, LEAST_GARBAGE)
         gc.threshold(room)

@@ -112,6 +112,7 @@ class Board:
     state_kb: its capacity for keys and values, if it has PSRAM. measured_bytes: the heap of one
     board without PSRAM (device/heaps.py). tx_power_dbm: None leaves it to the firmware.
     by_name: it is used only when it is named, since its chip doesn't tell it from a generic kind.
+    has_romfs: one board's MicroPython runs the node's code from flash (device/romfs.py).
     """
 
     name: str
@@ -132,6 +133,7 @@ class Board:
     measured_bytes: int = USUAL_HEAP_BYTES
     tx_power_dbm: float | None = None
     by_name: bool = False
+    has_romfs: bool = False
 
     @property
     def has_psram(self) -> bool:
@@ -174,6 +176,8 @@ class Board:
         if self.measured_bytes != USUAL_HEAP_BYTES:
             # In the key, because the firmware is linked and cached by the keys alone
             config[f"{HEAP_KEY}{self.measured_bytes}"] = True
+        if self.has_romfs:
+            config["romfs"] = True
         if self.chip in USB_CONSOLES:
             config["usb"] = True
         config[MACHINE_CODES[self.chip]] = True

@@ -31,6 +31,7 @@ from host_tools.config.model import (
     LINKS,
     LOOPBACK,
     MAX_CHANNEL,
+    MAX_OWN_CHANNEL,
     PORT,
     SESSION_S,
     STATE_KB,
@@ -184,7 +185,7 @@ def _cluster(path: Path, root: Table) -> Cluster:
         cluster.flag("secrecy"),
         _broadcast(cluster),
         _link(cluster, nodes, clients),
-        cluster.number("channel", 1, MAX_CHANNEL, CHANNEL),
+        _channel(cluster),
         clients,
         settings=board_settings.read(cluster),
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
@@ -204,6 +205,14 @@ def _link(cluster: Table, nodes: dict[int, Member], clients: dict[int, Member]) 
     if link == ESPNOW and clients:
         cluster.fail("link", 'is "espnow", and a [[client]] needs the network: make it "both"')
     return str(link)
+
+
+def _channel(cluster: Table) -> int:
+    channel = cluster.number("channel", 1, MAX_CHANNEL, CHANNEL)
+    if channel > MAX_OWN_CHANNEL and cluster.values.get("link") == ESPNOW:
+        problem = f"is {channel}, which MicroPython allows only with a router: choose 1 to 11"
+        cluster.fail("channel", problem)
+    return channel
 
 
 def _broadcast(cluster: Table) -> tuple[str, ...]:

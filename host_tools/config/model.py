@@ -31,6 +31,7 @@ BROADCAST = ("255.255.255.255",)  # to all of the local network
 # How boards reach each other: by UDP, by ESP-NOW where that fails, or by ESP-NOW alone
 WIFI, BOTH, ESPNOW = LINKS = "wifi", "both", "espnow"
 CHANNEL, MAX_CHANNEL = 1, 13
+MAX_OWN_CHANNEL = 11  # without an access point, by the default country of ESP-IDF
 CACHE_KB = 8  # of a client board
 
 HEADER = """\

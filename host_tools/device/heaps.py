@@ -49,6 +49,7 @@ class Measured:
 
     bytes: int = USUAL_HEAP_BYTES
     variant: str = ""
+    has_romfs: bool = False
 
     @property
     def has_psram(self) -> bool:
@@ -107,7 +108,7 @@ def kind_of(described: Cluster, member: Member, kind: Board | None = None) -> Bo
     if kind.has_psram:
         return kind
     if not measured.has_psram:
-        return replace(kind, measured_bytes=measured.bytes)
+        return replace(kind, measured_bytes=measured.bytes, has_romfs=measured.has_romfs is True)
     build = kind.micropython
     if measured.variant and build in boards.VARIANTS:
         build += f"-{measured.variant}"

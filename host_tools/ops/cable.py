@@ -243,7 +243,7 @@ def _bring(
 def too_large(config: Mapping[str, Any], has_romfs: bool = False) -> str:
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
     estimated = built(config).budget
-    if has_romfs:
+    if has_romfs and not estimated.in_flash:
         estimated = replace(estimated, node=estimated.node - budget.IN_ROMFS)
     return estimated.refusal() if "small_heap" in config["board"] and estimated.missing else ""
 

@@ -19,7 +19,7 @@ from host_tools.config import boards
 from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES, RAFT
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed
 from host_tools.config.tomlfile import FileError
-from host_tools.device import flashing, heaps
+from host_tools.device import flashing, heaps, romfs
 from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
@@ -110,6 +110,8 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     FileError.
     """
     kind, measured = boards.load(member.board), heaps.measure(repl)
+    if facts.rom >= romfs.BYTES and not measured.has_psram:
+        measured = replace(measured, has_romfs=True)
     if kind.has_psram and not measured.has_psram and not force:
         raise DeployError(
             f"{repl.port} has no PSRAM that its MicroPython uses, and {kind.name} has: flash "
@@ -124,7 +126,8 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     before = heaps.load(described, member)
     _save(described, member, measured)
     # PSRAM's measured size varies a little, and has no effect on the room.
-    if measured.bytes < min(before.bytes, PSRAM_BYTES) and not force:
+    has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
+    if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost_romfs) and not force:
         others = statuses(described, described.nodes.keys() - {member.id})
         try:
             shrinks(others, member.id, planned(described, member))

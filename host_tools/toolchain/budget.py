@@ -67,7 +67,7 @@ class Budget:
     uses_tls: signs that the app does, which takes memory outside of this heap (tls.py).
     roaming: ROAMING or 0. counting: COUNTING and GUARDING, as far as they apply. heap: without the
     loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
-    app may need ESP-IDF's memory.
+    app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
     """
 
     node: int
@@ -78,6 +78,7 @@ class Budget:
     chosen_kb: int = 0
     counting: int = 0
     max_loan: int = MAX_LOAN
+    in_flash: int = 0
 
     @property
     def free(self) -> int:
@@ -91,7 +92,8 @@ class Budget:
         They get at most half of what the heap has beyond an ESP32's, since a snapshot keeps old
         values while new ones arrive; and no more than every kind's flash log holds.
         """
-        most = min(USUAL_ROOM_KB + max(0, self.heap - HEAP) // 2048, limits.STATE_KB)
+        beyond = max(0, self.heap - HEAP) + self.in_flash
+        most = min(USUAL_ROOM_KB + beyond // 2048, limits.STATE_KB)
         left = self.free - self.roaming - (OWN_RESERVE if self.max_loan else RESERVE)
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
 
@@ -189,9 +191,10 @@ def estimate(
     counting = any(part in parts for part in COUNTING_PARTS) * COUNTING
     counting += ("output" in parts) * GUARDING
     heap, chosen_kb = boards.heap_bytes(board), boards.chosen_room_kb(board)
+    in_flash = (is_node and "romfs" in board) * IN_ROMFS
     return Budget(
-        node, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
-        is_node * counting, is_node * MAX_LOAN,
+        node - in_flash, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
+        is_node * counting, is_node * MAX_LOAN, in_flash,
     )  # fmt: skip
 
 

@@ -14,7 +14,7 @@ BUILT_IN = frozenset(
         "flashbdev", "framebuf", "gc", "hashlib", "heapq", "inisetup", "io", "json", "machine",
         "math", "micropython", "mip", "neopixel", "network", "ntptime", "onewire", "os", "platform",
         "random", "re", "requests", "select", "socket", "ssl", "struct", "sys", "time", "tls",
-        "uctypes", "umqtt", "upysh", "vfs", "webrepl", "webrepl_setup", "websocket", "zlib",
+        "uctypes", "umqtt", "upysh", "vfs", "webrepl", "webrepl_setup", "websocket",
     )
 )  # fmt: skip
 ON_BOARD = """

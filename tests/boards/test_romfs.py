@@ -54,7 +54,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: Desk)
     # then its library is there, and nowhere else, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
     assert done["written"] == [ROM, "raft-node.json", "main.py"]
-    assert set(done["removed"]) == LIBRARY
+    assert set(done["removed"]) == LIBRARY and done["room_kb"] == 24
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
     assert heap < usual - SAVED_BYTES
@@ -68,7 +68,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: Desk)
 
     # when it gets the old one again, its library is a file system's as before
     done = desk.done("up", "--firmware", str(desk.folder / "plain"))
-    assert set(done["written"]) == LIBRARY | {"main.py", "raft-node.json"}
+    assert set(done["written"]) == LIBRARY | {"main.py", "raft-node.json"} and done["room_kb"] == 8
     with desk.client() as client:
         assert client.get("lamp") == b"on"
 

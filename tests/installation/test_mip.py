@@ -129,9 +129,11 @@ def test_mpremote_installs_it_on_a_board(tmp_path: Path) -> None:
 
 def test_a_manifest_freezes_what_any_port_can_compile(monkeypatch: pytest.MonkeyPatch) -> None:
     """As MicroPython's makemanifest.py runs one: in its folder, with these functions."""
-    frozen = {}
+    frozen, included = {}, []
     monkeypatch.chdir(FIRMWARE)
     given = {"metadata": dict, "package": lambda name, files: frozen.update({name: files})}
+    given["include"] = included.append
     exec(Path("manifest.py").read_text("utf-8"), given)
     modules = {str(file.relative_to("raft")) for file in Path("raft").rglob("*.py")}
+    assert included == ["$(PORT_DIR)/boards/manifest.py"]  # with _boot.py and asyncio
     assert set(frozen["raft"]) == modules - {"wire/native.py"}

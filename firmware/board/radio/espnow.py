@@ -10,6 +10,7 @@ import struct
 import _espnow
 import uctypes
 
+from raft.interpreter import ticks_diff, ticks_ms
 from raft.wire.messages import MARK, MAX_DATAGRAM
 
 PIECE_BYTES = 250
@@ -17,6 +18,7 @@ EVERYBODY = b"\xff" * 6
 RING_BYTES = 1392  # of heap, for frames that wait: the longest datagram of a small heap fits
 MAX_PEERS = 20  # of ESP-IDF; others get broadcasts
 MAX_PENDING = 20  # frames that the driver holds; with 32, `send` would block for up to 2 s
+LOST_MS = 3000  # without a send callback, which is longer than a scan: then none will come
 MAX_SENDERS = 16  # in MicroPython's `peers_table`
 FIXED = 2  # `is_fixed` among the flags of a dict (py/obj.h)
 
@@ -38,14 +40,21 @@ class EspNow:
 
     def reopen(self) -> None:
         self._peers: list[bytes] = []
+        self._done = self._lost = 0  # counts of send callbacks
+        self._moved = ticks_ms()  # when the last one came, or none was due
         self.socket.active(False)
         self.socket.config(rxbuf=RING_BYTES)
         self.socket.active(True)
 
     def pending(self) -> int:
-        """How many frames have yet to be sent."""
-        counts = self.socket.stats()
-        return counts[0] - counts[1]
+        """How many frames have yet to be sent. ESP-IDF may lose the callback that says so."""
+        counts, now = self.socket.stats(), ticks_ms()
+        open_count = counts[0] - counts[1]
+        if counts[1] != self._done or open_count <= self._lost:
+            self._done, self._moved, self._lost = counts[1], now, min(self._lost, open_count)
+        elif ticks_diff(now, self._moved) > LOST_MS:
+            self._lost = open_count
+        return open_count - self._lost
 
     def send(self, data, address, mac=EVERYBODY) -> None:
         """As `Endpoint.send`, but to a MAC. A datagram that can't be sent at once is lost."""
@@ -105,5 +114,8 @@ class EspNow:
         """MicroPython keeps an entry for each MAC that it hears, in a read-only dict."""
         table = self.socket.peers_table  # type: ignore[attr-defined, unused-ignore]
         if len(table) > MAX_SENDERS:
-            uctypes.bytearray_at(id(table) + struct.calcsize("P"), 1)[0] &= ~FIXED
+            address = id(table)
+            if address < 0:  # a small int has 31 bits, and the RAM of a C5 or C6 lies above 2^30
+                address += 1 << 31
+            uctypes.bytearray_at(address + struct.calcsize("P"), 1)[0] &= ~FIXED
             table.clear()

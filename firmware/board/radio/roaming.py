@@ -44,7 +44,7 @@ class Roaming:
         self._channels = Channels(link.home, node.draw)
         self.tuned = 0  # the channel that the radio was set to; 0 while it joins, or has joined
         self._saved = 0
-        self._steps = 0
+        self._steps = self._waited = 0
         self._calm = 0  # steps in a row in which it had nothing to do
 
     async def await_turn(self) -> None:
@@ -63,8 +63,12 @@ class Roaming:
         channels.step(joined, is_led, len(self._node.addresses) - len(greeter.asked))
         if channels.state <= JOINED:
             self.tuned = 0
-        elif self.tuned != channels.channel and not self._link.radio.pending():
-            self._tune(channels.channel)
+        elif self.tuned != channels.channel:
+            # Let the last frames leave, but not for long: a lost callback would keep one pending.
+            self._waited += 1
+            if not self._link.radio.pending() or self._waited > SECOND:
+                self._waited = 0
+                self._tune(channels.channel)
         if channels.state == SEARCHING:
             greeter.look()
         self._wifi.facts["channel"] = channels.channel

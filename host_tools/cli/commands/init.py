@@ -77,7 +77,7 @@ Wrote the app {} and its test {}. Try it without boards:
     default=CHANNEL,
     show_default=True,
     metavar="N",
-    help="Wi-Fi channel for --link espnow.",
+    help="Wi-Fi channel for --link espnow, which takes 1 to 11.",
 )
 @click.option(
     "--starter", "has_starter", is_flag=True,

@@ -20,7 +20,7 @@ RADIO_WANTS = 38 * 1024  # when it is made
 RADIO_TAKES = (19 + 10) * 1024
 RADIO_LEAST = 10000  # left in that piece: with less it sends nothing
 ROOM = 1280  # the largest request that a node makes again and again
-PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM: its heap takes only that
+PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose heap grows into that
 # At most, beyond a heap that has grown once (SCARCE_HEAP). What the board doesn't borrow of it
 # (firmware/board/heap_loan.py) is taken away then.
 SURPLUS = 20480
@@ -51,7 +51,7 @@ class Memory:
         # A heap that can't grow raises MemoryError by itself, and to count its bytes takes long.
         self._is_scarce = self._all - 2 * FIRST < SURPLUS
         if self._all >= PSRAM_LEAST:
-            self.heap = self._all
+            self.left = self._all - FIRST
         self._tell()
 
     def look(self):
