@@ -6,9 +6,9 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, members, requests, shared
+from raft import interpreter, kv, limits, listing, members, requests, shared
 from raft.consensus.core import ROLES
-from raft.fsm import expiry, listing, sessions
+from raft.fsm import expiry, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
 from raft.server import admin, capacity, watchers

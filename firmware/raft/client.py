@@ -14,7 +14,7 @@ import asyncio
 import gc
 
 from raft import requests
-from raft.fsm.machines import BROKEN, EXPIRING
+from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import (
     HEADER_BYTES,
     NO_EFFECT,
@@ -35,6 +35,7 @@ from raft.interpreter import (
     ticks_ms,
 )
 from raft.limits import OPENING_BYTES
+from raft.records import BROKEN
 from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
 from raft.wire import messages

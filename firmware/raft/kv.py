@@ -33,19 +33,22 @@ from binascii import crc32
 from hashlib import sha256
 
 from raft.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
-from raft.fsm.machines import BROKEN
 from raft.interpreter import IS_CLIENT, IS_CPYTHON
-from raft.limits import LISTING_BYTES
-
-PUT = 1
-DELETE = 2
-CAS = 3
-ADD = 4
-LOCK = 5
-UNLOCK = 6
-GET = 1
-KEYS = 2
-LOCKS = 3
+from raft.records import (
+    ADD,
+    BROKEN,
+    CAS,
+    DELETE,
+    GET,
+    KEYS,
+    LOCK,
+    LOCKS,
+    PUT,
+    TABLE,
+    UNLOCK,
+    head_in,
+    records_in,
+)
 
 MAX_KEY = 64  # bytes
 MAX_VALUE = 1024  # bytes
@@ -58,10 +61,8 @@ DIGEST = 2
 
 KEY_RAM_BYTES = 40  # what a key costs in RAM beside its record
 NUMBERS_BYTES = 24  # most that a number takes more in the store than in its command
-MAX_ANSWER = LISTING_BYTES
 BUCKET_BYTES = 256  # of the capacity, for each bucket of the index
 MAX_BUCKETS = 2040
-TABLE = b"\0"  # the head of the empty key
 # Every node holds this much more than its capacity: commands are admitted while others are under
 # way, and counters and locks grow in a full store.
 SLACK_BYTES = 3072
@@ -161,7 +162,7 @@ class KeyValue:
         kind, end = payload[0], 2 + payload[1]
         head = bytes(payload[1:end])
         if kind > CAS:
-            from raft.fsm.counters import calculate  # here: only who uses them pays the heap
+            from raft.counters import calculate  # here: only who uses them pays the heap
 
             return calculate(self, kind, head, bytes(payload[at:]), now)
         if kind == DELETE:
@@ -246,7 +247,7 @@ class KeyValue:
     def snapshot(self):
         """An iterator of the records as they are now."""
         if self.locks:
-            from raft.fsm.counters import with_locks_last
+            from raft.counters import with_locks_last
 
             return with_locks_last(self._buckets[:], self.locks.copy(), self.record(TABLE))
         return records_in(self._buckets[:])
@@ -264,7 +265,7 @@ class KeyValue:
         if not chunk[0]:
             self._restores_locks = chunk == TABLE
         elif self._restores_locks:
-            from raft.fsm.counters import mark_lock
+            from raft.counters import mark_lock
 
             mark_lock(self, head_in(chunk))
 
@@ -278,23 +279,14 @@ class KeyValue:
             return _NO if value is None else _YES + value
         if payload[0] != KEYS and payload[0] != LOCKS:
             return None
-        from raft.fsm.listing import page  # here: few clusters are asked for their keys
+        from raft.listing import page  # here: few clusters are asked for their keys
 
         return page(records_in(self._buckets) if payload[0] == KEYS else self.locks, payload)
-
-
-def records_in(buckets: list):
-    for bucket in buckets:
-        yield from bucket
 
 
 def outside_of(value_bytes: int) -> int:
     """How much RAM a board saves by leaving a value of that length in its flash."""
     return value_bytes - BLOB_BYTES if value_bytes > SHORT_VALUE else 0
-
-
-def head_in(record) -> bytes:
-    return bytes(record[: 1 + record[0]])
 
 
 def _value_at(payload):

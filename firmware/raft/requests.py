@@ -6,7 +6,7 @@ kv.py tells the bytes.
 import struct
 from hashlib import sha256
 
-from raft.fsm.machines import BROKEN, EXPIRING, NO_NAME
+from raft.fsm.machines import EXPIRING
 from raft.kv import (
     ABSENT,
     ADD,
@@ -24,6 +24,7 @@ from raft.kv import (
     UNLOCK,
     VALUE,
 )
+from raft.records import BROKEN, NO_NAME
 from raft.wire import messages
 
 MAX_TTL_S = 0xFFFF

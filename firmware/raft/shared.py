@@ -45,7 +45,7 @@ class Dict:
         return self.local(key, self) is not self
 
     def __iter__(self):
-        from raft.fsm.listing import texts  # few programs want it
+        from raft.listing import texts  # few programs want it
 
         return texts(self._node, self._prefix)
 

@@ -17,7 +17,8 @@ Any other change of the key removes its deadline. Below, a head is a key with it
 
 import struct
 
-from raft.kv import BROKEN, DELETE, KEY_RAM_BYTES, MAX_ANSWER, MAX_EXPIRY_S, PUT, KeyValue
+from raft.kv import KEY_RAM_BYTES, MAX_EXPIRY_S, KeyValue
+from raft.records import BROKEN, DELETE, MAX_ANSWER, PUT
 from raft.refusals import Refused
 
 # Counted as contents of the store, so that they fit on the smallest member:

@@ -10,9 +10,9 @@ What each begins with:
 A chunk may thus take 20 bytes beside the machine's part, its own length (compaction.py) included.
 """
 
-BROKEN = b"\xff"  # the result of a command that no machine understands
+from raft.records import BROKEN
+
 MAX_NAME = 16  # bytes
-NO_NAME = 0  # length of the name of the key-value store
 EXPIRY = b"\xffttl"  # the name of the machine in expiry.py: it isn't UTF-8, so no app has it
 EXPIRING = b"\4\xffttl"  # how its commands and queries begin
 

@@ -11,7 +11,7 @@ import json
 import select
 
 from raft import requests
-from raft.fsm.listing import keys_answer, keys_query
+from raft.listing import keys_answer, keys_query
 from raft.remote.connection import Connection
 
 

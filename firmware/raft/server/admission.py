@@ -4,7 +4,7 @@ A node with a small heap does without this module: its own bounds are the lowest
 """
 
 from raft.fsm.expiry import growth
-from raft.fsm.machines import EXPIRING, NO_NAME
+from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, STAMP_BYTES
 from raft.kv import KEY_RAM_BYTES, NUMBERS_BYTES, SLACK_BYTES
 from raft.limits import (
@@ -15,6 +15,7 @@ from raft.limits import (
     UNCOMMITTED_BYTES,
     WINDOW_BYTES,
 )
+from raft.records import NO_NAME
 from raft.refusals import Busy
 from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
 from raft.wire.messages import COMMAND, MAX_DATA

@@ -23,10 +23,10 @@ watches of clients that know no epochs.
 import struct
 
 from raft.blobs import size_of
-from raft.fsm.machines import NO_NAME
 from raft.interpreter import ticks_diff
 from raft.kv import GET
 from raft.limits import MAX_WATCHERS
+from raft.records import NO_NAME
 from raft.wire import messages
 from raft.wire.access import OWNER
 

@@ -1,7 +1,6 @@
 """Counters and locks in the key-value store."""
 
-from raft import kv, requests
-from raft.fsm import listing
+from raft import kv, listing, requests
 from raft.fsm.machines import Machines
 from raft.kv import KeyValue
 from tests.support.asserts import raises

@@ -2,10 +2,10 @@
 
 from hashlib import sha256
 
-from raft import kv, requests
-from raft.fsm import listing
+from raft import kv, listing, requests
 from raft.fsm.machines import Machines
 from raft.kv import KeyValue
+from raft.records import MAX_ANSWER
 from tests.support.asserts import raises
 from tests.support.dice import Dice
 
@@ -289,7 +289,7 @@ def test_many_keys_come_page_by_page_each_once() -> None:
     pages, more = 0, True
     while more:
         answer = machine.query(listing.keys_query(b"key/", found[-1] if found else b""))
-        assert len(answer) <= kv.MAX_ANSWER
+        assert len(answer) <= MAX_ANSWER
         page, more = listing.keys_answer(answer)
         found.extend(page)
         pages += 1
@@ -413,7 +413,7 @@ def test_pages_of_keys_of_any_length_are_complete_and_in_order():
     while has_more:
         answer = machine.query(listing.keys_query(b"", found[-1] if found else b""))
         page, has_more = listing.keys_answer(answer)
-        assert has_more * (kv.MAX_ANSWER - 65) < len(answer) <= kv.MAX_ANSWER
+        assert has_more * (MAX_ANSWER - 65) < len(answer) <= MAX_ANSWER
         found += page
 
     assert found == keys

@@ -1,7 +1,6 @@
 """Lists the keys of the store that begin alike: query and reply. kv.py describes the bytes."""
 
-from raft.fsm.machines import NO_NAME
-from raft.kv import KEYS, MAX_ANSWER
+from raft.records import KEYS, MAX_ANSWER, NO_NAME
 
 
 def keys_query(prefix, after=b"", kind=KEYS):

@@ -13,8 +13,7 @@ A setting can look like a lock, so the store also remembers which keys are locks
 
 import struct
 
-from raft.fsm.machines import BROKEN
-from raft.kv import ADD, LOCK, TABLE, head_in, records_in
+from raft.records import ADD, BROKEN, LOCK, TABLE, head_in, records_in
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython

@@ -1,0 +1,27 @@
+"""The numbers and records that the store (kv.py) shares with the parts that it loads on demand."""
+
+from raft.limits import LISTING_BYTES
+
+PUT = 1
+DELETE = 2
+CAS = 3
+ADD = 4
+LOCK = 5
+UNLOCK = 6
+GET = 1
+KEYS = 2
+LOCKS = 3
+
+BROKEN = b"\xff"  # the result of a command that no machine understands
+NO_NAME = 0  # length of the store's name among the state machines (fsm/machines.py)
+MAX_ANSWER = LISTING_BYTES
+TABLE = b"\0"  # the head of the empty key
+
+
+def records_in(buckets: list):
+    for bucket in buckets:
+        yield from bucket
+
+
+def head_in(record) -> bytes:
+    return bytes(record[: 1 + record[0]])
