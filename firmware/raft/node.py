@@ -20,16 +20,13 @@ from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
     WAKES_LATE,
-    forget,
     sleep_ms,
     ticks_diff,
     ticks_ms,
-    unload,
 )
 from raft.kv import TABLE, KeyValue
 from raft.limits import (
     APPLY_BYTES,
-    REVIEW_BYTES,
     SMALL_STATE_KB,
     SNAPSHOT_BYTES,
     STATE_KB,
@@ -37,6 +34,7 @@ from raft.limits import (
 )
 from raft.server.events import Events
 from raft.server.memory import make_room
+from raft.server.on_demand import review_capacity, unload_snapshot_code
 from raft.server.reporter import Teller
 from raft.server.service import Service
 from raft.storage.compaction import Compaction, sectors_needed
@@ -64,7 +62,6 @@ LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRT
 # neighbours. Each turn takes a piece of heap, and so brings the next collection nearer.
 AWAKE_MS, AWAKE_TURNS = 25, 300
 APPLY_BURST = 16  # entries applied before anything else has its turn
-DEFER_TICKS = 10  # of a review for which the heap has no room
 PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
 NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
@@ -410,14 +407,7 @@ class Node:
             self._teller.report()
             self.service.rest()
             if SMALL_HEAP:
-                self._unload_snapshot_code()
-
-    def _unload_snapshot_code(self) -> None:
-        if not self.core.log.coming:
-            forget("raft.consensus", "snapshot_in")
-            forget("raft.storage", "write_out")
-        if not any([peer.snapshot for peer in self.core.peers.values()]):
-            forget("raft.consensus", "snapshot_out")
+                unload_snapshot_code(self.core)
 
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
@@ -636,20 +626,7 @@ class Node:
 
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
-        # With a relief the code is loaded already.
-        if SMALL_HEAP and not self.relief and not make_room(self, REVIEW_BYTES) and data is None:
-            if self.compaction.writer or self.service.writes:  # these will free their memory
-                self.review_in = DEFER_TICKS
-                return
-        try:
-            from raft.server.capacity import review
-        except MemoryError:
-            if self.counted() <= self.own_max_bytes:
-                raise
-            self.own_kv.reset()
-            return self.review(False)
-        if not review(self, data) and SMALL_HEAP:
-            unload("raft.server", "capacity")
+        review_capacity(self, data)
 
     def meet(self):
         """The configuration is another one: look for members that aren't known yet."""

@@ -127,15 +127,16 @@ def record_in(data: bytes) -> bytes:
 # In short functions: a heap that is nearly full may have no piece for a long one.
 
 
-def review(node, data) -> bool:
+def review(node, data, publish) -> bool:
     """Bring the node's limits up to date. Returns whether this module is to stay loaded.
 
     data: of the entry that was just applied, or empty. None at a tick: only then it may send.
-    False: the node had to empty its store before it could load this.
+    False: the node had to empty its store before it could load this. publish: loads and calls
+    that of publisher.py.
     """
     # Another machine in the place of the store has a limit of its own.
     if node.sessions.machine.default is node.own_kv:
-        node.review_in = _review(node, data)
+        node.review_in = _review(node, data, publish)
     else:
         node.published = node.core.term
     node.review_above = max(node.own_max_bytes + SLACK_BYTES, node.counted() + STEP_BYTES)
@@ -144,7 +145,7 @@ def review(node, data) -> bool:
     return node.review_in == EACH_TICK
 
 
-def _review(node, data) -> int:
+def _review(node, data, publish) -> int:
     """Returns the ticks until it is due again; 0: it isn't."""
     is_news = bool(data) and apply(node.own_kv, data)
     if data is False or node.counted() > node.own_max_bytes + SLACK_BYTES and not _holds(node):
@@ -164,17 +165,15 @@ def _review(node, data) -> int:
         is_waiting = node.admission.adapt(rooms)
         due = due or is_waiting * LATER
     due = _help_others(node, rooms, data is None, is_news) or due
-    return _publish(node, data is None) or due
+    return _publish(node, data is None, publish) or due
 
 
-def _publish(node, is_tick: bool) -> int:
+def _publish(node, is_tick: bool, publish) -> int:
     core = node.core
     if not core.leading or node.published == core.term:
         return 0
     if not is_tick or node.applied < core.leading.own_term_from:
         return EACH_TICK
-    from raft.server.publisher import publish
-
     is_done = publish(node)
     if SMALL_HEAP:
         unload("raft.server", "publisher")
