@@ -1,7 +1,4 @@
-"""From a board's start to its node: memory for the radio, safe mode or not, program, network, node.
-
-The radio comes first: Python's heap grows as code is loaded, and never gives back what the radio
-needs (firmware/README.md).
+"""Runs a board once it has booted (boot.py): the app, the node, and the parts around them.
 
 Whatever fails beside the node is told and started again (board/tasks.py). When the node itself
 fails, nothing in RAM is to be trusted, and the board starts anew from its flash; when that happens
@@ -13,46 +10,34 @@ A client board starts the same way. Its node is a raft.remote.driver.Driver, whi
 
 import asyncio
 import gc
-import json
 
-from board import safe_mode
+from board import boot
 from board.checkpoint import save_commits
 from board.heap import collections
 from board.record import FAILURE_FILE
-from board.safe_mode import Lives
 from board.tasks import Tasks
-from board.versions import BACK, NEW
 from board.watched import watch_own_tasks
 from raft.interpreter import (
-    HAS_PSRAM,
     IS_CLIENT,
-    LEAST_GARBAGE,
     WAKES_LATE,
     collect_early,
     free_heap,
-    print_exception,
     sleep_ms,
     unload,
 )
 from raft.server.events import Events
 
 if IS_CLIENT:
-    from board.sleep import deep_sleep, follow_again, woken
+    from board.sleep import deep_sleep, follow_again
 
-# What a node consists of is loaded in these parts, with a collection behind each: what is loaded
-# takes a third more for a moment.
-PARTS = ("raft.node",)
-CLIENT_PARTS = ("raft.remote.driver",)
 APP_CREATES_TASKS = True  # the linker knows better (host_tools/toolchain/features.py)
 # Likewise, by the keys `espnow` and `offline` of the configuration's `board`
 MAY_USE_ESPNOW = True
 MAY_JOIN = True
-USES_TLS = False  # the key `tls`: a client board without PSRAM whose app does
 REPLAYED_ENTRIES = 1700  # at most, after a start: a ring that is due has as many of 64 bytes
 BACKLOG = 100  # entries, which a board applies in a fifth of a second
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
 JOINED_MS = 20  # between two looks whether the network is there
-CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
 FIRST_LOG_ORDER = 10  # of board/logs.py
 
 
@@ -101,7 +86,7 @@ class Board:
             self.crash(e)
 
     def crash(self, error):
-        restart(error, self._lives, self._events)
+        boot.restart(error, self._lives, self._events)
 
     def _run(self, folder):
         """Run the program, and a node without one if there is none, or it doesn't come so far."""
@@ -321,162 +306,11 @@ def open_client(node, tasks, saved: bytes) -> None:
     node.on_sleep = lambda ms: deep_sleep(node, tasks, ms)
 
 
-def configuration(folder, trial):
-    """The settings, or None: then the board is in safe mode.
-
-    trial: of the version in that folder; None if it isn't on trial. Raises ConfigError if it is.
-    """
-    if IS_CLIENT:
-        return unchecked(folder)
-    from raft.config import ConfigError, load
-
-    try:
-        return load(folder)
-    except ConfigError as e:
-        if trial:
-            raise
-        from board.halt import enter
-
-        enter(e, Events(0), {})  # another start would find the same
-        return None
-    finally:
-        unload("raft", "config")  # some KB of heap
-
-
-def unchecked(folder):
-    """The configuration there; if something is wrong with it, `configuration` finds out."""
-    for name in CONFIG_FILES:
-        try:
-            with open(folder + name) as f:
-                if f.read(1) != "\ufeff":  # what editors of Windows put in front
-                    f.seek(0)
-                settings = json.load(f)
-            return settings if isinstance(settings, dict) else {}
-        except (OSError, ValueError):
-            pass
-    return {}
-
-
-def give_up(lives, folder):
-    """Safe mode, after too many bad ends: before the radio comes on, which may be their cause."""
-    settings = unchecked(folder)
-    events = Events(settings.get("id", 0))
-    events("restarted", after=lives.cause, crashes=lives.crashes)
-    from board.halt import enter
-
-    enter("crashes", events, settings.get("board", {}), lives.crashes)
-
-
-def radio(folder):
-    """The board's Wifi, which has its memory by then; None if no network is configured."""
-    settings = unchecked(folder)
-    try:
-        network = settings["wifi"]
-        ssid, password, node = network["ssid"], network["password"], settings["id"]
-    except (KeyError, TypeError):
-        return None
-    from board.radio.wifi import Wifi
-
-    events = Events(node, writer(settings))
-    wifi = Wifi(
-        ssid, password, "raft-%d" % node, events, settings.get("board", {}).get("txpower", 0)
-    )
-    if "deployed" in settings:
-        # Before the node is loaded: the host needs the mark to decode its tracebacks.
-        events("start", deployed=settings["deployed"])
-    if isinstance(settings.get("heap_loan"), int):
-        from board.heap_loan import borrow
-
-        wifi.anchor = borrow(settings["heap_loan"])  # type: ignore[attr-defined]
-        unload("board", "heap_loan")
-    elif HAS_PSRAM and WAKES_LATE:  # on a board
-        from board.heap_loan import widen
-
-        wifi.anchor = widen()  # type: ignore[attr-defined]
-        unload("board", "heap_loan")
-    return wifi
-
-
-def writer(settings):
-    """What prints events."""
-    if "usb" in settings.get("board", {}):
-        from board.serial.usb import Writer
-
-        return Writer()
-    return print
-
-
-def load_node():
-    """Load the node's code."""
-    for part in CLIENT_PARTS if IS_CLIENT else PARTS:
-        __import__(part)
-        gc.collect()
-
-
-def restart(error, lives, events=None):
-    """Start anew from the flash, since nothing in RAM is to be trusted any more."""
-    gc.collect()  # what has failed has left garbage, and may have failed for want of memory
-    try:
-        if lives:
-            lives.crashed(error)
-            if lives.trial:
-                lives.trial.note(error)
-        print_exception(error)
-        (events or Events(0))("reset", error=repr(error))
-        if lives and not lives.trial:
-            from board.failure import keep
-
-            keep(None, "node", error)
-    except Exception:
-        gc.collect()  # it can't even be told: all that counts now is the restart
-    safe_mode.restart()
-
-
 def main(folder="", state=0, other="", mark=""):
     """Run the version that `versions.enter` (board/versions.py) has entered."""
-    board = made(folder, state, mark)
+    board = boot.made(Board, folder, state, mark)
     if board:
         board.live(folder)
-
-
-def made(folder, state, mark):
-    """The board, with its node's code loaded; None if it is in safe mode. See `main`."""
-    lives = None
-    try:
-        from board import levels
-
-        levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
-        if IS_CLIENT:
-            kept = woken()  # before Lives overwrites it
-        lives = Lives()
-        if IS_CLIENT:
-            lives.saved, lives.is_followed = kept  # type: ignore[attr-defined]
-        if state == NEW:
-            from board.ota.trial import Trial
-
-            lives.trial = Trial(lives, folder)
-        elif lives.is_loop:
-            return give_up(lives, folder)
-        wifi = radio(folder)
-        if USES_TLS:
-            from board.tls_heap import grow
-
-            lives.anchor = grow()  # type: ignore[attr-defined]
-            unload("board", "tls_heap")
-        load_node()
-        settings = configuration(folder, lives.trial)
-        if settings is None:
-            return None
-        levels.expire(settings.get("deployed", ""))
-        collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
-        return Board(settings, lives, wifi, mark if state == BACK else "")
-    except KeyboardInterrupt:
-        from board.halt import end_well
-
-        end_well()
-        raise
-    except BaseException as e:  # nobody has foreseen it: else it were a ConfigError
-        return restart(e, lives)
 
 
 def forget_start(objects):  # noqa: F811
@@ -484,9 +318,9 @@ def forget_start(objects):  # noqa: F811
 
     objects: that are the only ones of their classes.
     """
-    global configuration, forget_start, give_up, is_halted, load_node, made, open_node, radio
-    global prepared, recall_failure, unchecked, writer
+    global forget_start, is_halted, open_node, prepared, recall_failure
 
+    boot.forget_boot()
     unload("board", "levels")
     if IS_CLIENT:
         pass  # it has loaded none of this
@@ -497,9 +331,7 @@ def forget_start(objects):  # noqa: F811
         unload("board", "identity")
         unload("board", "flash")
         unload("raft.storage", "recovery")
-    configuration = give_up = is_halted = load_node = made = None  # type: ignore[assignment]
-    open_node = prepared = radio = unchecked = writer = None  # type: ignore[assignment]
-    recall_failure = None  # type: ignore[assignment]
+    is_halted = open_node = prepared = recall_failure = None  # type: ignore[assignment]
     Board._open = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None

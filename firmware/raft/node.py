@@ -99,7 +99,7 @@ class Node:
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
         if found is None:
-            from raft.config import checked  # here: a board has unloaded it (board/start.py)
+            from raft.config import checked  # here: a board has unloaded it (board/boot.py)
 
             found = checked(config)
         self.id, self.cluster, keys, peers, self._founders = found

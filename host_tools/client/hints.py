@@ -11,7 +11,7 @@ LOOK_UP_S = 10.0  # between two look-ups of a name
 
 
 def board_names(node: int) -> tuple[str, ...]:
-    """The host name that a board gives its router (firmware/board/start.py), and that of mDNS."""
+    """The host name that a board gives its router (firmware/board/boot.py), and that of mDNS."""
     return f"raft-{node}", f"raft-{node}.local"
 
 

@@ -50,7 +50,7 @@ WORKER = "raft.worker"
 CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.agent"
 # What runs for a board's whole life, or hardly ever
 SELDOM = (
-    START, "board.serial.console", "board.safe_mode", "raft.config", "raft.members",
+    START, "board.boot", "board.serial.console", "board.safe_mode", "raft.config", "raft.members",
     "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery", "raft.storage.store",
 )  # fmt: skip
 WITHOUT_PSRAM = {"SMALL_HEAP": True, "HAS_PSRAM": False}  # of raft/interpreter.py
@@ -104,12 +104,12 @@ class Public:
 
 
 def parts() -> tuple[str, ...]:
-    """What a node is loaded in, as board/start.py has it."""
-    tree = ast.parse((FIRMWARE / "board" / "start.py").read_text(encoding="utf-8"))
+    """What a node is loaded in, as board/boot.py has it."""
+    tree = ast.parse((FIRMWARE / "board" / "boot.py").read_text(encoding="utf-8"))
     for node in tree.body:
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "PARTS":
             return tuple(ast.literal_eval(node.value))
-    raise BuildError("board/start.py has no PARTS")
+    raise BuildError("board/boot.py has no PARTS")
 
 
 def heads(features: Features | None, board: Collection[str]) -> dict[str, list[str]]:

@@ -25,7 +25,7 @@ SET = "RAFT_DESK_SET"
 FAILED_FILE = "failed.txt"
 PACKAGES = ("raft", "board", "apps")
 # All that a board's life hangs on when everything else has failed.
-START = "board.start", "board.versions"
+START = "board.start", "board.boot", "board.versions"
 SPARED = (
     "board.safe_mode:restart", "board.halt:loosen", "board.halt:end_thread",
     "board.watched:Watched.send", "board.watched:Watched.throw", "board.app.scale:Scale.before",

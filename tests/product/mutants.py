@@ -113,6 +113,6 @@ PUMP_MUTANTS = {
     "watchdog-is-not-armed": (("board.app.outputs", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
     "no-time-to-restart": (("board.app.outputs", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
     "levels-are-not-restored": tuple(
-        (module, "levels.restore()", "pass") for module in ("board.versions", "board.start")
+        (module, "levels.restore()", "pass") for module in ("board.versions", "board.boot")
     ),
 }

@@ -1,0 +1,191 @@
+"""From a board's reset until its node's code is loaded: safe mode or not, radio, configuration.
+
+The radio comes first: Python's heap grows as code is loaded, and never gives back what the radio
+needs (firmware/README.md).
+"""
+
+import gc
+import json
+
+from board import safe_mode
+from board.safe_mode import Lives
+from board.versions import BACK, NEW
+from raft.interpreter import (
+    HAS_PSRAM,
+    IS_CLIENT,
+    LEAST_GARBAGE,
+    WAKES_LATE,
+    collect_early,
+    print_exception,
+    unload,
+)
+from raft.server.events import Events
+
+if IS_CLIENT:
+    from board.sleep import woken
+
+# What a node consists of is loaded in these parts, with a collection behind each: what is loaded
+# takes a third more for a moment.
+PARTS = ("raft.node",)
+CLIENT_PARTS = ("raft.remote.driver",)
+USES_TLS = False  # the linker knows better: a client board without PSRAM whose app uses TLS
+CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
+
+
+def made(make_board, folder, state, mark):
+    """The board, with its node's code loaded; None if it is in safe mode. See `start.main`."""
+    lives = None
+    try:
+        from board import levels
+
+        levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
+        if IS_CLIENT:
+            kept = woken()  # before Lives overwrites it
+        lives = Lives()
+        if IS_CLIENT:
+            lives.saved, lives.is_followed = kept  # type: ignore[attr-defined]
+        if state == NEW:
+            from board.ota.trial import Trial
+
+            lives.trial = Trial(lives, folder)
+        elif lives.is_loop:
+            return give_up(lives, folder)
+        wifi = radio(folder)
+        if USES_TLS:
+            from board.tls_heap import grow
+
+            lives.anchor = grow()  # type: ignore[attr-defined]
+            unload("board", "tls_heap")
+        load_node()
+        settings = configuration(folder, lives.trial)
+        if settings is None:
+            return None
+        levels.expire(settings.get("deployed", ""))
+        collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
+        return make_board(settings, lives, wifi, mark if state == BACK else "")
+    except KeyboardInterrupt:
+        from board.halt import end_well
+
+        end_well()
+        raise
+    except BaseException as e:  # nobody has foreseen it: else it were a ConfigError
+        return restart(e, lives)
+
+
+def configuration(folder, trial):
+    """The settings, or None: then the board is in safe mode.
+
+    trial: of the version in that folder; None if it isn't on trial. Raises ConfigError if it is.
+    """
+    if IS_CLIENT:
+        return unchecked(folder)
+    from raft.config import ConfigError, load
+
+    try:
+        return load(folder)
+    except ConfigError as e:
+        if trial:
+            raise
+        from board.halt import enter
+
+        enter(e, Events(0), {})  # another start would find the same
+        return None
+    finally:
+        unload("raft", "config")  # some KB of heap
+
+
+def unchecked(folder):
+    """The configuration there; if something is wrong with it, `configuration` finds out."""
+    for name in CONFIG_FILES:
+        try:
+            with open(folder + name) as f:
+                if f.read(1) != "\ufeff":  # what editors of Windows put in front
+                    f.seek(0)
+                settings = json.load(f)
+            return settings if isinstance(settings, dict) else {}
+        except (OSError, ValueError):
+            pass
+    return {}
+
+
+def give_up(lives, folder):
+    """Safe mode, after too many bad ends: before the radio comes on, which may be their cause."""
+    settings = unchecked(folder)
+    events = Events(settings.get("id", 0))
+    events("restarted", after=lives.cause, crashes=lives.crashes)
+    from board.halt import enter
+
+    enter("crashes", events, settings.get("board", {}), lives.crashes)
+
+
+def radio(folder):
+    """The board's Wifi, which has its memory by then; None if no network is configured."""
+    settings = unchecked(folder)
+    try:
+        network = settings["wifi"]
+        ssid, password, node = network["ssid"], network["password"], settings["id"]
+    except (KeyError, TypeError):
+        return None
+    from board.radio.wifi import Wifi
+
+    events = Events(node, writer(settings))
+    wifi = Wifi(
+        ssid, password, "raft-%d" % node, events, settings.get("board", {}).get("txpower", 0)
+    )
+    if "deployed" in settings:
+        # Before the node is loaded: the host needs the mark to decode its tracebacks.
+        events("start", deployed=settings["deployed"])
+    if isinstance(settings.get("heap_loan"), int):
+        from board.heap_loan import borrow
+
+        wifi.anchor = borrow(settings["heap_loan"])  # type: ignore[attr-defined]
+        unload("board", "heap_loan")
+    elif HAS_PSRAM and WAKES_LATE:  # on a board
+        from board.heap_loan import widen
+
+        wifi.anchor = widen()  # type: ignore[attr-defined]
+        unload("board", "heap_loan")
+    return wifi
+
+
+def writer(settings):
+    """What prints events."""
+    if "usb" in settings.get("board", {}):
+        from board.serial.usb import Writer
+
+        return Writer()
+    return print
+
+
+def load_node():
+    """Load the node's code."""
+    for part in CLIENT_PARTS if IS_CLIENT else PARTS:
+        __import__(part)
+        gc.collect()
+
+
+def restart(error, lives, events=None):
+    """Start anew from the flash, since nothing in RAM is to be trusted any more."""
+    gc.collect()  # what has failed has left garbage, and may have failed for want of memory
+    try:
+        if lives:
+            lives.crashed(error)
+            if lives.trial:
+                lives.trial.note(error)
+        print_exception(error)
+        (events or Events(0))("reset", error=repr(error))
+        if lives and not lives.trial:
+            from board.failure import keep
+
+            keep(None, "node", error)
+    except Exception:
+        gc.collect()  # it can't even be told: all that counts now is the restart
+    safe_mode.restart()
+
+
+def forget_boot() -> None:  # noqa: F811
+    """Free the heap that these functions take. Only `restart` is needed again."""
+    global configuration, forget_boot, give_up, load_node, made, radio, unchecked, writer
+
+    configuration = give_up = load_node = made = None  # type: ignore[assignment]
+    forget_boot = radio = unchecked = writer = None  # type: ignore[assignment]
