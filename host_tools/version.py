@@ -1,16 +1,12 @@
 """The version, which all parts of the project share."""
 
-import tomllib
-from importlib import metadata
+import runpy
 
-from host_tools import folders
+from host_tools.folders import FIRMWARE
 
 NAME = "raft-esp32"
 
 
 def version() -> str:
-    """Of a checkout as its pyproject.toml says: pip has noted what that was at the last install."""
-    if not folders.IS_CHECKOUT:
-        return metadata.version(NAME)
-    with (folders.PACKAGE.parent / "pyproject.toml").open("rb") as f:
-        return str(tomllib.load(f)["project"]["version"])
+    """From its source: pip only knows what a checkout had at its last install."""
+    return str(runpy.run_path(str(FIRMWARE / "raft" / "version.py"))["VERSION"])

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from raft import interpreter
+from raft import interpreter, version
 from raft.blobs import Blobs
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready, Refused
 from raft.consensus.replication import OTHERS_PACE_MS
@@ -88,7 +88,7 @@ class Node:
     table, 0 if a peer has restarted since. See publisher.py.
     """
 
-    VERSION = "0.1.0"
+    VERSION = version.VERSION
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     is_mixed = False

@@ -2,7 +2,6 @@
 
 import json
 import re
-import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -126,10 +125,10 @@ def test_values_and_keys_may_begin_with_a_minus(file: Path) -> None:
 
 
 def test_the_version_is_that_of_the_project() -> None:
-    with (FIRMWARE.parent / "pyproject.toml").open("rb") as f:
-        version = tomllib.load(f)["project"]["version"]
+    packages = [FIRMWARE / name for name in ("package.json", "client.json")]
 
-    assert run(None, "--version").stdout == f"raftctl {version}\n"
+    assert run(None, "--version").stdout == f"raftctl {VERSION}\n"
+    assert {json.loads(file.read_text("utf-8"))["version"] for file in packages} == {VERSION}
 
 
 def test_a_variable_stands_in_place_of_the_option(

@@ -1,0 +1,3 @@
+"""The version of the whole project. package.json and client.json repeat it, for mip."""
+
+VERSION = "0.2.0"
