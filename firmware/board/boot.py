@@ -162,6 +162,14 @@ def load_node():
     for part in CLIENT_PARTS if IS_CLIENT else PARTS:
         __import__(part)
         gc.collect()
+    if IS_CLIENT:
+        pass
+    else:
+        # Before the app: its import stays on the C stack with a stale pointer, and a module that is
+        # later loaded at that address is never collected. This is the largest that is unloaded.
+        from raft.storage.recovery import identify  # noqa: F401
+
+        gc.collect()
 
 
 def restart(error, lives, events=None):

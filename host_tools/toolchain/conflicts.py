@@ -138,6 +138,11 @@ def _last(node: ast.AST) -> str:
     return str(getattr(node, "attr", None) or getattr(node, "id", ""))
 
 
+def _dotted(node: ast.AST) -> str:
+    """`b.c` of `a.b.c`, and `c` of `c`: a variable is not the attribute of the same name."""
+    return f"{_last(node.value)}.{node.attr}" if isinstance(node, ast.Attribute) else _last(node)
+
+
 def _is_call(node: ast.AST, name: str) -> bool:
     return isinstance(node, ast.Call) and _last(node.func) == name
 
@@ -156,7 +161,7 @@ class _Module:
             if isinstance(node, ast.alias) and node.asname:
                 self._aliases[node.asname] = node.name
             elif isinstance(node, ast.Assign):
-                self._values.setdefault(_last(node.targets[0]), node.value)
+                self._values.setdefault(_dotted(node.targets[0]), node.value)
         self._values.pop("", None)
 
     def conflicts(self) -> Iterator[tuple[int, str, str]]:
@@ -180,7 +185,7 @@ class _Module:
     def _value(self, node: ast.expr) -> ast.expr:
         """What a name was given, through a few other names."""
         for _ in range(3):
-            node = self._values.get(_last(node), node)
+            node = self._values.get(_dotted(node), node)
         return node
 
     def _constant(self, node: ast.expr) -> object:

@@ -11,6 +11,7 @@ from click.testing import CliRunner, Result
 from host_tools.cli.group import COMMANDS, main
 from host_tools.config.cluster import Cluster, Member, load
 from host_tools.raftlib import FIRMWARE, Store, messages
+from raft.version import VERSION
 from tests.support.fake import Behaviour, Reply, Request, fake_cluster, follows, leads, silent
 
 OK, NEGATIVE, NOT_POSSIBLE, NOT_COMMITTED, UNKNOWN = range(5)

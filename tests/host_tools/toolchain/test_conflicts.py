@@ -4,6 +4,7 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
+from host_tools.folders import FIRMWARE
 from host_tools.toolchain import conflicts, sharing
 
 
@@ -78,3 +79,9 @@ def test_init_warns_of_an_even_number_of_nodes(tmp_path, nodes, words):
     done = CliRunner().invoke(main, ["init", "--desk", "--nodes", str(nodes), "--cluster", file])
 
     assert done.exit_code == 0 and (words in done.stderr if words else not done.stderr)
+
+
+def test_no_shipped_app_is_warned_of():
+    sources = {file.name: file for file in (FIRMWARE / "apps").glob("*.py")}
+
+    assert len(sources) > 5 and conflicts.find(sources, sharing.ALL) == ()
