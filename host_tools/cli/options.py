@@ -91,6 +91,15 @@ timeout_option = click.option(
     help="How long to keep trying.",
 )
 
+baud_option = click.option(
+    "--baud",
+    type=click.IntRange(9600),
+    default=ports.FLASH_BAUD,
+    show_default=True,
+    metavar="N",
+    help=f"Serial baud rate for flashing. If that fails, {ports.BAUD} is tried.",
+)
+
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 
 PORT_VARIABLES = ["RAFTCTL_PORT", "ESPTOOL_PORT"]

@@ -77,7 +77,13 @@ def settle(
 def _refusal(board: Asked, yes: bool, backup: Path | None, usual: Path) -> str:
     """Why it is not to be overwritten; empty if it is."""
     what = f"{board.port} is no node, and holds {held(board)}"
-    is_settled = yes or (backup and board.files)
+    if backup and not board.files:
+        return (
+            f"{what}. Its files can't be listed, so none were saved, and nothing was written to "
+            f"it: `esptool --port {board.port} read-flash 0 ALL FILE` copies its whole flash; to "
+            "overwrite it, pass --yes without --backup"
+        )
+    is_settled = yes or backup
     if not is_settled and not is_somebody_there():
         how = "--backup FOLDER to save its files first, or --yes" if board.files else "--yes"
         return f"{what}: nothing was written to it; to overwrite that, pass {how}"
@@ -90,7 +96,7 @@ def _refusal(board: Asked, yes: bool, backup: Path | None, usual: Path) -> str:
                 "cluster.toml"
             )
         backup = usual if answer == SAVE else None
-    if backup and board.files:
+    if backup:
         try:
             save(board.port, board.mac, backup)
         except (PortError, ReplError, OSError) as e:

@@ -108,7 +108,19 @@ AT = 32  # in its image, behind the header of that and of its first segment
 FORMAT = struct.Struct("<I12x32s32s16s16s32s")
 DESCRIPTION_MAGIC = 0xABCD5432
 BYTES = AT + FORMAT.size
+UNNAMED = "a program without a name"
 MICROPYTHON = "micropython"
+# Stock MicroPython leaves name and version empty. It names itself among the texts that follow:
+# within 9 KB from 1.23 on, and within 48 KB before.
+SIGNATURE, SIGNATURE_WITHIN = b"MicroPython", 0x10000
+
+
+def is_nameless(image: bytes) -> bool:
+    """Whether the application whose image begins so has a description without a name."""
+    if len(image) < BYTES:
+        return False
+    magic, _, name, *_ = FORMAT.unpack_from(image, AT)
+    return bool(magic == DESCRIPTION_MAGIC and not name[0])
 
 
 def decode(image: bytes) -> str:
@@ -122,4 +134,5 @@ def decode(image: bytes) -> str:
         "".join(filter(str.isprintable, text.partition(b"\0")[0].decode(errors="replace")))
         for text in (version, name, idf)
     )
+    name = name or (MICROPYTHON if SIGNATURE in image else UNNAMED)
     return f"{name} {version}".strip() + (f" (ESP-IDF {idf})" if idf else "")

@@ -19,10 +19,10 @@ from host_tools.config.boards import (
     Board,
     Partition,
 )
-from host_tools.device import firmware_image, partition_table, romfs
+from host_tools.device import firmware_image, partition_table, ports, romfs, usb
 from host_tools.device.loader import BAUD as BAUD
 from host_tools.device.loader import FlashError as FlashError
-from host_tools.device.loader import Loader
+from host_tools.device.loader import Garbled, Loader
 
 MAX_FIRMWARE_BYTES = 32 << 20
 # The first two blocks of littlefs are copies of its superblock (littlefs, SPEC.md): its name, and
@@ -146,6 +146,26 @@ def flash(
     if isinstance(firmware, Path):
         _candidates(firmware, board)  # a wrong file is refused before the board is reset
     report("asking the board", None)
+    try:
+        return _flash(port, firmware, board, wipe, baud, report, claim, mac)
+    except Garbled:
+        if baud <= ports.BAUD:
+            raise
+    # Some USB bridges, such as the M5 Atom's, take a rate that they can't keep.
+    report(f"trying again at {ports.BAUD:,} baud", None)
+    return _flash(usb.current(port), firmware, board, wipe, ports.BAUD, report, claim, mac)
+
+
+def _flash(
+    port: str,
+    firmware: Path | Callable[[Attached], Path],
+    board: Board | None,
+    wipe: bool,
+    baud: int,
+    report: Report,
+    claim: bool,
+    mac: str,
+) -> Flashed:
     with Loader(port, baud, may_ask=True) as loader:
         attached = _attached(loader)
         if mac and attached.mac != mac:
@@ -194,7 +214,13 @@ def _program(loader: Loader, partitions: Iterable[Partition]) -> str:
     if at is None:
         return ""
     image = loader.read(at, firmware_image.BYTES)
-    unnamed = "a program without a name" if image.startswith(firmware_image.MAGIC) else ""
+    while (
+        firmware_image.is_nameless(image)
+        and firmware_image.SIGNATURE not in image
+        and len(image) < firmware_image.SIGNATURE_WITHIN
+    ):
+        image += loader.read(at + len(image), BLOCK_BYTES)
+    unnamed = firmware_image.UNNAMED if image.startswith(firmware_image.MAGIC) else ""
     return firmware_image.decode(image) or unnamed
 
 

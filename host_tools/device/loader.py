@@ -21,7 +21,7 @@ from host_tools.device import ports, usb
 from host_tools.device.ports import PortAbsent, PortError
 from host_tools.terminal import is_somebody_there
 
-BAUD = 460_800
+BAUD = ports.FLASH_BAUD
 RESETS = DEFAULT_CONNECT_ATTEMPTS  # esptool varies the timing of DTR and RTS between them
 RETURNS = 3  # how often a board may leave the bus while it is being reset
 REOPEN_S = 3.0  # a port that has just come back can't be opened at once
@@ -30,6 +30,10 @@ PRESS_S = 30.0  # for a person to press BOOT and RESET
 
 class FlashError(Exception):
     """A board can't be flashed; the message is one line that says what to do."""
+
+
+class Garbled(FlashError):
+    """The loader has answered once, and then not as it should."""
 
 
 class Loader:
@@ -243,9 +247,9 @@ class Loader:
             if _is_disconnect(e):
                 raise FlashError(self._gone()) from e
             why = str(e).strip().partition("\n")[0] or type(e).__name__
-            raise FlashError(
-                f"{self.port}: esptool failed ({why}): try again, slower with `raftctl flash "
-                "--baud 115200`"
+            raise Garbled(
+                f"{self.port}: esptool failed ({why}): try again, with a shorter cable and without "
+                "a hub"
             ) from e
 
     def _gone(self) -> str:

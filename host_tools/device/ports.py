@@ -15,6 +15,7 @@ from serial.tools import list_ports
 from host_tools.compat import IS_WINDOWS
 
 BAUD = 115_200
+FLASH_BAUD = 460_800
 CHUNK = 4096  # bytes taken at a time
 POLL_S = 0.01  # between two looks at a port that can't wake us
 WRITE_S = 10.0  # the longest that a board may take nothing of what is written

@@ -114,7 +114,9 @@ class Rollout:
         force: bool,
         at_once: bool,
         report: Report,
+        baud: int = flashing.BAUD,
     ) -> None:
+        self._baud = baud
         self._cluster = described
         self._secrets = secrets
         self._firmwares = firmwares
@@ -468,7 +470,7 @@ class Rollout:
             raise ProgramError(too_large)
         cable.check_imports(job.port, config, lacking)
         done = flashing.flash(
-            job.port, job.image, board, False, flashing.BAUD,
+            job.port, job.image, board, False, self._baud,
             lambda step, share: self._report(job.member.id, step, share), claim=True,
             mac=job.member.mac,
         )  # fmt: skip

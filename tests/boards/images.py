@@ -28,6 +28,7 @@ STOCK_TABLE = (
     Partition("factory", APP, 0x00, APP_OFFSET, 0x1F0000),
     Partition("vfs", DATA, FAT, 0x200000, 0x200000),
 )
+LATER_STOCK_TABLE = STOCK_TABLE[:2]  # from 1.26 on, MicroPython adds `vfs` when it starts
 
 
 def description(name: str, version: str, idf: str) -> bytes:
@@ -96,4 +97,5 @@ def install(flash: Flash, chip: str, partitions: Sequence[Partition], says: byte
             flash.program(partition.offset, image(chip, SMALL, says=says or STOCK))
 
 
-STOCK = description("micropython", "v1.25.0", "v5.4.1")
+# Stock images have neither a name nor a version there, only among the texts that follow.
+STOCK = description("", "", "v5.4.1") + bytes(200) + b"MicroPython v1.25.0\0"

@@ -9,11 +9,18 @@ from pathlib import Path
 import click
 
 from host_tools.cli import completion, prompts
-from host_tools.cli.options import NOT_POSSIBLE, Failure, chosen_port, json_option, port_option
+from host_tools.cli.options import (
+    NOT_POSSIBLE,
+    Failure,
+    baud_option,
+    chosen_port,
+    json_option,
+    port_option,
+)
 from host_tools.config import boards
 from host_tools.config.boards import Board
 from host_tools.device import detect, downloads, flashing, usb
-from host_tools.device.flashing import BAUD, Attached, Flashed, FlashError
+from host_tools.device.flashing import Attached, Flashed, FlashError
 from host_tools.device.flashing import flash as flash_board
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
@@ -44,14 +51,7 @@ WIPED = (
     help="MicroPython's .bin for this board.  [default: what `make firmware` downloaded]",
 )
 @click.option("--wipe", is_flag=True, help="Erase the raft log too.")
-@click.option(
-    "--baud",
-    type=click.IntRange(9600),
-    default=BAUD,
-    show_default=True,
-    metavar="N",
-    help="Serial baud rate; lower it if the cable is bad.",
-)
+@baud_option
 @prompts.backup_option
 @json_option
 def flash(

@@ -10,7 +10,14 @@ from rich.table import Table
 
 from host_tools.cli import completion, prompts, targets
 from host_tools.cli.commands import check
-from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_option
+from host_tools.cli.options import (
+    NOT_POSSIBLE,
+    Failure,
+    baud_option,
+    cluster_option,
+    json_option,
+    ports_option,
+)
 from host_tools.config import cluster
 from host_tools.config.cluster import Cluster
 from host_tools.device import detect, ports, usb
@@ -49,6 +56,7 @@ at_once_option = click.option(
     help="MicroPython's .bin; repeat for several chips.  [default: what `make firmware` "
     "downloaded]",
 )
+@baud_option
 @force_option
 @prompts.options
 @at_once_option
@@ -58,6 +66,7 @@ def up(
     cluster_file: Path,
     names: tuple[str, ...],
     firmwares: tuple[Path, ...],
+    baud: int,
     force: bool,
     yes: bool,
     backup: Path | None,
@@ -79,7 +88,7 @@ def up(
     for `raftctl add`. A failure on one board doesn't stop the others, unless the app fails: then
     they keep their version. The exit status is 2 if any board failed.
     """
-    _roll_out(nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json)
+    _roll_out(nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json, baud)
 
 
 @click.command()
@@ -133,6 +142,7 @@ def _roll_out(
     force: bool,
     at_once: bool,
     as_json: bool,
+    baud: int = ports.FLASH_BAUD,
 ) -> None:
     described = cluster.load(cluster_file)
     nodes = [int(name) for name in named if name.isdecimal()]
@@ -155,7 +165,8 @@ def _roll_out(
     found = prompts.settle(found, macs, yes, backup, cluster_file)
     console = tables.console()
     with reporting(console, as_json) as report:
-        jobs = Rollout(described, secrets, firmwares, force, at_once, report).run(nodes, found)
+        rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
+        jobs = rollout.run(nodes, found)
     failed = [job for job in jobs if job.problem]
     for job in jobs:
         for note in job.notes:
