@@ -22,6 +22,13 @@ from host_tools.config.secrets_file import Login
 
 KEEPALIVE_S = 15  # a broker sends the will after one and a half times this
 CLOSE_S = 2.0
+MAX_PACKET_BYTES = 1 << 28  # of MQTT itself
+HEADER_BYTES = 10  # of a PUBLISH, at most, beside its topic
+# By OpenSSL's X509_V_ERR codes
+REMEDIES = {
+    **dict.fromkeys((9, 10), "renew it, or correct this computer's clock"),
+    **dict.fromkeys((62, 64), "set host in [mqtt] to the name that the certificate has"),
+}
 BAD_LOGIN = ("Bad user name or password", "Not authorized")
 WITH_WILL = ReasonCode(PacketTypes.DISCONNECT, "Disconnect with will message")
 
@@ -50,15 +57,26 @@ class Connection:
         self._messages = asyncio.Queue[Message | BrokerError]()
         self._replies = asyncio.Queue[ReasonCode | BrokerError]()  # to CONNECT and SUBSCRIBE
         self._closed = asyncio.Event()
+        self._max_bytes = MAX_PACKET_BYTES
         client.on_socket_open = _send_at_once
-        client.on_connect = lambda c, u, flags, code, p: self._call(self._replies.put_nowait, code)
+        client.on_connect = lambda c, u, flags, code, limits: self._call(self._opened, code, limits)
         client.on_subscribe = lambda c, u, m, codes, p: self._call(self._replies.put_nowait, *codes)
         client.on_publish = lambda c, u, mid, code, p: self._call(self._published, code)
         client.on_message = lambda c, u, message: self._call(self._received, message)
-        client.on_disconnect = lambda *_: self._call(self._disconnected)
+        client.on_disconnect = lambda c, u, flags, code, p: self._call(
+            self._disconnected, f" ({code})" * flags.is_disconnect_packet_from_server
+        )
 
     def publish(self, topic: str, payload: bytes) -> None:
-        """Publish a retained message; an empty one deletes what is retained."""
+        """Publish a retained message; an empty one deletes what is retained.
+
+        Raises BrokerRefused if it is too large: a broker would only close the connection.
+        """
+        if (size := HEADER_BYTES + len(topic.encode()) + len(payload)) > self._max_bytes:
+            raise BrokerRefused(
+                f"it takes packets of up to {self._max_bytes:,} bytes, and that for {topic} has "
+                f"{size:,}: raise its limit (Mosquitto's max_packet_size), or declare fewer entities"
+            )
         self._client.publish(topic, payload, qos=1, retain=True)
 
     async def subscribe(self, topics: Iterable[str]) -> None:
@@ -79,9 +97,12 @@ class Connection:
         try:
             await asyncio.to_thread(self._client.connect, mqtt.host, mqtt.port, KEEPALIVE_S)
         except ssl.SSLCertVerificationError as e:
+            remedy = REMEDIES.get(
+                e.verify_code,
+                "set ca_file in [mqtt] to the certificate of the authority that signed it",
+            )
             raise BrokerRefused(
-                f"its certificate isn't trusted ({e.verify_message}): in [mqtt], set ca_file to "
-                "the certificate of its authority, and host to the name in its own"
+                f"its certificate isn't trusted ({e.verify_message}): {remedy}"
             ) from e
         except OSError as e:
             raise BrokerError(f"{e.strerror or e}: check host, port and tls in [mqtt]") from e
@@ -124,13 +145,22 @@ class Connection:
 
     def _published(self, code: ReasonCode) -> None:
         if code.is_failure:
-            problem = f"it refuses a message ({code}): let it allow the bridge's topics"
+            remedy = (
+                "raise its limit of size"
+                if "large" in str(code)
+                else "let it allow the bridge's topics"
+            )
+            problem = f"it refuses a message ({code}): {remedy}"
             self._messages.put_nowait(BrokerRefused(problem))
 
-    def _disconnected(self) -> None:
+    def _opened(self, code: ReasonCode, limits: object) -> None:
+        self._max_bytes = getattr(limits, "MaximumPacketSize", MAX_PACKET_BYTES)
+        self._replies.put_nowait(code)
+
+    def _disconnected(self, reason: str) -> None:
         self._closed.set()
-        self._messages.put_nowait(BrokerError("the connection is lost"))
-        self._replies.put_nowait(BrokerError("the connection is lost"))
+        self._messages.put_nowait(BrokerError(f"the connection is lost{reason}"))
+        self._replies.put_nowait(BrokerError(f"the connection is lost{reason}"))
 
 
 @asynccontextmanager
@@ -147,7 +177,11 @@ async def connect(
         client.username_pw_set(login.username, login.password or None)
     if mqtt.tls:
         try:
-            client.tls_set_context(ssl.create_default_context(cafile=mqtt.ca_file))
+            context = ssl.create_default_context(cafile=mqtt.ca_file)
+            if mqtt.ca_file:
+                # Python 3.13 asks for extensions that an authority made by Mosquitto's manual lacks.
+                context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+            client.tls_set_context(context)
         except OSError as e:
             raise BrokerRefused(
                 f"{mqtt.ca_file} is no readable certificate: set ca_file in [mqtt] to a PEM file"

@@ -4,12 +4,12 @@ No description has a template, so Home Assistant evaluates no key, name or value
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
-from host_tools.config.bridge_settings import NUMBER, SELECT, SENSOR, TEXT, Entity
+from host_tools.config.bridge_settings import NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version
 
@@ -37,13 +37,15 @@ BOARD_SENSORS: dict[str, Config] = NODE_SENSORS | {
 }
 
 
-def configs(cluster: Cluster, topics: Topics, presence: str) -> dict[str, bytes]:
+def configs(
+    cluster: Cluster, entities: Iterable[Entity], topics: Topics, presence: str
+) -> dict[str, bytes]:
     """Topic -> description, of all devices. presence: the topic of this bridge's availability."""
     own: dict[str, Config] = {
         "leader": {"p": "sensor", "name": "Leader", "state_topic": topics.leader},
         "majority": {"p": "binary_sensor", "name": "Majority", "state_topic": topics.majority},
     }
-    for entity in cluster.entities:
+    for entity in entities:
         own[f"{entity.type}--{escaped(entity.key)}"] = _component(entity, topics, presence)
     devices = {topics.device: ({"name": cluster.name, "model": "Raft cluster"}, own)}
     for member in cluster.nodes.values():
@@ -110,8 +112,10 @@ def _component(entity: Entity, topics: Topics, presence: str) -> Config:
         "availability": [{"topic": presence}, {"topic": topics.keys}],
         "availability_mode": "all",
     }
-    if entity.type != SENSOR:
+    if entity.type not in READ_ONLY:
         config |= {"command_topic": topics.command(entity), "optimistic": False}
+    elif entity.state_class:
+        config["state_class"] = entity.state_class
     elif entity.unit and entity.device_class not in UNMEASURED:
         config["state_class"] = "measurement"
     if entity.unit:

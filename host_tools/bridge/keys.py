@@ -3,7 +3,7 @@
 import asyncio
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 
 from host_tools.aio import ClusterError, Gone
 from host_tools.bridge import values
@@ -63,14 +63,19 @@ class Keys:
         else:
             self._has_commands.set()
 
-    async def write(self, election: Election) -> None:
+    async def write(self, election: Election, is_alone: Callable[[], Awaitable[bool]]) -> None:
         """Carry out commands, one at a time; until cancelled."""
         while await self._has_commands.wait():
             key = next(iter(self._commands))
             value = self._commands.pop(key)
             try:
+                if not await is_alone():
+                    self._report(
+                        f"{key}: the command {_shown(value)} is ignored, because another bridge "
+                        "uses the same topics"
+                    )
                 # A bridge that was suspended may find commands that its successor has carried out.
-                if await election.read():
+                elif await election.read():
                     await self._client.put(key, value)
             except ClusterError as e:
                 self._report(f"{key}: the command {_shown(value)} failed: {e}")

@@ -11,8 +11,7 @@ from host_tools.bridge.connection import BrokerError, BrokerRefused, connect
 from host_tools.bridge.election import LeaderClient
 from host_tools.bridge.session import Session
 from host_tools.bridge.topics import OFFLINE, Topics
-from host_tools.config import secrets_file
-from host_tools.config.cluster import ClusterFileError
+from host_tools.config import bridge_settings, secrets_file
 from host_tools.config.secrets_file import Login, SecretsError
 
 # Each connection takes the lock anew, which writes to the boards' flash.
@@ -26,11 +25,8 @@ async def run(cluster_file: Path, report: Callable[[str], None]) -> NoReturn:
     Raises FileError, and BrokerRefused unless the broker has accepted these settings before.
     """
     client = LeaderClient(cluster_file)
-    mqtt = client.cluster.mqtt
-    if mqtt is None:
-        raise ClusterFileError(
-            f'{cluster_file} names no broker: add a section [mqtt] with host = "NAME OR ADDRESS"'
-        )
+    settings = bridge_settings.load(cluster_file)
+    mqtt = settings.mqtt
     login = _login(cluster_file)
     broker = f"broker at {mqtt.host}, port {mqtt.port}"
     ended: set[str] = set()
@@ -44,7 +40,7 @@ async def run(cluster_file: Path, report: Callable[[str], None]) -> NoReturn:
                     problem = ""
                     report(f"Connected to the {broker}")
                     try:
-                        await Session(client, mqtt, connection, name, ended, report).run()
+                        await Session(client, settings, connection, name, ended, report).run()
                     finally:
                         ended.add(name)
             except BrokerError as e:

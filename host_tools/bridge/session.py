@@ -18,7 +18,7 @@ from host_tools.bridge.election import Election, LeaderClient
 from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
-from host_tools.config.bridge_settings import LOCK_KEY, SENSOR, Entity, Mqtt
+from host_tools.config.bridge_settings import LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
 
 # Between two reads of the lock. Random, so that two bridges without it don't keep colliding.
@@ -27,6 +27,8 @@ POLL_S = 1.5, 2.5
 PRESENCE_S = 15.0
 GRACE_S = 3.0  # for the lock's holder to appear at the broker
 YIELD_S = 5.0  # for other bridges to stop publishing
+CLASH_S = 4.0  # in which a bridge that is alive repeats ONLINE
+CLASH_POLL_S = 0.1
 STAGGER_S = 0.5  # between statuses: each keeps its board busy
 MIN_STATUS_S = 5.0  # between two rounds of statuses, however often the leader changes
 
@@ -37,13 +39,13 @@ class Session:
     def __init__(
         self,
         client: LeaderClient,
-        mqtt: Mqtt,
+        settings: Settings,
         connection: Connection,
         name: str,
         ended: set[str],
         report: Callable[[str], None],
     ) -> None:
-        cluster = client.cluster
+        cluster, mqtt, entities = client.cluster, settings.mqtt, settings.entities
         self._client = client
         self._now = asyncio.get_running_loop().time
         self._status_s = mqtt.status_s
@@ -54,11 +56,11 @@ class Session:
         self._presence = topics.bridges + name
         self._retained = Retained(topics, connection.publish)
         self._election = Election(client, name, mqtt.lock_s)
-        self._keys = Keys(client, cluster.entities, self._show_entity, report)
-        self._commands = {topics.command(e): e for e in cluster.entities if e.type != SENSOR}
-        self._configs = discovery.configs(cluster, topics, self._presence)
+        self._keys = Keys(client, entities, self._show_entity, report)
+        self._commands = {topics.command(e): e for e in entities if e.type not in READ_ONLY}
+        self._configs = discovery.configs(cluster, entities, topics, self._presence)
         # Topic -> payload; None while this bridge doesn't know it.
-        self._states: dict[str, bytes | None] = dict.fromkeys(map(topics.state, cluster.entities))
+        self._states: dict[str, bytes | None] = dict.fromkeys(map(topics.state, entities))
         for member in cluster.nodes.values():
             for sensor in discovery.node_states(member, None):
                 self._states[topics.node(member.id, sensor)] = None
@@ -83,7 +85,7 @@ class Session:
             async with self._tasks:
                 for work in self._listen, self._poll, self._poll_statuses:
                     self._tasks.create_task(work())
-                self._tasks.create_task(self._keys.write(self._election))
+                self._tasks.create_task(self._keys.write(self._election, self._is_alone))
         except ExceptionGroup as e:
             raise e.exceptions[0] from None
         finally:
@@ -115,6 +117,18 @@ class Session:
         elif message.payload == OFFLINE:
             self._ended.add(message.topic.removeprefix(self._topics.bridges))
             self._poll_due.set()
+
+    async def _is_alone(self) -> bool:
+        """False if another bridge goes on publishing here: it serves another cluster of this id.
+
+        One of this cluster stops when it sees the lock's holder, so that is waited for.
+        """
+        began = self._now()
+        while self._rivals and (last := max(self._rivals.values())) > self._now() - CLASH_S:
+            if last > began:
+                return False
+            await asyncio.sleep(CLASH_POLL_S)
+        return True
 
     # From the cluster
 
@@ -220,7 +234,7 @@ class Session:
             at > self._tenure_since + YIELD_S for at in self._rivals.values()
         ):
             situation = "Another cluster's bridge uses the same topics"
-            problem = "give one of them another id in [mqtt]"
+            problem = "commands are ignored; give one of them another id in [mqtt]"
         elif self._tenure:
             situation, problem = f"Active; node {self._leader} leads", ""
         elif problem:

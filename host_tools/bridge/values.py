@@ -6,7 +6,7 @@ import json
 import sys
 from decimal import Decimal
 
-from host_tools.config.bridge_settings import NUMBER, SELECT, SWITCH, TEXT, Entity
+from host_tools.config.bridge_settings import BINARY_SENSOR, NUMBER, SELECT, SWITCH, TEXT, Entity
 from host_tools.raftlib import kv
 from raft.shared import decoded  # raftlib has put it on the path
 
@@ -15,7 +15,6 @@ UNKNOWN = b"None"
 # A text entity would show UNKNOWN as text. This is Home Assistant's own state for it.
 UNKNOWN_TEXT = b"unknown"
 TEXT_CLASSES = "", "date", "enum", "timestamp", "uptime"  # other device classes need a number
-STEP_TOLERANCE = Decimal("1e-6")  # in steps: a slider sends 0.30000000000000004
 
 
 def unknown(entity: Entity) -> bytes:
@@ -27,11 +26,12 @@ def to_state(entity: Entity, stored: bytes | None) -> bytes:
     value = None if stored is None else decoded(stored)
     if stored is None or value is None:
         return unknown(entity)
-    if entity.type == SWITCH:
+    if entity.type in (SWITCH, BINARY_SENSOR):
         if value not in (True, False):
             raise ValueError("it must be true or false")
         return ON if value else OFF
-    if entity.type == NUMBER or entity.unit or entity.device_class not in TEXT_CLASSES:
+    is_numeric = entity.unit or entity.state_class or entity.device_class not in TEXT_CLASSES
+    if entity.type == NUMBER or is_numeric:
         if type(value) not in (int, float) or not abs(value) <= sys.float_info.max:
             raise ValueError("it must be a number")
         if entity.type == NUMBER:
@@ -73,21 +73,23 @@ def _check_text(entity: Entity, text: str) -> None:
         raise ValueError(f"it must have at most {entity.max} characters")
 
 
-def _check_range(entity: Entity, number: float) -> None:
-    if not entity.min <= number <= entity.max:
+def _check_range(entity: Entity, number: float, margin: float = 0) -> None:
+    if not entity.min - margin <= number <= entity.max + margin:
         raise ValueError(f"it must be from {entity.min} to {entity.max}")
 
 
 def _number(entity: Entity, text: str) -> float:
-    """An int if it is whole, since apps pass such settings to `range` and `sleep_ms`."""
+    """The nearest step: Home Assistant converts 72 °F to 22.22 °C, and leaves rounding to us.
+
+    An int if it is whole, since apps pass such settings to `range` and `sleep_ms`.
+    """
     try:
         given = float(text)
     except ValueError:
         raise ValueError("it must be a number") from None
-    _check_range(entity, given)
+    _check_range(entity, given, entity.step / 2)
     low, step = Decimal(str(entity.min)), Decimal(str(entity.step))
-    steps = (Decimal(str(given)) - low) / step
-    if abs(steps - round(steps)) > STEP_TOLERANCE:
-        raise ValueError(f"it must be {entity.min} plus a multiple of {entity.step}")
-    number = float(low + round(steps) * step)
+    most = (Decimal(str(entity.max)) - low) // step
+    steps = min(max(0, round((Decimal(str(given)) - low) / step)), int(most))
+    number = float(low + steps * step)
     return int(number) if number.is_integer() else number

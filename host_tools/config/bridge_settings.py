@@ -1,4 +1,5 @@
-"""The sections `[mqtt]` and `[[entity]]` of cluster.toml. Only `raftctl bridge` uses them."""
+"""The sections `[mqtt]` and `[[entity]]` of cluster.toml. Only `raftctl bridge` reads them,
+so a mistake there stops no node and no other command."""
 
 import ipaddress
 import math
@@ -6,17 +7,23 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from host_tools.config import cluster, tomlfile
+from host_tools.config.cluster import ClusterFileError
 from host_tools.config.tomlfile import Table
 from host_tools.raftlib import kv
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
+BINARY_SENSOR = "binary_sensor"
+READ_ONLY = SENSOR, BINARY_SENSOR
+STATE_CLASSES = "measurement", "measurement_angle", "total", "total_increasing"
 # Type -> its keys, beside `key`, `type` and `name`
 TYPES = {
     SWITCH: (),
     NUMBER: ("min", "max", "step", "unit", "device_class"),
     SELECT: ("options",),
     TEXT: ("max",),
-    SENSOR: ("unit", "device_class"),
+    SENSOR: ("unit", "device_class", "state_class"),
+    BINARY_SENSOR: ("device_class",),
 }
 LOCK_KEY = "raftctl/bridge"
 PORT, TLS_PORT = 1883, 8883
@@ -54,11 +61,27 @@ class Entity:
     max: float = MAX_TEXT
     step: float = 1
     options: tuple[str, ...] = ()
+    state_class: str = ""
 
 
-def mqtt(root: Table, cluster_name: str) -> Mqtt | None:
+@dataclass(frozen=True)
+class Settings:
+    mqtt: Mqtt
+    entities: tuple[Entity, ...]
+
+
+def load(cluster_file: Path) -> Settings:
+    """Raises ClusterFileError."""
+    root = tomlfile.parse(cluster_file, cluster.read_text(cluster_file), ClusterFileError)
+    entities = _entities(root)
     if "mqtt" not in root.values:
-        return None
+        raise ClusterFileError(
+            f'{cluster_file} names no broker: add a section [mqtt] with host = "NAME OR ADDRESS"'
+        )
+    return Settings(_mqtt(root, root.table("cluster").text("name")), entities)
+
+
+def _mqtt(root: Table, cluster_name: str) -> Mqtt:
     table = root.table("mqtt")
     for key in ("username", "password"):
         if key in table.values:
@@ -85,7 +108,7 @@ def mqtt(root: Table, cluster_name: str) -> Mqtt | None:
     )
 
 
-def entities(root: Table) -> tuple[Entity, ...]:
+def _entities(root: Table) -> tuple[Entity, ...]:
     if isinstance(root.values.get("entity"), dict):
         root.fail("entity", "needs two pairs of brackets: write [[entity]]")
     found: dict[tuple[str, str], Entity] = {}
@@ -122,7 +145,10 @@ def _entity(table: Table) -> Entity:
         return Entity(*common, *_range(table))
     if type_ == SELECT:
         return Entity(*common, options=_options(table))
-    return Entity(*common, max=table.number("max", 1, MAX_TEXT, MAX_TEXT))
+    if (state_class := _optional(table, "state_class")) not in ("", *STATE_CLASSES):
+        classes = ", ".join(STATE_CLASSES)
+        table.fail("state_class", f"is {state_class!r}, and must be one of {classes}")
+    return Entity(*common, max=table.number("max", 1, MAX_TEXT, MAX_TEXT), state_class=state_class)
 
 
 def _optional(table: Table, key: str) -> str:

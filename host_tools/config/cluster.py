@@ -15,7 +15,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
-from host_tools.config import board_settings, bridge_settings, tomlfile
+from host_tools.config import board_settings, tomlfile
 from host_tools.config.model import (
     AUTO,
     BROADCAST,
@@ -189,8 +189,6 @@ def _cluster(path: Path, root: Table) -> Cluster:
         clients,
         settings=board_settings.read(cluster),
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
-        mqtt=bridge_settings.mqtt(root, cluster.text("name")),
-        entities=bridge_settings.entities(root),
     )
 
 

@@ -11,7 +11,6 @@ from typing import Any
 import tomlkit
 
 from host_tools.config.board_settings import BoardSettings
-from host_tools.config.bridge_settings import Entity, Mqtt
 from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import udp
 
@@ -152,7 +151,6 @@ class Cluster:
     ESP-NOW; with BOTH, only until a board has had a leader on another one. clients: its client
     boards. of_client: see `around`. settings: of all boards, over those of their kinds.
     room_kb: for keys and values on nodes without PSRAM; 0 leaves it to their memory budgets.
-    mqtt, entities: for `raftctl bridge`; no node gets them.
     """
 
     path: Path
@@ -175,8 +173,6 @@ class Cluster:
     of_client: int = 0
     settings: BoardSettings = field(default_factory=BoardSettings)
     room_kb: int = 0
-    mqtt: Mqtt | None = None
-    entities: tuple[Entity, ...] = ()
 
     @property
     def everyone(self) -> dict[int, Member]:

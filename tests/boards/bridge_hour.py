@@ -22,6 +22,7 @@ from host_tools.bridge.connection import Message
 from host_tools.bridge.election import LeaderClient
 from host_tools.bridge.session import Session
 from host_tools.client import Client
+from host_tools.config import bridge_settings
 from host_tools.ops import cable
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
@@ -100,7 +101,8 @@ class Hour(Greenhouse):
 
     async def bridge(self, seconds):
         async with LeaderClient(self.described.path) as client:
-            settings = client.cluster.mqtt, self.broker, "0123abcd", set(), self.reports.append
+            own = bridge_settings.load(self.described.path)
+            settings = own, self.broker, "0123abcd", set(), self.reports.append
             with suppress(TimeoutError):
                 await asyncio.wait_for(Session(client, *settings).run(), seconds)
 

@@ -83,6 +83,10 @@ class HomeAssistant:
         error = self._request("act", action, {"entity_id": entity_id, **data})
         assert not error, error
 
+    def use_units(self, system: str) -> None:
+        """As in the general settings: "metric" or "us_customary"."""
+        self._request("units", system)
+
     def until(self, condition: Callable[[dict[str, str | None]], object]) -> None:
         """Wait until the condition is true of `states`."""
         end = time.monotonic() + PATIENCE_S

@@ -68,12 +68,16 @@ async def act(hass, action, data):
     return None
 
 
+async def units(hass, system):
+    await hass.config.async_update(unit_system=system)
+
+
 async def main(folder, host, port):
     logging.basicConfig(level=logging.WARNING, format="%(levelname)s %(name)s: %(message)s")
     hass = await start(folder, host, int(port))
     while line := await asyncio.to_thread(sys.stdin.readline):
         name, *arguments = json.loads(line)
-        reply = await {"entities": entities, "act": act}[name](hass, *arguments)
+        reply = await {"entities": entities, "act": act, "units": units}[name](hass, *arguments)
         print(json.dumps(reply, default=str), flush=True)
     await hass.async_stop()
 

@@ -58,6 +58,13 @@ type = "sensor"
 name = "Level"
 unit = "L"
 device_class = "volume"  # which Home Assistant refuses as a measurement
+state_class = "total"
+
+[[entity]]
+key = "settings/pump"
+type = "binary_sensor"
+name = "Running"
+device_class = "running"
 """
 REMOVABLE = """
 [[entity]]
@@ -116,6 +123,8 @@ def test_the_cluster_its_boards_and_its_keys_appear(home):
     assert target.items() <= entities[TARGET].attributes.items()
     assert entities[MODE].attributes["options"] == ["eco", "comfort"]
     assert entities[LEVEL].attributes["unit_of_measurement"] == "L"
+    assert entities[LEVEL].attributes["state_class"] == "total"
+    assert entities["binary_sensor.greenhouse_running"].state == "off"
     assert not any(entity.attributes.get("assumed_state") for entity in entities.values())
     for node in NODES:
         names = "signal", "free_heap", "uptime", "app_failures"
@@ -144,6 +153,17 @@ def test_a_change_there_reaches_the_app_of_each_board(home, action, entity, data
     for board in home.desk.boards:
         board.until_printed(f"app: {printed}")
     home.assistant.until_shown({entity: state})
+
+
+def test_a_temperature_is_set_in_fahrenheit(home):
+    home.assistant.use_units("us_customary")
+    try:
+        for fahrenheit, celsius in (72, b"22"), (41, b"5"), (86, b"30"):
+            home.assistant.act("number.set_value", TARGET, value=fahrenheit)
+            home.assistant.until(lambda _, c=celsius: home.client.get("settings/target") == c)
+        home.assistant.until(lambda states: float(states[TARGET]) == 86)
+    finally:
+        home.assistant.use_units("metric")
 
 
 def test_missing_keys_and_unfit_values_are_unknown(home):

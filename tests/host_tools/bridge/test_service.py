@@ -1,16 +1,19 @@
 """`raftctl bridge` between real nodes and a real Mosquitto."""
 
+import asyncio
 import json
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 
 import pytest
 from click.testing import CliRunner
 
+from host_tools.bridge import connection
 from host_tools.cli import main
-from host_tools.config.bridge_settings import LOCK_KEY
+from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
 from tests.apps.broker import HOST, free_port
 from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
 
@@ -221,14 +224,48 @@ def test_a_bridge_that_hung_and_its_late_will_do_not_disturb_the_successor(rig):
     rig.until(lambda: presence["topic"] not in dashboard.latest)
 
 
-def test_a_second_cluster_of_the_same_name_is_reported(rig):
+def test_beside_a_second_cluster_of_the_same_name_no_command_is_obeyed(rig):
     active(rig)
 
-    def is_reported():
+    def has_said(text):
         rig.dashboard.publish("raft/demo/bridge/0123abcd", "online", retain=True)
-        return any("another id in [mqtt]" in line for line in rig.lines)
+        return any(text in line for line in rig.lines)
 
-    rig.until(is_reported)
+    has_said("")
+    rig.dashboard.command("Pump", "ON")
+    rig.until(lambda: has_said("is ignored") and has_said("another id in [mqtt]"))
+    assert rig.client.get("settings/pump") is None
+
+    rig.dashboard.publish("raft/demo/bridge/0123abcd", "offline", retain=True)
+    turn(rig, "ON")
+
+
+def test_a_brokers_packet_limit_is_named(tmp_path):
+    need_mosquitto()
+    with rigged(tmp_path, 1, "max_packet_size 1000\n") as rig:
+        rig.start_nodes()
+
+        assert rig.start_bridge().wait() == 2
+        assert "packets of up to 1,000 bytes" in rig.lines[-1]
+
+
+def test_an_own_authority_needs_no_key_usage_under_a_strict_python(tmp_path, monkeypatch):
+    plain, made = ssl.create_default_context, []
+
+    def strict(cafile):
+        made.append(plain())
+        made[0].verify_flags |= ssl.VERIFY_X509_STRICT
+        return made[0]
+
+    async def try_to_connect():
+        mqtt = Mqtt(HOST, free_port(), True, tmp_path / "ca.crt", "demo", "homeassistant", 60, 60)
+        async with connection.connect(mqtt, None, "name", ("will", b"")):
+            pass
+
+    monkeypatch.setattr(ssl, "create_default_context", strict)
+    with pytest.raises(connection.BrokerError, match="check host"):
+        asyncio.run(try_to_connect())
+    assert not made[0].verify_flags & ssl.VERIFY_X509_STRICT and made[0].check_hostname
 
 
 def test_an_expired_lock_is_taken_and_a_foreign_value_is_reported(rig):

@@ -8,6 +8,7 @@ from host_tools.config.bridge_settings import Entity
 SWITCH = Entity("k", "switch", "")
 WHOLE = Entity("k", "number", "", min=-10, max=1000, step=5)
 TENTHS = Entity("k", "number", "", min=0, max=1, step=0.1)
+CELSIUS = Entity("k", "number", "", min=5, max=30.3, step=0.5)
 SELECT = Entity("k", "select", "", options=("eco", "1"))
 TEXT = Entity("k", "text", "")
 SENSOR = Entity("k", "sensor", "")
@@ -19,6 +20,7 @@ MEASURED = Entity("k", "sensor", "", unit="%")
     [
         (SWITCH, b"true", b"ON"),
         (SWITCH, b"0", b"OFF"),
+        (Entity("k", "binary_sensor", ""), b"true", b"ON"),
         (SWITCH, b"null", b"None"),
         (WHOLE, b" 7\n", b"7"),
         (SELECT, b'"eco"', b"eco"),
@@ -45,6 +47,7 @@ def test_a_value_is_shown_as_an_app_reads_it(entity, stored, state):
         (SELECT, b"boost"),
         (TEXT, b"\xff"),
         (SENSOR, b"x" * 256),
+        (Entity("k", "sensor", "", state_class="total"), b"many"),
         (MEASURED, b"1e999"),
         (MEASURED, b"9" * 1000),
         (MEASURED, b"-Infinity"),
@@ -62,6 +65,10 @@ def test_a_value_that_does_not_fit_is_not_shown(entity, stored):
         (SWITCH, b"OFF", b"false"),
         (WHOLE, b"100.0", b"100"),
         (WHOLE, b"-10", b"-10"),
+        (WHOLE, b"7", b"5"),
+        (CELSIUS, b"22.22222222222222", b"22"),
+        (CELSIUS, b"4.999999999999998", b"5"),
+        (CELSIUS, b"30.45", b"30"),
         (TENTHS, b"0.30000000000000004", b"0.3"),
         (SELECT, b"1", b'"1"'),
         (TEXT, '"🌡\n'.encode(), '"\\"🌡\\n"'.encode()),
@@ -75,7 +82,6 @@ def test_a_command_is_stored_as_an_app_writes_it(entity, command, stored):
     ("entity", "command"),
     [
         (SWITCH, b""),
-        (WHOLE, b"7"),
         (WHOLE, b"-15"),
         (WHOLE, b"inf"),
         (WHOLE, b""),

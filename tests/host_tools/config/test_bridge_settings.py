@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
-from host_tools.config import cluster, edit, secrets_file
+from host_tools.config import bridge_settings, cluster, edit, secrets_file
 from host_tools.config.bridge_settings import Entity, Mqtt
 from host_tools.config.cluster import ClusterFileError, Member
 from host_tools.config.secrets_file import Login, SecretsError
@@ -34,9 +34,10 @@ def append(file, text):
 
 
 def test_defaults(file):
-    assert (cluster.load(file).mqtt, cluster.load(file).entities) == (None, ())
+    with pytest.raises(ClusterFileError, match="names no broker"):
+        bridge_settings.load(file)
 
-    found = cluster.load(append(file, MQTT + 'ca_file = "ca.pem"\n' + SWITCH))
+    found = bridge_settings.load(append(file, MQTT + 'ca_file = "ca.pem"\n' + SWITCH))
 
     ca_file = file.with_name("ca.pem")
     assert found.mqtt == Mqtt("broker", 8883, True, ca_file, "home", "homeassistant", 60, 60)
@@ -47,7 +48,7 @@ def test_the_example_of_the_manual_is_valid(file):
     page = (PACKAGE / "HOME_ASSISTANT.md").read_text("utf-8")
     example = re.search(r"^    \[mqtt\]\n(    .*\n|\n)+", page, re.M)[0]
 
-    assert cluster.load(append(file, textwrap.dedent(example))).entities
+    assert bridge_settings.load(append(file, textwrap.dedent(example))).entities
 
 
 @pytest.mark.parametrize(
@@ -78,12 +79,14 @@ def test_the_example_of_the_manual_is_valid(file):
         (SELECT + "options = [1]", "give strings"),
         (SELECT + 'options = ["a", "a"]', "twice"),
         (SELECT + 'options = ["None"]', "can't show"),
+        (ENTITY + 'type = "sensor"\nstate_class = "sum"', "one of measurement"),
         (ENTITY + 'type = "text"\nmax = 256', "from 1 to 255"),
     ],
 )
 def test_a_mistake_gets_its_line_and_a_remedy(file, text, advice):
     with pytest.raises(ClusterFileError, match=rf"line \d+: .*{advice}") as raised:
-        cluster.load(append(file, text))
+        bridge_settings.load(append(file, text))
+    assert cluster.load(file).nodes, "nodes and other commands don't mind"
     assert "hunter22" not in str(raised.value)
 
 
@@ -103,14 +106,13 @@ def test_boards_get_none_of_it(file):
 
 
 def test_changes_of_members_keep_the_entities(file):
-    before = cluster.load(append(file, MQTT + SWITCH))
+    before = bridge_settings.load(append(file, MQTT + SWITCH))
 
     edit.add_node(file, Member(4, "127.0.0.1", 7104, 7204))
     edit.remove_node(file, 3)
 
-    after = cluster.load(file)
-    assert (after.mqtt, after.entities) == (before.mqtt, before.entities)
-    assert list(after.nodes) == [1, 2, 4]
+    assert bridge_settings.load(file) == before
+    assert list(cluster.load(file).nodes) == [1, 2, 4]
 
 
 def test_the_login_outlives_a_new_key_and_is_in_no_credential(file):
