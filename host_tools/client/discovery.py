@@ -6,9 +6,10 @@ more.
 
 # mypy: allow-untyped-calls
 
+import errno
 import socket
+import sys
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from ipaddress import IPv4Interface
 
 import ifaddr
@@ -20,6 +21,7 @@ from host_tools.virtual.loopback import ADDRESSES
 
 Reply = tuple[int, int, int, int, bytes]  # see Caller.read
 
+IS_MAC = sys.platform == "darwin"
 FIRST_PAUSE_S = 0.25  # between two questions; more than a round trip
 LAST_PAUSE_S = 2.0
 JITTER_PERCENT = 25
@@ -27,6 +29,10 @@ CAUSES = (
     'where `host` is "auto", a firewall such as ufw may drop the replies to broadcasts, and '
     "WSL2's NAT the broadcasts: `raftctl up` notes the addresses of boards on USB, or give them "
     "as `host`"
+)
+DENIED = (
+    "macOS doesn't let this program use the local network: allow the terminal in System Settings, "
+    "Privacy & Security, Local Network"
 )
 
 
@@ -47,7 +53,7 @@ class Finder:
     """Asks by the socket, whose owner hands over what comes.
 
     caller: its requests, as its owner has them. broadcast: addresses that reach nodes on other
-    machines. ports: of clients, by node.
+    machines. ports: of clients, by node. is_denied: the system has refused the local network.
     """
 
     def __init__(
@@ -60,6 +66,7 @@ class Finder:
         asking.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         self.ports: dict[int, int] = {}
         self.caller = caller
+        self.is_denied = False
         self._missed: set[int] = set()  # the nodes that didn't reply to the request before
         self._socket = asking
         self._hints = hints
@@ -115,8 +122,14 @@ class Finder:
         for address in addresses:
             if address not in self._asked:
                 self._asked.add(address)
-                with suppress(OSError):  # there is no such network now
+                try:
                     self._socket.sendto(self._frame, address)
+                except OSError as e:  # there is no such network now
+                    self.note(e)
+
+    def note(self, error: OSError) -> None:
+        """Of a send. That is all that shows a denied Local Network permission, from macOS 15 on."""
+        self.is_denied |= IS_MAC and error.errno == errno.EHOSTUNREACH
 
     def hear(self, reply: Reply, now: float) -> int:
         """The node that answers the latest question with this, 0: none does."""

@@ -12,10 +12,11 @@ import os
 import socket
 from collections import defaultdict
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from typing import Any
 
 from host_tools.client.backoff import UNMEASURED_S, RoundTrips, Search
-from host_tools.client.discovery import CAUSES, Finder
+from host_tools.client.discovery import CAUSES, DENIED, Finder
 from host_tools.client.hints import Hints
 from host_tools.client.membership import Known, Membership
 from host_tools.client.pending import (
@@ -65,7 +66,8 @@ class Exchange:
         now: Callable[[], float],
         randint: Callable[[int, int], int] = draw,
     ) -> None:
-        self.cluster = cluster
+        # The file is read again later, when the working directory may be another.
+        self.cluster = replace(cluster, path=cluster.path.absolute())
         self.timeout = timeout
         self.now = now
         self._randint = randint
@@ -407,8 +409,8 @@ class Exchange:
         n = self._caller.request(node, question.kind, question.number, question.payload)
         try:
             self.socket.sendto(self._caller.frame(n), self._addresses[node])
-        except OSError:
-            return  # a lost datagram, like any other
+        except OSError as e:  # a lost datagram, like any other
+            self._finder.note(e)
 
     def _take_new_keys(self) -> None:
         """A long-lived client must keep working when the key is rotated (ops/key_rotation.py)."""
@@ -441,6 +443,8 @@ class Exchange:
         advice = "check that nodes run where cluster.toml says, with the key of secrets.toml"
         if not self.is_owner:
             advice = "check that nodes run, and have the key that the credential was made from"
+        if self._is_open and self._finder.is_denied:
+            return DENIED
         return advice if self.knows_where(self._ports) else f"{advice}; {CAUSES}"
 
     def failure(self, request: Request, outcome: str = OPEN_OUTCOME) -> ClusterError:

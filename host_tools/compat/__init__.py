@@ -28,4 +28,5 @@ file_name = _system.file_name
 lock_folder = _system.lock_folder
 on_stop_signals = _system.on_stop_signals
 replace = _system.replace
+sync = _system.sync
 udp_socket = _system.udp_socket

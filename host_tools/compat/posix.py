@@ -60,7 +60,7 @@ class Guarded:
 
     It and its descendants get SIGTERM at `term_at` and SIGKILL at `kill_at`, both by `clock`,
     whatever this process does meanwhile. They are ended early if this process dies or is told to
-    stop; Ctrl-C is left to the command. Descendants don't outlive the command.
+    stop; Ctrl-C is left to the command. Descendants are waited for, unless a signal has ended it.
 
     A context manager, for the main thread. is_overdue: the deadline has ended it.
     """
@@ -118,6 +118,8 @@ class Guarded:
         # A terminal sends these two to the command as well, which may have a use for them.
         if number not in (signal.SIGINT, signal.SIGQUIT) or not _is_in_foreground():
             self._stop()
+        else:
+            self.set_deadline(posix_guard.INTERRUPTED, 0.0)
 
     def _stop(self) -> None:
         with suppress(OSError):
@@ -179,6 +181,14 @@ def file_name(name: str) -> str:
 def replace(new: Path, old: Path) -> None:
     """Rename `new` to `old` in one step, whether or not that exists."""
     new.replace(old)
+
+
+def sync(file: int) -> None:
+    """Make what was written outlive a power cut. On macOS, fsync leaves it in the drive's cache."""
+    os.fsync(file)
+    if sys.platform == "darwin":
+        with suppress(OSError):  # a network share has no such call
+            fcntl.fcntl(file, fcntl.F_FULLFSYNC)
 
 
 def udp_socket() -> socket.socket:

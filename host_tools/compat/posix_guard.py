@@ -26,6 +26,9 @@ DEADLINES = struct.Struct("dd")  # by `clock`: for SIGTERM, and for SIGKILL
 REPORT = struct.Struct("i?i")  # status as in `subprocess`; it was overdue; errno of a failed start
 GRACE_S = 10.0  # the longest time from SIGTERM to SIGKILL
 POLL_S = 0.02
+INTERRUPTED = -1.0  # in place of deadlines: Ctrl-C was pressed, so leftovers aren't waited for
+NOTICE_S = 2.0  # until the user is told of leftovers
+NOTICE = b"the command has ended; the lock is held until its background processes have, too\n"
 SET_CHILD_SUBREAPER = 36  # linux/prctl.h
 
 
@@ -79,6 +82,17 @@ def reap() -> dict[int, int]:
     return ended
 
 
+def _has_children() -> bool:
+    """With `adopt_orphans`, whether there is any descendant."""
+    if sys.platform != "linux":
+        return False
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
 def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> bytes:
     stops: list[object] = []
     for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM):
@@ -95,14 +109,26 @@ def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> by
         return REPORT.pack(0, False, e.errno)
     os.setsid()  # what stops or kills the parent's group must not reach the guard
 
-    status, is_overdue = None, False
-    while status is None and not stops and not is_overdue:
+    status, is_overdue, is_interrupted, notice_at = None, False, False, clock() + NOTICE_S
+    while not stops and not is_overdue:
         if select.select([parent], [], [], POLL_S)[0]:
-            if data := os.read(parent, DEADLINES.size):
+            if not (data := os.read(parent, DEADLINES.size)):
+                break
+            if DEADLINES.unpack(data)[0] == INTERRUPTED:
+                is_interrupted = True
+            else:
                 term_at, kill_at = DEADLINES.unpack(data)
-                continue
+            continue
+        status = reap().get(child, status)
+        # As under flock, what it has left running keeps the lock: it may still write its output.
+        if status is None:
+            notice_at = clock() + NOTICE_S
+        elif status < 0 or is_interrupted or not _has_children():
             break
-        status = reap().get(child)
+        elif clock() >= notice_at:
+            notice_at = float("inf")
+            with suppress(OSError):
+                os.write(2, NOTICE)
         is_overdue = clock() >= term_at
 
     kill_at = min(kill_at, clock() + GRACE_S)

@@ -1,10 +1,10 @@
-"""The JSON files of `raftctl export` and `import`. BACKUP.md describes both forms."""
+"""The JSON files of `raftctl export` and `import`. BACKUP.md describes their forms."""
 
 import base64
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NoReturn
 
 from host_tools.config import tomlfile
@@ -44,6 +44,7 @@ class Contents:
 
     retyped: keys of a plain object whose string an app's dict reads as JSON, such as "12".
     locks: the keys that are locks; None if the file can't say, as format 1 and a plain object.
+    left_out: keys of etcd or Consul that end with their lease or session, which the file lacks.
     """
 
     entries: dict[bytes, Entry]
@@ -51,6 +52,7 @@ class Contents:
     is_export: bool = True
     retyped: list[bytes] = field(default_factory=list)
     locks: frozenset[bytes] | None = None
+    left_out: list[bytes] = field(default_factory=list)
 
 
 def dumps(contents: Contents) -> bytes:
@@ -123,7 +125,15 @@ class _Parser:
         self._entries: dict[bytes, Entry] = {}
 
     def contents(self) -> Contents:
-        if MARK not in self._document():
+        document = self._document()
+        if isinstance(document, list):
+            return self._foreign(_Member("", document, self._skip(0), 0))
+        if _is_etcds(document):
+            top = {member.name: member for member in self._members(0)}
+            if document.get("more"):
+                self._fail(top["more"], "etcd has left keys out: export again, without --limit")
+            return self._foreign(top["kvs"]) if "kvs" in top else Contents({}, is_export=False)
+        if MARK not in document:
             retyped = []
             for member in self._members(0):
                 self._add(member, self._bytes(member, member.name), self._plain(member))
@@ -149,13 +159,37 @@ class _Parser:
         locks = frozenset(self._locks(top["locks"]) if "locks" in top else ())
         return Contents(self._entries, prefix, locks=locks if has_locks else None)
 
+    def _foreign(self, records: _Member) -> Contents:
+        """The list of etcd, whose keys are in base64 too, or of Consul, which is the whole file."""
+        left_out = []
+        for item in self._items(records):
+            if not isinstance(item.value, dict):
+                self._fail(item, "expected an object with a key and a value")
+            fields = {name.lower(): value for name, value in item.value.items()}
+            if not isinstance(name := fields.get("key"), str):
+                self._fail(item, 'a "key" is missing')
+            key = self._from_base64(item, name) if records.name else self._bytes(item, name)
+            item = replace(item, name=key.decode("utf-8", "backslashreplace"))
+            if fields.get("lease") or fields.get("session"):
+                left_out.append(key)
+            else:
+                self._add(item, key, Entry(self._from_base64(item, fields.get("value") or "")))
+        return Contents(self._entries, is_export=False, left_out=left_out)
+
+    def _items(self, member: _Member) -> Iterator[_Member]:
+        if not isinstance(member.value, list):
+            self._fail(member, "must be a list")
+        at = self._skip(member.start + 1)
+        while self._text[at] != "]":
+            value, end = self._decoder.raw_decode(self._text, at)
+            yield _Member(member.name, value, at, end)
+            at = self._skip(end)
+
     def _locks(self, member: _Member) -> Iterator[bytes]:
         if not isinstance(member.value, list):
             self._fail(member, 'must be a list of keys, such as ["pump"]')
-        at = self._skip(member.start + 1)
-        while self._text[at] != "]":
-            name, end = self._decoder.raw_decode(self._text, at)
-            item = _Member(member.name, name, at, end)
+        for item in self._items(member):
+            name = item.value
             if isinstance(name, str):
                 key = self._bytes(item, name)
             elif isinstance(name, dict) and list(name) == ["base64"]:
@@ -166,9 +200,8 @@ class _Parser:
                 shown = _quoted(key.decode("utf-8", "backslashreplace"))
                 self._fail(item, f"the file has no key {shown}: remove it here too")
             yield key
-            at = self._skip(end)
 
-    def _document(self) -> dict[str, Any]:
+    def _document(self) -> dict[str, Any] | list[Any]:
         text = self._text
         if not text.strip():
             raise ExportFileError(f"{self._name} is empty")
@@ -186,7 +219,11 @@ class _Parser:
             raise ExportFileError(
                 f"{self._name} is nested too deeply, or has a number with thousands of digits"
             ) from None
-        if not isinstance(document, dict):
+        if (
+            not isinstance(document, dict | list)
+            or isinstance(document, list)
+            and not _is_consuls(document)
+        ):
             self._fail_at(self._skip(0), 'expected an object of keys, such as {"lamp": "on"}')
         return document
 
@@ -273,6 +310,18 @@ class _Parser:
 
     def _fail_at(self, at: int, problem: str) -> NoReturn:
         raise ExportFileError(f"{self._name}: line {self._line(at)}: {problem}") from None
+
+
+def _is_etcds(document: dict[str, Any]) -> bool:
+    header = document.get("header")
+    has_header = isinstance(header, dict) and {"cluster_id", "revision"} <= header.keys()
+    return has_header and document.keys() <= {"header", "kvs", "count", "more"}
+
+
+def _is_consuls(document: list[Any]) -> bool:
+    """`consul kv export` writes "flags", and Consul's HTTP API "Flags"."""
+    first = document[0] if document else None
+    return isinstance(first, dict) and {"key", "flags"} <= set(map(str.lower, first))
 
 
 def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

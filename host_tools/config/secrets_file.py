@@ -146,7 +146,7 @@ def write(file: Path, content: bytes) -> None:
     with open(compat.create_private(new), "wb") as f:
         f.write(content)
         f.flush()
-        os.fsync(f.fileno())
+        compat.sync(f.fileno())
     compat.replace(new, file)
 
 

@@ -40,6 +40,7 @@ NOT_DATA = (
 )  # fmt: skip
 ERASED_KB = b"\xff" * 1024
 ALL = "0.0.0.0"  # addresses of this machine
+DEBIAN_OWN = "127.0.1.1"  # where /etc/hosts has all names of the machine itself
 LOOK_UP_S = 2.0  # for the name of the own machine
 
 
@@ -217,10 +218,12 @@ def _listens_at(member: Member) -> str:
         return LOOPBACK
     names = Names()
     # What a machine takes itself for is often on loopback, and where it is others know better.
-    if member.host.split(".")[0] != socket.gethostname().split(".")[0]:
+    if member.host.split(".")[0].lower() != socket.gethostname().split(".")[0].lower():
         names.look_up([member.host])
         names.wait(LOOK_UP_S)
     address = names.found.get(member.host, ALL)
+    if address == DEBIAN_OWN and address != member.host:
+        return ALL
     try:
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
             probe.bind((address, 0))

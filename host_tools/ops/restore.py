@@ -67,6 +67,7 @@ class Import:
         if prune and not (contents.entries or contents.prefix or force):
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
         self._ttls = client.ttls(b"")
+        self._refuse_far_too_much()
         live = self._read(contents.prefix if prune else None)
         marks = marked(client, b"")
         self._has_marks = marks is not None
@@ -169,6 +170,13 @@ class Import:
         if fencing.owner(new.value) and new != old and self._has_marks and not self._is_format_1:
             raise Refused(f"{problem}. If the file's value is that lock's, add --lock KEY")
 
+    def _refuse_far_too_much(self) -> None:
+        """Before each key is read: a large file would take minutes to be refused otherwise."""
+        needed = sum(_size(key, entry) for key, entry in self._entries.items())
+        usage = usage_of(self._client.statuses([self._client.leader]))
+        if usage and needed > 2 * (usage.ram + usage.flash):
+            raise _too_much(needed, usage.ram + usage.flash)
+
     def _check_room(self) -> bool:
         """False if the leader's version doesn't report its room."""
         # Only the leader: a node that is down would cost the whole timeout.
@@ -195,11 +203,15 @@ class Import:
                 needed, limit = wanted, room + gain
             used += step.growth + code
         if needed > limit:
-            raise Refused(
-                f"the keys would take {needed:,} bytes, and the cluster has room for {limit:,}; "
-                "nothing was changed. Import fewer keys, or delete others"
-            )
+            raise _too_much(needed, limit)
         return True
+
+
+def _too_much(needed: int, limit: int) -> Refused:
+    return Refused(
+        f"the keys would take {needed:,} bytes, and the cluster has room for {limit:,}; nothing "
+        "was changed. Import fewer keys, or delete others"
+    )
 
 
 def _expires(entry: Entry | None) -> bool:

@@ -19,6 +19,8 @@ import sys
 SIGINT = 2
 SIGPIPE = 13
 SIGTERM = 15
+F_FULLFSYNC = 51  # of macOS, whose fsync leaves the data in the cache of the drive
+IS_MAC = sys.platform == "darwin"
 
 _MAC = "RAFT_DESK_MAC"
 _NO_MAC = "020000000000"  # a local one
@@ -38,7 +40,7 @@ if sys.implementation.name == "micropython":
     MAX_FILES = 256
     _SIGSET_BYTES = 128  # as in glibc, and more than elsewhere
     _ITIMER_REAL = 0
-    _SIG_BLOCK = 1 if sys.platform == "darwin" else 0  # and the next one unblocks
+    _SIG_BLOCK = 1 if IS_MAC else 0  # and the next one unblocks
     _SIG_IGN = 1
 
     _libc = ffi.open(None)
@@ -61,6 +63,8 @@ if sys.implementation.name == "micropython":
 
     def sync(file):
         file.flush()  # which is fsync(2): extmod/vfs_posix_file.c
+        if IS_MAC:
+            _libc.func("i", "fcntl", "ii")(file.fileno(), F_FULLFSYNC)
 
     def replace_process(argv, keep):
         become(command(argv), keep)
@@ -128,6 +132,11 @@ else:
     def sync(file):
         file.flush()
         os.fsync(file.fileno())
+        if IS_MAC:
+            try:
+                __import__("fcntl").fcntl(file.fileno(), F_FULLFSYNC)
+            except OSError:
+                pass  # a network share has no such call
 
     def replace_process(argv, keep):
         # All files but `keep` are opened so that they close by themselves (PEP 446).

@@ -251,6 +251,46 @@ def test_import_lists_its_changes_and_prunes_only_the_exported_prefix(desk: Desk
     assert "would delete all" in desk.load({}, "--prune", status=2).stderr
 
 
+def test_an_export_of_nothing_fails_and_replaces_no_backup(desk, tmp_path):
+    file = tmp_path / "keys.json"
+    for _ in range(2):
+        desk.run("export", "--output", file)
+    desk.client.put("lamp", "on")
+    desk.run("export", "--output", file)
+
+    assert "--output" in desk.run("export", "keys.json", status=1).stderr
+    desk.run("export", "Lamp", "--output", file, status=1)
+    desk.clear()
+    desk.run("export", "--output", file, status=1)
+
+    assert values_in(file.read_bytes()) == {b"lamp": b"on"}
+
+
+def test_far_too_many_keys_are_refused_before_one_is_read(desk, monkeypatch):
+    read = []
+    after_reading(monkeypatch, read.append)
+
+    said = desk.load({f"key-{i}": "x" for i in range(5000)}, status=2).stderr
+
+    assert "nothing was changed" in said and not read
+
+
+def test_count_says_that_a_key_no_longer_expires(desk):
+    desk.client.put("tries", "0", ttl_s=600)
+
+    assert "no longer expires" in desk.run("count", "tries").stderr
+    assert desk.run("count", "tries").stderr == ""
+
+
+def test_a_client_outlives_its_working_directory(desk, monkeypatch, tmp_path):
+    monkeypatch.chdir(desk.cluster.path.parent)
+    with Client("cluster.toml", PATIENCE_S) as client:
+        monkeypatch.chdir(tmp_path)
+        with client.watch("lamp") as changes:
+            client.put("lamp", "on")
+            assert next(changes).value == b"on"
+
+
 def test_a_bad_file_writes_nothing(desk: Desk, tmp_path: Path) -> None:
     assert "stdin: line 2" in desk.load(b'{"a": 1,\n"": 2}', status=2).stderr
     assert "can't be read" in desk.run("import", tmp_path / "none", status=2).stderr

@@ -129,10 +129,29 @@ def test_the_command_has_the_streams_and_the_number_and_gives_its_status(words, 
     assert client.get(name) == b"2"
 
 
-def test_what_the_command_leaves_running_is_ended(words):
-    done = run(*words, "--", "sh", "-c", "setsid sleep 600 >/dev/null 2>&1 & echo $!")
+def test_options_after_the_command_are_its_own(words):
+    done = run(*words, "--wait=5", "echo", "--ttl", "30", "--", "--help")
 
-    assert done.returncode == 0 and not running([int(done.stdout)])
+    assert (done.returncode, done.stdout) == (0, "--ttl 30 -- --help\n")
+
+
+def test_what_the_command_leaves_running_keeps_the_lock_until_it_is_done(start, client, name):
+    holder = start("exec 3<&0; (read line <&3; echo whole) & exit 7")
+    holder.until(lambda: "the lock is held until" in "".join(holder.lines))
+    assert client.lock(name, "other", 5)[0] == 0
+
+    holder.press("\n")
+
+    assert holder.wait() == 7 and holder.lines[-1] == "whole" and client.get(name) == b"1"
+
+
+def test_a_signal_ends_what_the_command_has_left_running(start):
+    holder = start("setsid sleep 600 >/dev/null 2>&1 & echo $!")
+    ids = printed_ids(holder)
+
+    holder.end()
+
+    assert not running(ids)
 
 
 def test_each_reason_not_to_start_has_its_status(words, client, name, tmp_path):

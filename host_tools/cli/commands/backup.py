@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from host_tools import compat
-from host_tools.cli.commands.values import STDIN, connected, resumable
+from host_tools.cli.commands.values import STDIN, answer_no, connected, resumable
 from host_tools.cli.options import (
     NOT_POSSIBLE,
     Failure,
@@ -40,13 +40,20 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
     """Save all keys, or those that begin with PREFIX, as JSON.
 
     The result is the state at one moment, even while writes go on. If no such state can be read,
-    nothing is written, and the exit status is 3.
+    nothing is written, and the exit status is 3. If no key begins with PREFIX, or an empty store
+    would replace a file that has keys, nothing is written, and the exit status is 1.
 
     Client sessions, apps' own state machines and the list of members aren't exported.
     """
     with connected(cluster_file, timeout) as client:
         contents = exported(client, os.fsencode(prefix))
     data = export_file.dumps(contents)
+    if not contents.entries and prefix:
+        answer_no(
+            f"no key begins with {prefix}, so nothing was written; a file is named by --output"
+        )
+    if not contents.entries and output != STDOUT and _has_keys(Path(output)):
+        answer_no(f"the store is empty, so {output} was left as it is")
     if output == STDOUT:
         click.echo(data, nl=False)
     else:
@@ -59,6 +66,13 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
         "Sessions and apps' own state machines aren't included.",
         err=True,
     )
+
+
+def _has_keys(path: Path) -> bool:
+    try:
+        return path.is_file() and bool(_load(str(path)).entries)
+    except (Failure, export_file.ExportFileError):
+        return False
 
 
 def _write(path: Path, data: bytes) -> None:
@@ -74,7 +88,7 @@ def _write(path: Path, data: bytes) -> None:
                 shutil.copymode(path, new)
             file.write(data)
             file.flush()
-            os.fsync(file.fileno())
+            compat.sync(file.fileno())
         compat.replace(new, path)
     finally:
         new.unlink(missing_ok=True)
@@ -111,8 +125,9 @@ def import_(
 ) -> None:
     """Store the keys of FILE; `-` reads stdin.
 
-    FILE is an export, or a plain JSON object of keys and values. The whole file and the cluster's
-    room are checked first. Then the keys that differ are written and listed, one at a time. After
+    FILE is an export, a plain JSON object of keys and values, or the output of `etcdctl get ""
+    --prefix -w json` or `consul kv export`. The whole file and the cluster's room are checked
+    first. Then the keys that differ are written and listed, one at a time. After
     an interruption, run the same command again.
 
     Values are written exactly as in the file. Only locks differ: their fencing numbers are raised,
@@ -132,6 +147,11 @@ def import_(
     if contents.is_export and contents.locks is None:
         click.echo(
             "This file (format 1) doesn't mark its locks: name any others with --lock KEY.",
+            err=True,
+        )
+    if contents.left_out:
+        click.echo(
+            f"Left out, because a lease or a session holds them: {named(contents.left_out)}.",
             err=True,
         )
     if contents.retyped:

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import click
 
-from host_tools.cli.commands.values import connected
+from host_tools.cli.commands.values import about, connected
 from host_tools.cli.options import TakesValues, cluster_option, timeout_option
 
 
@@ -16,7 +16,14 @@ from host_tools.cli.options import TakesValues, cluster_option, timeout_option
 def count(key: str, delta: int, cluster_file: Path, timeout: float) -> None:
     """Add DELTA, or 1, to the number at KEY, and print the sum.
 
-    DELTA may be negative. A missing key counts as 0.
+    DELTA may be negative. A missing key counts as 0. A key that expires becomes permanent, with a
+    warning.
     """
     with connected(cluster_file, timeout) as client:
-        click.echo(client.add(key, delta))
+        ttl_s = client.ttls(key).get(key)
+        with about(key):
+            click.echo(client.add(key, delta))
+    if ttl_s:
+        click.echo(
+            f"warning: {key} no longer expires: `raftctl put` it again with --ttl {ttl_s}", err=True
+        )

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from host_tools import compat
-from host_tools.cli.commands.values import connected
+from host_tools.cli.commands.values import about, connected
 from host_tools.cli.options import Failure, cluster_option, timeout_option
 from host_tools.ops.locked_command import (
     MAX_TTL_S,
@@ -26,9 +26,25 @@ TTL_S = 10
 BUSY, LOST, NOT_STARTED, NOT_FOUND = 75, 76, 126, 127
 
 
-@click.command()
+class RunsCommand(click.Command):
+    """As with flock, the options end where the command begins, even without `--`."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
+        with_value = {name for option in options if not option.is_flag for name in option.opts}
+        at, has_name = 0, False
+        while at < len(args) and args[at] != "--":
+            if not args[at].startswith("-"):
+                if has_name:
+                    return super().parse_args(ctx, [*args[:at], "--", *args[at:]])
+                has_name = True
+            at += 1 + (args[at] in with_value)
+        return super().parse_args(ctx, args)
+
+
+@click.command(cls=RunsCommand)
 @click.argument("name")
-@click.argument("command", nargs=-1, required=True, metavar="-- COMMAND [ARGS]...")
+@click.argument("command", nargs=-1, required=True, metavar="[--] COMMAND [ARGS]...")
 @click.option(
     "--wait",
     type=click.FloatRange(0),
@@ -55,8 +71,8 @@ def lock(
 ) -> None:
     """Run COMMAND while holding the lock NAME.
 
-    Waits for the lock, renews it, and releases it at the end. COMMAND gets the fencing number in
-    RAFTCTL_FENCING_NUMBER. If the lock can't be renewed, COMMAND and its children are ended before
+    Waits for the lock, renews it, and releases it when COMMAND and its children have ended. Options
+    after COMMAND are its own. It gets the fencing number in RAFTCTL_FENCING_NUMBER. If the lock can't be renewed, COMMAND and its children are ended before
     the next holder can start.
 
     \b
@@ -69,7 +85,7 @@ def lock(
     if not shutil.which(command[0]) and not os.path.exists(command[0]):
         raise Failure(f"{command[0]}: no such command", NOT_FOUND)
     try:
-        with connected(cluster_file, timeout) as client:
+        with connected(cluster_file, timeout) as client, about(name):
             locked = LockedCommand(client, name, ttl, partial(click.echo, err=True))
             status = locked.run(list(command), math.inf if wait is None else wait)
     except Busy as e:

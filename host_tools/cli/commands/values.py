@@ -43,6 +43,15 @@ def connected(cluster_file: Path, timeout: float) -> Iterator[Client]:
         raise Failure(str(e), NOT_POSSIBLE) from e
 
 
+@contextmanager
+def about(key: str) -> Iterator[None]:
+    """Names the key in what the client says of its value."""
+    try:
+        yield
+    except ValueError as e:
+        raise ValueError(str(e).replace("the value there", f"the value of {key}")) from e
+
+
 @click.command(cls=TakesValues)
 @click.argument("key")
 @click.argument("value")

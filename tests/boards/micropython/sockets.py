@@ -8,6 +8,7 @@ left for its radio (memory.py) neither sends nor hears, nor does one whose stati
 import errno
 import io
 import struct
+from socket import SO_BROADCAST, SO_REUSEADDR, SOL_SOCKET  # noqa: F401
 from socket import getaddrinfo as real_getaddrinfo
 from socket import socket as RealSocket
 
@@ -17,11 +18,8 @@ from host_tools.virtual.stubs import network
 AF_INET = 2
 SOCK_STREAM = 1
 SOCK_DGRAM = 2
-SOL_SOCKET = 1
-SO_REUSEADDR = 2
-SO_BROADCAST = 6
-SO_RCVBUF = 8
-MSG_PEEK = 2  # Linux's. An ESP32 has it from MicroPython 1.26 on.
+SO_RCVBUF = 8 if SOL_SOCKET == 1 else 0x1002  # of Linux and of macOS; MicroPython lacks it
+MSG_PEEK = 2  # of both. An ESP32 has it from MicroPython 1.26 on.
 
 MAILBOX = 4000  # for Linux: of datagrams like a client's, then, six wait, as on an ESP32
 
@@ -117,7 +115,11 @@ class Datagrams(io.IOBase):
 
     def _broadcast(self, data, port):
         for host in ADDRESSES:
-            self._inner.sendto(data, _raw((host, port)))
+            try:
+                self._inner.sendto(data, _raw((host, port)))
+            except OSError:
+                if host == OWN:  # macOS has no other on loopback
+                    raise
 
     def recvfrom(self, most, flags=0):
         is_deaf = _is_cut_off()

@@ -25,7 +25,7 @@ def test_it_adds_and_prints_the_sum(run):
 @pytest.mark.parametrize(
     ("value", "delta", "cause"),
     [
-        ("on", "1", "not a number"),
+        ("on", "1", "the value of key is not a number"),
         ("1", "1.5", "not a valid integer"),
         ("1", str(2**63), "64 bits"),
         (str(2**63 - 1), "1", "64 bits"),

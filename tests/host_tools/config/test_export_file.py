@@ -147,3 +147,38 @@ def test_a_bad_file_gets_its_line_and_cause(text: str) -> None:
 def test_an_old_code_page_is_refused() -> None:
     with pytest.raises(ExportFileError, match="line 2: this is not UTF-8"):
         loads("f", '{\n"a": "K\u00fcche"}'.encode("cp1252"))
+
+
+ETCD = {"header": {"cluster_id": 11, "revision": 3}, "count": 3}
+ETCD_KEYS = [
+    {"key": "bGFtcA==", "version": 1, "value": "b24="},
+    {"key": "ZmFu", "version": 1},
+    {"key": "cHVtcA==", "value": "MQ==", "lease": 7587},
+]
+
+
+@pytest.mark.parametrize(
+    "document",
+    [
+        ETCD | {"kvs": ETCD_KEYS},
+        [
+            {"key": "lamp", "flags": 0, "value": "b24="},
+            {"Key": "fan", "Flags": 0, "Value": None},
+            {"Key": "pump", "Flags": 0, "Value": "MQ==", "Session": "adf4238a"},
+        ],
+    ],
+    ids=["etcd", "Consul"],
+)
+def test_the_exports_of_other_stores_give_their_keys(document):
+    contents = loads("x", json.dumps(document, indent=1).encode())
+
+    assert contents.entries == {b"lamp": Entry(b"on"), b"fan": Entry(b"")}
+    assert contents.left_out == [b"pump"]
+
+
+def test_an_export_of_etcd_that_is_cut_short_or_too_large_is_refused():
+    assert loads("x", json.dumps(ETCD).encode()).entries == {}
+    with pytest.raises(ExportFileError, match="without --limit"):
+        loads("x", json.dumps(ETCD | {"kvs": ETCD_KEYS, "more": True}).encode())
+    with pytest.raises(ExportFileError, match=r'"fan": a value has at most'):
+        loads("x", json.dumps(ETCD | {"kvs": [{"key": "ZmFu", "value": "AAAA" * 400}]}).encode())
