@@ -23,6 +23,7 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-home-assistant
 .PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
+.PHONY: selftest
 
 help:  ## list these commands
 	@awk -F ':.*## ' '/^## / {print substr($$0, 4)} \
@@ -121,6 +122,9 @@ monitor: $(VENV)/runtime  ## watch boards
 
 doctor: $(VENV)/runtime  ## find what is wrong with them, and what to do
 	$(RAFTCTL) doctor $(NODE) $(PORTS) $(ARGS)
+
+selftest: $(VENV)/runtime  ## reset them under writes, and check that none is lost
+	$(RAFTCTL) selftest $(PORTS) $(ARGS)
 
 ## For one board: PORT=/dev/ttyUSB0 or NODE=2 (else the only one there is)
 

@@ -75,7 +75,7 @@ class Connection:
         if (size := HEADER_BYTES + len(topic.encode()) + len(payload)) > self._max_bytes:
             raise BrokerRefused(
                 f"it takes packets of up to {self._max_bytes:,} bytes, and that for {topic} has "
-                f"{size:,}: raise its limit (Mosquitto's max_packet_size), or declare fewer entities"
+                f"{size:,}: raise its limit (Mosquitto's max_packet_size), or remove entities"
             )
         self._client.publish(topic, payload, qos=1, retain=True)
 
@@ -179,7 +179,7 @@ async def connect(
         try:
             context = ssl.create_default_context(cafile=mqtt.ca_file)
             if mqtt.ca_file:
-                # Python 3.13 asks for extensions that an authority made by Mosquitto's manual lacks.
+                # Python 3.13 asks for extensions that a CA made by Mosquitto's manual lacks.
                 context.verify_flags &= ~ssl.VERIFY_X509_STRICT
             client.tls_set_context(context)
         except OSError as e:

@@ -48,6 +48,7 @@ EXAMPLES = {
     "flash": ("raftctl flash 2", "raftctl flash --port /dev/ttyUSB0 --wipe"),
     "monitor": ("raftctl monitor", "raftctl monitor 2 --filter Error"),
     "doctor": ("raftctl doctor",),
+    "selftest": ("raftctl selftest", "raftctl selftest --rounds 10 --by-hand"),
     "repl": ("raftctl repl 2",),
     "erase": ("raftctl erase --port /dev/ttyUSB0",),
 }

@@ -50,6 +50,7 @@ SECTIONS = {
         "flash": "flash",
         "monitor": "monitor",
         "doctor": "doctor",
+        "selftest": "selftest",
         "repl": "repl",
         "erase": "erase",
     },

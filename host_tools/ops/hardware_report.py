@@ -20,6 +20,11 @@ def report(
     examined: Sequence[Probed], described: Cluster | None, findings: Sequence[Finding]
 ) -> Iterator[str]:
     """Lines of Markdown. Of a board no name, address, MAC or network; of a finding no text."""
+    yield from boards_and_links(examined, described)
+    yield f"- findings: {len(findings)}"
+
+
+def boards_and_links(examined: Sequence[Probed], described: Cluster | None) -> Iterator[str]:
     yield f"{NAME} {version()}, Python {platform.python_version()} on {platform.system()}"
     yield ""
     yield from HEAD
@@ -42,4 +47,3 @@ def report(
         if pair.median is not None:
             lost = f"{pair.lost} of {pair.sent} lost"
             yield f"- round trip {pair.median} ms, at most {pair.max} ms; {lost}"
-    yield f"- findings: {len(findings)}"

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from host_tools.toolchain import app_folder, compiler
+from host_tools.toolchain import app_folder, compiler, libraries
 from host_tools.toolchain.app import compile_app
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.usage import Need
@@ -199,3 +199,7 @@ def test_a_compiled_module_that_the_board_can_not_load_is_refused(compiled):
     ):
         with pytest.raises(BuildError, match=f"apps/gauge.mpy.*{why}"):
             compiled("import gauge", {"gauge.mpy": data})
+
+
+def test_zlib_is_looked_for_on_the_board_since_stock_firmware_lacks_it():
+    assert "zlib" not in libraries.BUILT_IN and "deflate" in libraries.BUILT_IN

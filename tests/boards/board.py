@@ -20,14 +20,18 @@ import time
 import tty
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
+
+import pytest
 
 from host_tools.config import boards
 from host_tools.config.boards import Partition
 from host_tools.device import firmware_image, romfs
 from host_tools.device.log_parser import Event, parse
 from host_tools.local.launcher import MICROPYTHON, interpreter_command
+from host_tools.micropython import interpreters
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import boot, images
 from tests.boards.rom import FLASH_BYTES, SYNC_PACKET, Flash, Loader
@@ -73,6 +77,17 @@ class Memory(NamedTuple):
     def of(cls, flash: Path) -> "Memory":
         """Of the board with that flash, since its last start."""
         return cls(*map(int, Path(f"{flash}.memory").read_text().split()))
+
+
+def need_32_bits() -> None:
+    """Skip the test where no virtual board can run, as on macOS: it needs a board's word size."""
+    if not os.environ.get("CI") and not _has_32_bits():
+        pytest.skip("virtual boards need a MicroPython of 32 bits, which only Linux on x86 has")
+
+
+@cache
+def _has_32_bits() -> bool:
+    return any(found.bits == 32 for found in interpreters())
 
 
 def command(flash: Path, program: Path = POWER_ON, number: int = 0, heap: str = HEAP) -> list[str]:
@@ -138,6 +153,7 @@ class Board:
         holds_boot: bool = False,
         flash_bytes: int = FLASH_BYTES,
     ) -> None:
+        need_32_bits()
         self.port = port
         self.chip = chip
         self.mac = mac

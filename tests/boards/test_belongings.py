@@ -12,7 +12,7 @@ from host_tools.config.boards import APP, DATA, NVS, Partition
 from host_tools.device import backup, downloads
 from host_tools.device.repl import Repl
 from tests.boards.board import PROMPT, Board, flashed
-from tests.boards.images import STOCK_TABLE, description, firmware, install
+from tests.boards.images import LATER_STOCK_TABLE, STOCK_TABLE, description, firmware, install
 from tests.boards.one_board import CHIP, KIND, PORT, Desk, described
 
 MAIN = "import time\nprint('waters', 'plants')\nwhile True: time.sleep(0.05)\n"
@@ -164,6 +164,22 @@ def test_flash_asks_who_is_there(desk: Desk, file: Path, monkeypatch: pytest.Mon
     assert files(desk.board) == before
 
 
+def test_stock_micropython_without_a_vfs_partition_is_recognised_and_saved(tmp_path):
+    described(tmp_path)
+    program = "import micropython, time\nmicropython.kbd_intr(-1)\n" + MAIN
+    (tmp_path / "main.py").write_text(program)
+    with flashed(tmp_path / PORT, CHIP, partitions=LATER_STOCK_TABLE) as board:
+        board.until_printed(PROMPT)
+        desk = Desk(tmp_path, board)
+        desk.told("fs", "cp", str(tmp_path / "main.py"), ":main.py")
+        board.press_reset()
+        board.until_printed("waters plants")
+
+        desk.run("up", "--yes", "--backup", str(tmp_path / "saved"))
+
+    assert [path.read_text() for path in tmp_path.glob("saved/*/main.py")] == [program]
+
+
 def test_firmware_that_is_not_micropython_is_named(tmp_path: Path, file: Path) -> None:
     described(tmp_path)
     board = Board(tmp_path / PORT, CHIP)
@@ -181,6 +197,8 @@ def test_firmware_that_is_not_micropython_is_named(tmp_path: Path, file: Path) -
         for said in (problem, refused.stderr):
             assert "arduino-lib-builder esp-idf: v4.4.7" in said
         assert "--yes" in problem and "--backup" not in problem and "--wipe" in refused.stderr
+        unsaved = desk.refusal("up", "--firmware", str(file), "--yes", "--backup", str(tmp_path))
+        assert "none were saved" in unsaved and "read-flash" in unsaved
         assert files(board) == before
         assert CliRunner().invoke(main, [*flash, "--wipe"]).exit_code == 0
         board.until_printed(PROMPT)

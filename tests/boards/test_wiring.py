@@ -20,6 +20,7 @@ from tests.boards.wired import (
     AUTO_RESET,
     NATIVE,
     NO_LINES,
+    PATIENT,
     TINY_USB,
     Bus,
     WiredBoard,
@@ -119,6 +120,17 @@ def test_an_esp32_that_was_put_into_its_loader_by_hand_is_reset_by_its_port(bus:
         said("flash", "--firmware", image_for(board))
 
         board.until_printed(PROMPT)
+
+
+def test_an_adapter_that_cannot_keep_the_fast_rate_gets_the_slow_one(bus):
+    (bus.folder / "esptool.cfg").write_text(PATIENT.replace("timeout = 20", "timeout = 3"))
+    with WiredBoard(bus, "esp32", AUTO_RESET) as board:
+        board.max_baud = ports.BAUD
+        file = image_for(board)
+
+        said("flash", "--firmware", file)
+
+        assert holds(board, file)
 
 
 def test_a_loader_is_found_at_the_rate_at_which_another_run_has_left_it(bus: Bus) -> None:

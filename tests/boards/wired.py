@@ -74,6 +74,7 @@ class WiredBoard(Board):
         super().__init__(bus.new_port(), chip, f"24:0a:c4:00:01:{socket:02x}")
         self.wiring = wiring
         self.sessions = 0
+        self.max_baud = max(BAUDS.values())  # that its adapter keeps
         self.is_waiting = False
         self.product = SERIAL_JTAG if wiring == NATIVE else ADAPTER
         self._bus = bus
@@ -177,7 +178,7 @@ class WiredBoard(Board):
         baud = BAUDS.get(termios.tcgetattr(self._line)[5], 0)
         if not self.loader.baud and SYNC_PACKET in typed:
             self.loader.baud = baud
-        return abs(self.loader.baud - baud) < BAUD_TOLERANCE * baud
+        return baud <= self.max_baud and abs(self.loader.baud - baud) < BAUD_TOLERANCE * baud
 
     def _look_for_esptool(self, typed: bytes) -> None:
         """Its packets reset nothing."""

@@ -21,7 +21,15 @@ from host_tools.simulation.timeline import Timeline
 from host_tools.virtual.habits import RTOS_TICK_MS
 from host_tools.virtual.lwip import DATAGRAM_BYTES, DRIVER_BUFFERS, MAILBOX, MOST_BYTES, READ_MS
 from tests.boards import boot
-from tests.boards.board import HEAP, POWER_ON, Memory, command, environment, lose_power
+from tests.boards.board import (
+    HEAP,
+    POWER_ON,
+    Memory,
+    command,
+    environment,
+    lose_power,
+    need_32_bits,
+)
 from tests.support.dice import Dice
 
 IN_WORLD, MOVES = POWER_ON.with_name("in_world.py"), POWER_ON.with_name("moves.py")
@@ -50,6 +58,7 @@ class World:
     for the hardware of boards that don't move."""
 
     def __init__(self, seed: int) -> None:
+        need_32_bits()
         self.seed = seed
         self.timeline = Timeline()
         self.dice = Dice(seed * 65536 + 100)  # of the air

@@ -72,8 +72,8 @@ def lock(
     """Run COMMAND while holding the lock NAME.
 
     Waits for the lock, renews it, and releases it when COMMAND and its children have ended. Options
-    after COMMAND are its own. It gets the fencing number in RAFTCTL_FENCING_NUMBER. If the lock can't be renewed, COMMAND and its children are ended before
-    the next holder can start.
+    after COMMAND are its own. It gets the fencing number in RAFTCTL_FENCING_NUMBER. If the lock
+    can't be renewed, COMMAND and its children are ended before the next holder can start.
 
     \b
     The exit status is that of COMMAND, or:

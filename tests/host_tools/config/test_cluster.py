@@ -17,6 +17,7 @@ from host_tools.config.cluster import (
     load,
     on_desk,
     on_free_ports,
+    parse,
 )
 from host_tools.config.edit import add_node, remove_node, set_founders
 from tests.support.clusters import KEYS
@@ -350,3 +351,12 @@ def test_an_app_and_its_settings_are_as_they_were_written(tmp_path: Path) -> Non
     file.write_text(GOOD + '[app]\nname = "leader_led"\npin = 4\n')
 
     assert load(file).app == {"name": "leader_led", "pin": 4}
+
+
+def test_without_a_router_channels_12_and_13_are_refused(tmp_path):
+    text = '[cluster]\nname = "h"\nlink = "%s"\nchannel = 12\n[[node]]\nid = 1\nport = 1\n'
+    text += 'client_port = 2\nmac = "24:0a:c4:00:00:01"\nboard = "esp32_generic"\n'
+
+    assert parse(tmp_path / "cluster.toml", text % "both").channel == 12
+    with pytest.raises(ClusterFileError, match="choose 1 to 11"):
+        parse(tmp_path / "cluster.toml", text % "espnow")

@@ -14,7 +14,7 @@ import pytest
 
 from host_tools import micropython
 from host_tools.client import Client
-from host_tools.config.cluster import Cluster, flash_kb_needed, on_free_ports
+from host_tools.config.cluster import Cluster, Member, flash_kb_needed, on_free_ports
 from host_tools.device.log_parser import parse
 from host_tools.local import launcher
 from host_tools.raftlib import FIRMWARE
@@ -307,3 +307,12 @@ def test_a_reset_starts_main_anew_in_the_same_process(
     stand_in = str(tmp_path / "host_tools" / "virtual" / "stubs" / "machine.py")
     assert lines[:-1] == [f"machine {stand_in}"] * (RESETS + 1)
     assert str(lock) in lines[-1].split()
+
+
+@pytest.mark.parametrize("host", ["pi4", "Pi4.lan", "alias"])
+def test_under_any_of_debians_names_for_itself_it_listens_beyond_loopback(host, monkeypatch):
+    monkeypatch.setattr(launcher.socket, "gethostname", lambda: "Pi4")
+    found = [(0, 0, 0, "", (launcher.DEBIAN_OWN, 0))]
+    monkeypatch.setattr(launcher.socket, "getaddrinfo", lambda *query: found)
+
+    assert launcher._listens_at(Member(1, host, 7101, 7201)) == launcher.ALL

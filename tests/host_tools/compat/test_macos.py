@@ -1,0 +1,39 @@
+"""What only macOS does, as far as its calls can stand in for it."""
+
+import errno
+import fcntl
+import socket
+import sys
+
+import pytest
+
+from host_tools import compat
+from host_tools.client import Client, NotCommitted, discovery
+from host_tools.virtual import system
+from tests.support.clusters import free_cluster
+
+
+def test_a_sync_reaches_the_drive(tmp_path, monkeypatch):
+    calls = []
+    with (tmp_path / "file").open("wb") as file, monkeypatch.context() as patch:
+        patch.setattr(fcntl, "fcntl", lambda file, command: calls.append(command))
+        patch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+        patch.setattr(system, "IS_MAC", True)
+        patch.setattr(sys, "platform", "darwin")
+        system.sync(file)
+        compat.sync(file.fileno())
+
+    assert calls == [51, 51]
+
+
+def test_a_denied_local_network_is_named(tmp_path, monkeypatch):
+    class Denied(socket.socket):
+        def sendto(self, *arguments):
+            raise OSError(errno.EHOSTUNREACH, "No route to host")
+
+    file = free_cluster(tmp_path / "cluster.toml", 1).path
+    monkeypatch.setattr(discovery, "IS_MAC", True)
+    monkeypatch.setattr(compat, "udp_socket", lambda: Denied(socket.AF_INET, socket.SOCK_DGRAM))
+
+    with Client(file, 0.1) as client, pytest.raises(NotCommitted, match="Local Network"):
+        client.get("lamp")
