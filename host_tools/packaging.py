@@ -11,7 +11,7 @@ from pathlib import Path
 from setuptools.command.build_py import build_py
 
 FOLDERS = ("firmware", "boards")
-SUFFIXES = (".py", ".toml", ".csv")
+SUFFIXES = (".py", ".toml", ".csv", ".md")
 SHIPPED = Path("host_tools", "shipped")
 LIBRARY = Path("firmware", "raft")
 
@@ -19,6 +19,7 @@ LIBRARY = Path("firmware", "raft")
 def files() -> list[Path]:
     """What goes into the package beside its modules, by its place in the repository."""
     found = [file for folder in FOLDERS for file in Path(folder).rglob("*")]
+    found += [Path("README.md"), *Path("host_tools").glob("*.md")]  # for `raftctl manual`
     return sorted(file for file in found if file.suffix in SUFFIXES)
 
 

@@ -49,6 +49,8 @@ EXAMPLES = {
     "monitor": ("raftctl monitor", "raftctl monitor 2 --filter Error"),
     "doctor": ("raftctl doctor",),
     "selftest": ("raftctl selftest", "raftctl selftest --rounds 10 --by-hand"),
+    "manual": ("raftctl manual", "raftctl manual setup"),
+    "micropython": ("raftctl micropython",),
     "repl": ("raftctl repl 2",),
     "erase": ("raftctl erase --port /dev/ttyUSB0",),
 }

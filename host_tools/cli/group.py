@@ -54,6 +54,7 @@ SECTIONS = {
         "repl": "repl",
         "erase": "erase",
     },
+    "This computer": {"manual": "manual", "micropython": "micropython"},
 }
 COMMANDS = {name: module for section in SECTIONS.values() for name, module in section.items()}
 

@@ -142,7 +142,7 @@ def kind_of(board: Asked, wanted: str | None) -> Board:
     if not fitting:
         raise Failure(
             f"{board.port} has an {board.chip}, which no folder in boards/ describes: add one "
-            "(boards/README.md)",
+            "(`raftctl manual boards`)",
             NOT_POSSIBLE,
         )
     if len(fitting) == 1:

@@ -277,7 +277,7 @@ def _read(
     """
     files = [file for place in places if (file := place / name / BOARD_FILE) not in heirs]
     file = next(filter(Path.exists, files), files[-1])
-    absent = f"choose one of {', '.join(names(*places))}, or add it (boards/README.md)"
+    absent = f"choose one of {', '.join(names(*places))}, or add it (`raftctl manual boards`)"
     root = tomlfile.read(file, absent, BoardFileError)
     if "like" not in root.values:
         return root, [file]

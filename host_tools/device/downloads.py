@@ -57,8 +57,7 @@ def download(wanted: Sequence[Board], version: str) -> list[Path]:
     """
     if importlib.util.find_spec("mpflash") is None:
         raise DownloadError(
-            f"mpflash isn't installed: `make firmware` or `pip install mpflash` does that; or "
-            f"{_by_hand(wanted[0])}"
+            f"mpflash isn't installed: `pip install mpflash` does that; or {_by_hand(wanted[0])}"
         )
     FOLDER.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="new-", dir=FOLDER) as folder:

@@ -299,7 +299,7 @@ def _candidates(firmware: Path, board: Board | None) -> tuple[bytes, list[Board]
 def _kinds_with(chip: str, firmware: Path) -> list[Board]:
     if kinds := boards.with_chip(chip):
         return kinds
-    raise FlashError(f"{firmware} is for an {chip}: add such a board first (boards/README.md)")
+    raise FlashError(f"{firmware} is for an {chip}: add its kind (`raftctl manual boards`)")
 
 
 def _one_of(kinds: Sequence[Board], attached: Attached, firmware: Path, data: bytes) -> Board:
@@ -369,7 +369,7 @@ def _check(attached: Attached, board: Board, port: str, wipe: bool) -> None:
     if attached.flash_bytes < board.flash_bytes:
         raise FlashError(
             f"{port} has a flash of {attached.flash_bytes >> 20} MB, and {board.name} of "
-            f"{board.flash_bytes >> 20}: choose or add a kind of board with less (boards/README.md)"
+            f"{board.flash_bytes >> 20}: choose or add a kind with less (`raftctl manual boards`)"
         )
     raft = board.partition(RAFT)
     if attached.partitions is not None and raft not in attached.partitions and not wipe:

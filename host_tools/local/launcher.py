@@ -192,7 +192,7 @@ def interpreter_command(name: str) -> list[str]:
             return micropython.find(candidate).argv
         except micropython.Unavailable as e:
             reasons.append(f"{candidate}: {e}")
-    raise DeskError(f"no MicroPython ({'; '.join(reasons)}): run `make micropython` first")
+    raise DeskError(f"no MicroPython ({'; '.join(reasons)}): run `raftctl micropython` first")
 
 
 def _lock(state: Path) -> int:

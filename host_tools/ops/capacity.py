@@ -115,7 +115,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     if kind.has_psram and not measured.has_psram and not force:
         raise DeployError(
             f"{repl.port} has no PSRAM that its MicroPython uses, and {kind.name} has: flash "
-            f"{kind.micropython} (`make firmware`, `make up`), or correct `board` in "
+            f"{kind.micropython} (`raftctl firmware`, `raftctl up`), or correct `board` in "
             f"{described.path}"
         )
     if member.is_client:

@@ -463,8 +463,8 @@ class Rollout:
             return
         if job.image is None:
             raise NotUp(
-                f"{job.port} has no MicroPython that can keep a raft log: get it with `make "
-                f"firmware BOARD={board.name}`, or give its file with --firmware"
+                f"{job.port} has no MicroPython that can keep a raft log: get it with `raftctl "
+                f"firmware {board.name}`, or give its file with --firmware"
             )
         if too_large:
             raise ProgramError(too_large)

@@ -51,8 +51,8 @@ FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
 
 MORE_MEMORY = (
-    "use a board with PSRAM, such as the kind esp32_psram (boards/README.md), or run the app on a "
-    "client board, a [[client]] in cluster.toml (firmware/CLIENTS.md)"
+    "use a board with PSRAM, such as the kind esp32_psram (`raftctl manual boards`), or run the "
+    "app on a client board, a [[client]] in cluster.toml (`raftctl manual client-boards`)"
 )
 WAYS_OUT = (
     f"import less, or smaller libraries; {MORE_MEMORY}; use a MicroPython with ROMFS; or try "

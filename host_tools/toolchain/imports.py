@@ -201,7 +201,7 @@ class Modules:
         if FIRMWARE.joinpath(*module.split(".")[:2], "__init__.py").is_file() and "." in module:
             raise BuildError(
                 f"{by.file} imports {module}, which is internal to the node: see "
-                "firmware/PROGRAMS.md for what apps can import"
+                "`raftctl manual apps` for what apps can import"
             )
         if not _is_firmware(module):
             return self._miss(module, by)

@@ -108,7 +108,7 @@ def test_who_is_there_is_asked(desk: Desk, monkeypatch: pytest.MonkeyPatch, answ
     result = desk.run("up", *flags, typed=answer)
 
     assert is_told != ("main.py (67 B)" in result.stderr and "[no]: " in result.output)
-    assert ("was left as it is" if answer == "no" else "make firmware") in result.stderr
+    assert ("was left as it is" if answer == "no" else "raftctl firmware") in result.stderr
     assert files(desk.board) == before
     saved = list(desk.folder.glob("backup/*/main.py"))
     assert [path.read_text() for path in saved] == ([] if answer == "no" else [MAIN])

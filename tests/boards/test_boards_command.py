@@ -103,7 +103,7 @@ def test_init_asks_for_the_network_and_finds_out_the_rest(tmp_path: Path) -> Non
             shown.type(b"home\n")
             shown.until("Its password (none: Enter): ")  # with the blank, nothing is echoed
             shown.type(PASSWORD.encode() + b"\n")
-            shown.until("make firmware", "make up")
+            shown.until("raftctl firmware", "raftctl up")
             assert process.wait(PATIENCE_S) == 0
 
     assert PASSWORD not in shown.text  # it isn't echoed

@@ -132,7 +132,7 @@ def test_a_board_with_another_program_becomes_a_node(tmp_path: Path) -> None:
         board.flash.program(KIND.partition(VFS).offset, b"anything")
 
         assert "no partition for the raft log" in desk.refusal("deploy")
-        assert "make firmware BOARD=esp32c3_generic" in desk.refusal("up")
+        assert "raftctl firmware esp32c3_generic" in desk.refusal("up")
         done = desk.done("up", "--firmware", str(file))
 
         assert done["wiped"] and "partition table" in done["flashed"]

@@ -349,7 +349,7 @@ def test_what_was_downloaded_is_taken_for_the_boards_chip(
     command = ["flash", "--port", str(virtual.port)]
     refused = CliRunner().invoke(main, command)
     assert is_refused(
-        refused, f"no MicroPython image for an {CHIP}", "make firmware BOARD=", "--firmware"
+        refused, f"no MicroPython image for an {CHIP}", "raftctl firmware", "--firmware"
     )
 
     written(tmp_path / f"{BOARD.micropython}-v1.26.1.bin", firmware(CHIP, 0))

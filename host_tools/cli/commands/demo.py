@@ -46,7 +46,7 @@ MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
     type=click.Choice([*HABITS, ALL]),
     multiple=True,
     metavar="NAME",
-    help="A board quirk to imitate (firmware/ESP32.md), or all; repeatable.",
+    help="A board quirk to imitate (`raftctl manual esp32`), or all; repeatable.",
 )
 def demo(nodes: int, interpreter: str, seconds: float | None, habits: tuple[str, ...]) -> None:
     """Watch a cluster lose its leader and elect another one.

@@ -54,7 +54,7 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     a cluster.toml, the checks that need it are skipped. If no board is on USB, the boards of
     cluster.toml are asked over the network, which tells nothing of their links and clocks.
 
-    --report prints the results for boards/README.md, without names, addresses, networks or keys.
+    --report prints the results as Markdown, without names, addresses, networks or keys.
 
     The exit status is 1 if something is wrong.
     """

@@ -60,4 +60,7 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
         if is_whole
         else f", except the flash beyond {REACHED_BYTES >> 20} MB, which no node uses"
     )
-    click.echo(f"{which}: erased{rest}. Next: `raftctl up` or `raftctl flash`")
+    click.echo(
+        f"{which}: erased{rest}. Next: `raftctl up` or `raftctl flash`. If it was a voter, and the "
+        "others keep their logs, give it a new id first: its old one may undo committed writes."
+    )

@@ -29,7 +29,7 @@ from host_tools.ui import tables
 from host_tools.ui.progress import reporting
 
 WIPED = (
-    "The raft log was erased. If this board was a voter it can't vote until the leader has heard "
+    "The raft log was wiped. If this board was a voter it can't vote until the leader has heard "
     "from all other nodes: until then wipe no other board of its cluster. While a majority runs, "
     "`raftctl export` saves the cluster's keys and values."
 )
@@ -48,7 +48,7 @@ WIPED = (
     "--firmware",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="MicroPython's .bin for this board.  [default: what `make firmware` downloaded]",
+    help="MicroPython's .bin for this board.  [default: from `raftctl firmware`]",
 )
 @click.option("--wipe", is_flag=True, help="Erase the raft log too.")
 @baud_option
@@ -112,7 +112,7 @@ def _downloaded(chip: str, kinds: Sequence[Board]) -> Path:
             return file
     raise Failure(
         f"no MicroPython image for an {chip} was downloaded: get it with "
-        "`make firmware BOARD=NAME`, or give a file with --firmware",
+        "`raftctl firmware KIND`, or give a file with --firmware",
         NOT_POSSIBLE,
     )
 

@@ -111,6 +111,12 @@ def init(
     if has_starter and (files := starter.existing(cluster_file.parent)):
         raise Failure(f"{files[0]} exists: move it away, or use an empty folder", NOT_POSSIBLE)
     names = () if desk else names or tuple(ports.found())
+    if not names and not desk and (kind or ssid or link != WIFI):
+        raise Failure(
+            "--board, --ssid and --link are for boards, and none is plugged in: plug them in, or "
+            "pass --desk",
+            NOT_POSSIBLE,
+        )
     try:
         if names:
             _for_boards(cluster_file, name, names, kind, ssid, link, channel, has_starter)
@@ -195,8 +201,8 @@ def _for_boards(
         click.echo('With link = "both" in the file, the cluster goes on when its router fails.')
     click.echo(f"{wrote}. Then")
     if any(board.runs == NOTHING for board in answered):
-        click.echo("  make firmware    downloads MicroPython; or make up FIRMWARE=file.bin")
-    click.echo("  make up")
+        click.echo("  raftctl firmware    downloads MicroPython; or give `up` --firmware FILE")
+    click.echo("  raftctl up")
 
 
 def _with_key(file: Path, name: str, wifi: Wifi | None) -> str:

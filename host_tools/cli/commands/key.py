@@ -133,7 +133,9 @@ def finish(cluster_file: Path, force: bool, timeout: float) -> None:
     elif not force:
         _check_heard(found, client)
     click.echo(f"{secrets_file.path_beside(cluster_file)} has {label(found.own[0])} alone.")
-    left = sorted({*found.behind, *found.silent} if len(found.own) == 1 else found.held)
+    left = sorted(found.behind if len(found.own) == 1 else found.held)
+    if len(found.own) == 1 and found.silent:
+        click.echo(f"No answer from {text.nodes(found.silent)}, whose keys are therefore unknown.")
     if left:
         click.echo("Until this is done, nodes still accept the old one:")
         _tell_restart(described, left)

@@ -42,8 +42,8 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
     erase them before they run again, or they might form a cluster of their own.
 
     The cluster gets a new key, so that lost nodes can't disturb it if they return. Give that key to
-    all survivors at once. Lost keys can then be restored with `raftctl import`, from a file that
-    `raftctl export` wrote earlier.
+    all survivors at once. Lost values can then be restored with `raftctl import`, from a file
+    that `raftctl export` wrote earlier.
     """
     keys.of(cluster_file)  # or another one can't be made later
     with connected(cluster_file, timeout) as client:

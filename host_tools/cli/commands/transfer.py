@@ -7,6 +7,7 @@ import click
 from host_tools.cli import completion
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, timeout_option
+from host_tools.client import Refused
 from host_tools.config.cluster import MAX_NODE
 
 
@@ -23,5 +24,12 @@ def transfer(node: int | None, cluster_file: Path, timeout: float) -> None:
     The new leader catches up first. Writes wait meanwhile, and none fails.
     """
     with connected(cluster_file, timeout) as client:
-        leader = client.transfer(node or 0) or client.members().leader
+        try:
+            leader = client.transfer(node or 0) or client.members().leader
+        except Refused:
+            members = client.members().nodes
+            if node and node not in members:
+                known = ", ".join(map(str, members))
+                raise Refused(f"there is no node {node}: the members are {known}") from None
+            raise
     click.echo(f"Node {leader} leads.")

@@ -53,8 +53,7 @@ at_once_option = click.option(
     multiple=True,
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="MicroPython's .bin; repeat for several chips.  [default: what `make firmware` "
-    "downloaded]",
+    help="MicroPython's .bin; repeat for several chips.  [default: from `raftctl firmware`]",
 )
 @baud_option
 @force_option
@@ -241,7 +240,7 @@ def _done(job: Job) -> str:
     if job.was_up:
         return "nothing: it was up" + next_step
     done = ["MicroPython flashed"] if job.flashed else []
-    done += ["raft log erased"] if job.wiped else []
+    done += ["raft log wiped"] if job.wiped else []
     if job.problem:
         failed = "its app fails" if job.failure else "failed" if job.was_tried else "not tried"
         return ", ".join([*done, failed])

@@ -25,7 +25,7 @@ SPARE = 2  # that can be added
 PACES = (1, 2, 5, 10, 20, 50, 100)
 FLASH_KB = 104  # so little that snapshots are soon needed
 STATE_KB = 8
-NEEDED = "`raftctl view` needs websockets: `pip install websockets`, or `make view`"
+NEEDED = "`raftctl view` needs websockets: `pip install websockets`"
 
 
 @click.command()

@@ -238,7 +238,9 @@ def test_what_is_got_and_can_not_be_flashed_is_not_kept(
 def test_without_mpflash_it_is_told_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "mpflash", None)  # what can't be imported
 
-    assert is_refused(get(C3.name), "make firmware", "download/ESP32_GENERIC_C3 ", "--firmware")
+    assert is_refused(
+        get(C3.name), "pip install mpflash", "download/ESP32_GENERIC_C3 ", "--firmware"
+    )
 
 
 def test_a_mpflash_that_waits_for_ever_is_given_up(

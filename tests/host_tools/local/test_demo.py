@@ -145,7 +145,7 @@ def test_without_micropython_it_says_how_to_get_one(tmp_path: Path) -> None:
     )  # fmt: skip
 
     assert done.returncode == 2
-    assert "make micropython" in done.stderr and done.stdout == ""
+    assert "raftctl micropython" in done.stderr and done.stdout == ""
 
 
 def test_a_node_that_does_not_come_up_ends_it(tmp_path: Path) -> None:

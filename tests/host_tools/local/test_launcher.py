@@ -222,7 +222,7 @@ def test_without_micropython_it_says_how_to_get_one(
     monkeypatch.setattr(micropython, "TOOLS", tmp_path)
     monkeypatch.setenv("PATH", str(tmp_path))
 
-    with pytest.raises(launcher.DeskError, match="make micropython"):
+    with pytest.raises(launcher.DeskError, match="raftctl micropython"):
         launcher.become_node(cluster, 1, "micropython")
 
 

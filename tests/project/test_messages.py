@@ -1,0 +1,49 @@
+"""Messages and help texts work for a user who has installed with pip, and has no checkout."""
+
+import ast
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools import manual
+from host_tools.cli import main
+from host_tools.cli.group import COMMANDS
+from host_tools.folders import PACKAGE
+
+TARGETS = "|".join(re.findall(r"^([a-z-]+):.*##", (PACKAGE.parent / "Makefile").read_text(), re.M))
+
+
+def texts():
+    """The strings of the host tool that aren't docstrings, and the help of each command."""
+    for file in sorted(
+        {*PACKAGE.rglob("*.py")} - {PACKAGE / "manual.py", PACKAGE / "packaging.py"}
+    ):
+        nodes = list(ast.walk(ast.parse(file.read_text("utf-8"))))
+        docstrings = {id(node.value) for node in nodes if isinstance(node, ast.Expr)}
+        for node in nodes:
+            if isinstance(node, ast.Constant) and id(node) not in docstrings:
+                yield from [node.value] * isinstance(node.value, str)
+    for command in COMMANDS:
+        yield " ".join(CliRunner().invoke(main, [command, "--help"]).stdout.split())
+
+
+def test_they_name_only_commands_and_pages_that_such_a_user_has():
+    everything = "\n".join(texts())
+
+    assert re.findall(rf".*(?:(?:`|^ +)make (?:{TARGETS})\b|[A-Z]\.md\b).*", everything, re.M) == []
+    assert set(re.findall(r"`raftctl ([a-z]+)", everything)) <= set(COMMANDS)
+    assert (
+        {"apps", "boards"}
+        <= set(re.findall(r"`raftctl manual ([\w-]+)", everything))
+        <= {*manual.PAGES}
+    )
+
+
+@pytest.mark.parametrize("page", manual.PAGES)
+def test_a_page_is_listed_and_shown_with_commands_for_its_links(page):
+    shown = CliRunner().invoke(main, ["manual", page]).stdout
+
+    assert shown.startswith("# ") and "](" not in shown
+    assert set(re.findall(r"\(raftctl manual ([\w-]+)\)", shown)) <= set(manual.PAGES)
+    assert f"{page} " in CliRunner().invoke(main, ["manual"]).stdout
