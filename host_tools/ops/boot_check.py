@@ -60,8 +60,9 @@ class Heap(NamedTuple):
             return ""
         return (
             f"the heap is low: {self.free:,} bytes are free, and the node needs {self.room:,} for "
-            f"more keys and values and {LEAST_RESERVE:,} to work; let the app allocate less, or "
-            "the board may lose its radio under load"
+            f"more keys and values and {LEAST_RESERVE:,} to work. The node's code for clients and "
+            "updates comes and goes; if it stays that low, let the app allocate less, or the board "
+            "may lose its radio under load"
         )
 
 

@@ -64,7 +64,7 @@ class Figures:
             ("write latency, median", median(self.latencies_s, "ms", 1000), "59 ms"),
             ("failover, median", median(result.fail_overs_ms, "s", 0.001, 1), "0.7 s"),
             ("reset to follower, median", median(self.starts_s, "s", 1, 1), "3.6 s"),
-            ("Python's free heap, lowest", self.heap_free and size(self.heap_free), "21 KB"),
+            ("Python's free heap, lowest", self.heap_free and size(self.heap_free), "22 KB"),
             ("ESP-IDF's free heap, lowest", self.radio_free and size(self.radio_free), "22 KB"),
         )
         yield "| what | these boards | emulated ESP32 |"
