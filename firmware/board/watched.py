@@ -6,6 +6,8 @@ import sys
 from board.record import OWN
 from raft.interpreter import IS_CPYTHON, ticks_diff, ticks_ms
 
+LOADING_MS = 250  # allowed for a step in which the node may have loaded code for the task
+
 
 class Watched:
     """A coroutine whose steps are timed, and marked in the RTC's memory while they run.
@@ -32,8 +34,8 @@ class Watched:
         finally:
             tasks.lives.note_running(b"")
             try:
-                if len(sys.modules) == modules:  # else the node may have loaded code for the task
-                    self._check(ticks_diff(ticks_ms(), began) - tasks.excused_ms)
+                ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
+                self._check(ms, 0 if len(sys.modules) == modules else LOADING_MS)
                 if scale:
                     scale.after(self._mark)
             except Exception:
@@ -42,9 +44,9 @@ class Watched:
     def throw(self, error):
         return self.send(None, error)
 
-    def _check(self, ms: int) -> None:
+    def _check(self, ms: int, allowed_ms: int) -> None:
         node = self._tasks.node
-        if node and ms > node.core.heartbeat_ms:
+        if node and ms > node.core.heartbeat_ms + allowed_ms:
             from board.blocked import report
 
             report(node, self._tasks.lives.facts, self._mark, ms)

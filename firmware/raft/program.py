@@ -53,8 +53,8 @@ class Node(Driver):
 
         A board has one node, so all modules of its app get the same.
         """
-        if len(hosts) == 1:
-            hosts.append(cls(hosts[0][1]))
+        if hosts and not isinstance(hosts[-1], cls):  # none yet, or the app has a subclass
+            hosts[1:] = [cls(hosts[0][1])]
         if IS_CLIENT:
             return hosts[1]
         if hosts:

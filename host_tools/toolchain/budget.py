@@ -43,7 +43,7 @@ COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/heap_loan.py).
-OWN_RESERVE = 6_700
+OWN_RESERVE = 5_700
 MAX_LOAN = 13_312
 USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
 

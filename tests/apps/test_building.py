@@ -98,15 +98,16 @@ def test_a_name_that_the_firmware_does_not_have_is_refused(build):
 
 
 def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
-    build(BLINK + "import gauge\n--- lib/gauge.py\nimport on_the_board\n")
+    built = build(BLINK + "import gauge\n--- lib/gauge.py\nimport on_the_board\n")
 
     printed, (row,) = check(tmp_path), json.loads(check(tmp_path, "--json").stdout)
 
     assert printed.exit_code == 0
     figures = dict(re.findall(r"^(\S.*?) +([\d,]+) *$", printed.stdout, re.M))
-    assert figures.pop("heap") == "112,000"
+    heap = int(figures.pop("heap").replace(",", ""))
+    assert heap == 112_000 + built.budget.loan
     assert set(figures) == {"node", *row["modules"], "keys and values", "reserve"}
-    assert sum(int(figure.replace(",", "")) for figure in figures.values()) == 112_000
+    assert sum(int(figure.replace(",", "")) for figure in figures.values()) == heap
     assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8
     assert "apps/lib/gauge.py imports on_the_board" in printed.stderr
 

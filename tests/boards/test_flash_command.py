@@ -302,7 +302,7 @@ def test_a_flash_that_is_too_small_is_refused(virtual: VirtualBoard, file: Path)
 @pytest.mark.parametrize(
     ("names", "words"),
     [
-        (["esp32_generic"], "add such a board"),
+        (["esp32_generic"], "add its kind"),
         ([BOARD.name, BOARD.name], f"--board {BOARD.name}, {BOARD.name}"),
     ],
 )

@@ -26,7 +26,7 @@ def house(tmp_path: Path) -> Iterator[Greenhouse]:
 def test_the_heap_is_widened_so_that_idle_collections_come_before_it_is_full(house):
     house.statuses()
 
-    assert all(board.memory().heap > 900 * KB for board in house.boards)
+    assert all(board.memory.heap > 900 * KB for board in house.boards)
 
 
 def test_100_kb_outlive_snapshots_a_power_cut_and_a_board_that_was_off(house: Greenhouse) -> None:

@@ -59,7 +59,7 @@ class ESPNowBase(io.IOBase):
         self._flags = uctypes.bytearray_at(id(self.peers_table) + struct.calcsize("P"), 1)
         self._flags[0] |= FIXED
         self._mac = network.WLAN._settings["mac"]
-        self._socket = sockets.Datagrams()
+        self._socket = sockets.Datagrams(needs_router=False)
         self._socket.setblocking(False)
         self._socket.setsockopt(sockets.SOL_SOCKET, sockets.SO_RCVBUF, RECEIVE_BYTES)
         self._socket.bind((sockets.ANY, port))

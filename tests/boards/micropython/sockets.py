@@ -37,10 +37,6 @@ def getaddrinfo(host, port, *how):
     return [(AF_INET, kind, 0, "", _told(raw))]
 
 
-def _is_cut_off():
-    return memory.is_deaf() or network.WLAN._ssid and not network.WLAN._has_joined
-
-
 def _told(raw):
     return "%d.%d.%d.%d" % tuple(raw[4:8]), struct.unpack_from(">H", raw, 2)[0]
 
@@ -82,9 +78,10 @@ class Stream(io.IOBase):
 
 
 class Datagrams(io.IOBase):
-    """A UDP socket, non-blocking."""
+    """A UDP socket, non-blocking. Without `needs_router` it carries the frames of ESP-NOW."""
 
-    def __init__(self):
+    def __init__(self, needs_router=True):
+        self._needs_router = needs_router
         self._inner = RealSocket(AF_INET, SOCK_DGRAM)
         self._inner.setsockopt(SOL_SOCKET, SO_RCVBUF, MAILBOX)
 
@@ -104,8 +101,12 @@ class Datagrams(io.IOBase):
         memory.look()  # a node that opens has loaded its app
         self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
+    def _is_cut_off(self):
+        is_away = network.WLAN._ssid and not network.WLAN._has_joined
+        return memory.is_deaf() or self._needs_router and is_away
+
     def sendto(self, data, to):
-        if _is_cut_off():
+        if self._is_cut_off():
             return len(data)
         if to[0] == BROADCAST:
             self._broadcast(data, to[1])
@@ -122,7 +123,7 @@ class Datagrams(io.IOBase):
                     raise
 
     def recvfrom(self, most, flags=0):
-        is_deaf = _is_cut_off()
+        is_deaf = self._is_cut_off()
         data, sender = self._inner.recvfrom(most, 0 if is_deaf else flags)
         if is_deaf:
             raise OSError(errno.EAGAIN)
@@ -130,7 +131,7 @@ class Datagrams(io.IOBase):
 
     def readinto(self, buf):
         n = self._inner.readinto(buf)
-        return None if n is None or _is_cut_off() else n
+        return None if n is None or self._is_cut_off() else n
 
     def close(self):
         self._inner.close()
