@@ -11,7 +11,7 @@ from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
-from host_tools.ops.cable import OLDEST
+from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure, overfull, shortages
 from host_tools.ops.remote_logs import NETWORK
 from host_tools.raftlib import CLIENT, LEARNER, OUT

@@ -10,7 +10,7 @@ from typing import Any, Self
 from host_tools.config import app_settings, keys, secrets_file
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
-from host_tools.ops.cable import CLIENT_WATCHDOG_MS
+from host_tools.ops.deploy.plan import CLIENT_WATCHDOG_MS
 from host_tools.raftlib import seal
 from host_tools.simulation.board import Board
 from host_tools.simulation.computer import Computer

@@ -7,7 +7,7 @@ import click
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TaskID, TaskProgressColumn, TextColumn
 
-from host_tools.ops.rollout import Report
+from host_tools.ops.deploy.rollout import Report
 
 
 @contextmanager

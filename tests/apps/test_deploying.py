@@ -11,7 +11,7 @@ import pytest
 
 from host_tools import folders
 from host_tools.config.boards import BOARD_FILE
-from host_tools.ops.boot_check import Heap
+from host_tools.ops.deploy.outcome import Heap
 from tests.apps import running
 from tests.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP

@@ -4,8 +4,9 @@ import tempfile
 from pathlib import Path
 
 from host_tools import folders
-from host_tools.ops import cable, ota
-from host_tools.ops.ota import Transfer
+from host_tools.ops import ota
+from host_tools.ops.deploy import network, plan
+from host_tools.ops.deploy.transfer import Transfer
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain.linked_firmware import MAIN
 from tests.boards import callers, deployed
@@ -58,7 +59,7 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
     def bring() -> None:
         config = deployed.config(house.described, 1)
         reached = ota.reach(house.described, [1])[1]
-        mark, files = cable.contents(config, reached.micropython, "")
+        mark, files = plan.contents(config, reached.micropython, "")
         del files[MAIN]
         began = clock.now
         with ota.Updater(reached.described) as asks:
@@ -69,7 +70,7 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
             switched = transfer.switch(mark)
         seconds.append((clock.now - began) / 1000)
         sent.append(transfer.bytes)
-        ota.await_trial(reached.places, 1, mark, switched)
+        network.await_trial(reached.places, 1, mark, switched)
 
     house.do(bring)
     return {

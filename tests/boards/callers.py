@@ -12,7 +12,8 @@ from types import SimpleNamespace
 from typing import Any
 
 from host_tools.client import connection, discovery, hints
-from host_tools.ops import job_check, quorum, rollout
+from host_tools.ops import quorum
+from host_tools.ops.deploy import job_check, rollout
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
 

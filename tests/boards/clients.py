@@ -20,7 +20,7 @@ from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.device.log_parser import parse
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE, messages
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
@@ -63,7 +63,7 @@ class Site:
         self.watched = {}
         for number in self.described.everyone:
             board = Board(self.world, number, deployed.flash(self.described, number), heap)
-            symbols = cable.built(deployed.config(self.described, number)).symbols
+            symbols = plan.built(deployed.config(self.described, number)).symbols
             self.watched[number] = Watched(board, symbols, checker)
         self.boards = {number: watched.board for number, watched in self.watched.items()}
         self.events = {number: [] for number in self.boards}

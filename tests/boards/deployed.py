@@ -15,8 +15,8 @@ from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import WIFI
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
-from host_tools.ops.board_files import CONFIG
-from host_tools.ops.cable import config_of, files
+from host_tools.ops.deploy.board_files import CONFIG
+from host_tools.ops.deploy.plan import config_of, files
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from host_tools.client import Client, ClusterError
 from host_tools.config.model import BOTH, WIFI
 from host_tools.local.supervisor import PROJECT
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
@@ -73,7 +73,7 @@ def fill(app: str, heap: str, link: str = WIFI) -> Filled:
     with tempfile.TemporaryDirectory(prefix="raft-fill-") as folder:
         settings = deployed.settings_of(app) if app else {}
         described = deployed.cluster(Path(folder), NODES, settings, link)
-        symbols = cable.built(deployed.config(described, 1)).symbols
+        symbols = plan.built(deployed.config(described, 1)).symbols
         world = World(SEED)
         boards = [Watched(board, symbols) for board in boards_of(world, described, heap)]
         for watched in boards:

@@ -8,7 +8,8 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError
 from host_tools.config.secrets_file import Secrets
-from host_tools.ops.rollout import Job, Rollout
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.rollout import Rollout
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.deployed import SECRETS

@@ -22,7 +22,7 @@ from pathlib import Path
 from host_tools.client import Client, ClusterError, NotCommitted
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.model import BOTH, WIFI
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.apps import umqtt
@@ -66,7 +66,7 @@ class Hour:
             app["port"] = self._broker.port
         cluster = deployed.cluster(folder, options.nodes, app, options.link)
         cluster = replace(cluster, room_kb=options.room_kb)
-        symbols = cable.built(deployed.config(cluster, 1)).symbols
+        symbols = plan.built(deployed.config(cluster, 1)).symbols
         heap = SCARCE_HEAP if options.scarce else HEAP
         self.world = world = World(options.seed)
         if self._broker:

@@ -15,7 +15,7 @@ from host_tools.client import Client
 from host_tools.config import boards
 from host_tools.config.cluster import on_free_ports
 from host_tools.config.secrets_file import Wifi
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from tests.boards.board import MAC, PROMPT, Board, flashed
 from tests.boards.tools import mpremote
 from tests.support.clusters import give_key
@@ -82,7 +82,7 @@ def done_before(tmp_path_factory: pytest.TempPathFactory) -> Path:
     with flashed(folder / PORT, CHIP) as board:
         board.until_printed(PROMPT)
         done = Desk(folder, board).done("deploy")
-        assert set(done["written"]) == {*cable.files(CONFIG), "raft-node.json"}
+        assert set(done["written"]) == {*plan.files(CONFIG), "raft-node.json"}
     return folder
 
 

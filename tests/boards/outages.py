@@ -18,7 +18,7 @@ from pathlib import Path
 
 from host_tools.config.model import BOTH
 from host_tools.device.log_parser import parse
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.boards import deployed
@@ -42,7 +42,7 @@ class Site:
 
     def __init__(self, folder, seed=1, nodes=3, link=BOTH, lost=LOST, app="ledger"):
         self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), link)
-        symbols = cable.built(deployed.config(self.described, 1)).symbols
+        symbols = plan.built(deployed.config(self.described, 1)).symbols
         self.world = world = World(seed)
         world.air.lost = lost
         self.router = AccessPoint(6)

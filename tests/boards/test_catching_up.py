@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.client import Client
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
@@ -21,7 +21,7 @@ def test_by_entries_or_by_a_snapshot(tmp_path, monkeypatch, missed, snapshots) -
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     (tmp_path / "apps").symlink_to(PROGRAMS / "apps")
     house = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, "everything")
-    symbols = cable.built(deployed.config(house.described, 1)).symbols
+    symbols = plan.built(deployed.config(house.described, 1)).symbols
     boards = [Watched(board, symbols) for board in house.boards]
     found = []
 

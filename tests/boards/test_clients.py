@@ -7,7 +7,7 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.ops import client_boards
-from host_tools.ops.rollout import Rollout
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.raftlib import FIRMWARE, messages, seal
 from host_tools.toolchain import building
 from tests.boards import boot, clients, deployed

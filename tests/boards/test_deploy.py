@@ -18,7 +18,7 @@ from host_tools.config.boards import RAFT, VFS
 from host_tools.config.cluster import on_free_ports
 from host_tools.device import ports
 from host_tools.local.supervisor import PROJECT
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.toolchain.linked_firmware import MAIN
 from tests.boards.board import MAC, PROMPT, flashed
 from tests.boards.bridge import bridged
@@ -62,7 +62,7 @@ def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: Desk) -> None:
 
 
 def test_what_is_deployed_does_not_tell_where_it_was_made() -> None:
-    for path, data in cable.files(CONFIG).items():
+    for path, data in plan.files(CONFIG).items():
         assert str(PROJECT).encode() not in data
         assert path == MAIN or Path(path).stem.encode() + b".py" not in data
 

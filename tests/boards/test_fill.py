@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import budget, building
 from tests.benchmarks import heap
@@ -48,5 +48,5 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
 
     assert config("")["room_kb"] == 7
     assert config("room_kb = 8")["room_kb"] == 8
-    assert not cable.too_large(config("room_kb = 8"))
-    assert "lower `room_kb`" in cable.too_large(config("room_kb = 16"))
+    assert not plan.too_large(config("room_kb = 8"))
+    assert "lower `room_kb`" in plan.too_large(config("room_kb = 16"))

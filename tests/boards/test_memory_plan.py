@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from host_tools.config.model import BOTH, WIFI
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
 from tests.boards import deployed
@@ -23,11 +23,11 @@ RELEASED_NODES["shared_settings", BOTH] = 89_163 + 2_000  # with its larger rese
 def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_path, monkeypatch):
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app), link)
-    plan = cable.built(deployed.config(described, 1)).budget
+    made = plan.built(deployed.config(described, 1)).budget
     free = budget.HEAP - RELEASED_NODES[app, link]
 
     for size in range(0, free - 10_240 - 2048 + 1, 64):  # of an app that uses the same of the API
-        larger = budget.Budget(plan.node, {"app": size}, plan.roaming, counting=plan.counting)
+        larger = budget.Budget(made.node, {"app": size}, made.roaming, counting=made.counting)
 
         assert not larger.missing, size
         assert larger.room_kb >= min((free - size - 14_000) // 1024, 8), size

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.config.model import BOTH, ESPNOW, WIFI
-from host_tools.ops.rollout import Rollout
+from host_tools.ops.deploy.rollout import Rollout
 from tests.boards import callers, deployed, outages
 from tests.boards.callers import Caller
 from tests.boards.outages import site_in, start

@@ -9,7 +9,7 @@ import pytest
 
 from host_tools import folders
 from host_tools.client import Client, ClusterError
-from host_tools.ops.rollout import Rollout
+from host_tools.ops.deploy.rollout import Rollout
 from tests.boards import deployed
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import LONGEST_MS, STEP_MS, Greenhouse

@@ -8,7 +8,7 @@ import pytest
 
 from host_tools.device import partition_table, romfs
 from host_tools.device.romfs import ROM
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
@@ -17,7 +17,7 @@ from tests.boards.one_board import CHIP, KIND, PORT, Desk, described
 
 SAVED_BYTES = 30_000  # of heap, at least
 LIBRARY = {
-    path for path in cable.files({"board": KIND.config()}) if path.startswith(("raft/", "board/"))
+    path for path in plan.files({"board": KIND.config()}) if path.startswith(("raft/", "board/"))
 }
 
 

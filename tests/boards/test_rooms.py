@@ -7,7 +7,8 @@ import pytest
 from host_tools import folders
 from host_tools.client import Client
 from host_tools.client.status import usage_of
-from host_tools.ops.rollout import Job, Rollout
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.toolchain import building
 from tests.apps import running
 from tests.apps.running import BOARD, NODE

@@ -13,8 +13,10 @@ from host_tools.config.boards import VFS, load
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
-from host_tools.ops import cable, key_rotation
-from host_tools.ops.ota import BEGIN, Transfer, UpdateError, Updater
+from host_tools.ops import key_rotation
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.ota import BEGIN, UpdateError, Updater
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from host_tools.toolchain.compiler import compiled
@@ -50,11 +52,11 @@ def built(tmp_path: Path) -> Iterator[Built]:
 @pytest.fixture
 def broken(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
     """Let what is deployed from now on have that in the place of its app."""
-    made = cable.files
+    made = plan.files
 
     def break_it(source: str) -> None:
         new = compiled("apps.shared_settings", source)
-        monkeypatch.setattr(cable, "files", lambda config: {**made(config), APP: new})
+        monkeypatch.setattr(plan, "files", lambda config: {**made(config), APP: new})
 
     return break_it
 

@@ -14,7 +14,7 @@ from host_tools import aio, cli, client
 from host_tools.cli.commands import up
 from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
-from host_tools.ops.rollout import Job
+from host_tools.ops.deploy.job import Job
 from host_tools.toolchain import features
 from host_tools.toolchain.usage import Usage
 from raft.server import status

@@ -13,7 +13,8 @@ from host_tools.cli.options import NOT_POSSIBLE, Failure
 from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
-from host_tools.ops import board_setup, cable
+from host_tools.ops import board_setup
+from host_tools.ops.deploy import plan
 from host_tools.toolchain import budget, building, machines, tls
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
@@ -82,7 +83,7 @@ def _builds(described: Cluster) -> list[tuple[str, Built, bool, list[str]]]:
 
 def _inputs(described: Cluster, member: Member) -> tuple[str, frozenset[str]]:
     """The arguments of `building.build`."""
-    board = cable.board_config(described, member, heaps.kind_of(described, member))
+    board = plan.board_config(described, member, heaps.kind_of(described, member))
     return described.app_of(member).get("name", ""), frozenset(board)
 
 

@@ -27,9 +27,10 @@ from host_tools.device import detect, ports
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.device.probe import Probed, Report, examine
-from host_tools.ops import cable, capacity, client_boards, hardware_report
+from host_tools.ops import capacity, client_boards, hardware_report
 from host_tools.ops import doctor as judging
-from host_tools.ops.boot_check import DeployError
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair
 from host_tools.text import UNTOLD, size
 from host_tools.toolchain import symbols
@@ -140,7 +141,7 @@ def _marks(
     if described is None:
         return {}, []
     try:
-        secrets = cable.secrets_of(described)
+        secrets = plan.secrets_of(described)
     except SecretsError as e:
         what, _, remedy = str(e).rpartition(": ")
         return {}, [Finding(WARNING, "cluster", what, remedy)]
@@ -148,8 +149,8 @@ def _marks(
     for board in examined:
         member = judging.member_of(board, described)
         if member and board.asked.is_running:
-            config = cable.config_of(described, member, boards.load(member.board), secrets)
-            marks[member.id] = cable.mark(config, board.asked.micropython)
+            config = plan.config_of(described, member, boards.load(member.board), secrets)
+            marks[member.id] = plan.mark(config, board.asked.micropython)
     return marks, []
 
 

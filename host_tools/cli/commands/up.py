@@ -22,8 +22,9 @@ from host_tools.config import cluster
 from host_tools.config.cluster import Cluster
 from host_tools.device import detect, ports, usb
 from host_tools.device.detect import Asked, Silent
-from host_tools.ops import cable
-from host_tools.ops.rollout import Job, Rollout
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.text import UNTOLD
 from host_tools.toolchain import building
 from host_tools.ui import tables
@@ -147,7 +148,7 @@ def _roll_out(
     nodes = [int(name) for name in named if name.isdecimal()]
     places = [usb.pin(name) for name in named if not name.isdecimal()]
     _check(nodes, described)
-    secrets = cable.secrets_of(described)
+    secrets = plan.secrets_of(described)
     building.forget()
     check.refuse_unequal_machines(described)
     check.warn(described)

@@ -91,7 +91,7 @@ def write(files):
 
 
 class Host:
-    """What raftctl does (host_tools/ops/ota.py). most: erases of flash for one order."""
+    """What raftctl does (ops/deploy/transfer.py). most: erases of flash for one order."""
 
     def __init__(self, flash):
         self.most = 0

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.config import boards, cluster
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 
 FILE = """
 [cluster]
@@ -34,7 +34,7 @@ def configs(folder: Path, of_kind="", everywhere="", own="") -> list[dict]:
     (folder / "mine/board.toml").write_text(f'like = "esp32c3_generic"\n{of_kind}', "utf-8")
     kind = boards.load("mine", folder)
     described = cluster.parse(folder / "cluster.toml", FILE.format(everywhere=everywhere, own=own))
-    return [cable.board_config(described, member, kind) for member in described.everyone.values()]
+    return [plan.board_config(described, member, kind) for member in described.everyone.values()]
 
 
 def test_transmit_power_is_absent_unless_set(tmp_path):

@@ -12,7 +12,7 @@ from host_tools.config.bridge_settings import Entity, Mqtt
 from host_tools.config.cluster import ClusterFileError, Member
 from host_tools.config.secrets_file import Login, SecretsError
 from host_tools.folders import PACKAGE
-from host_tools.ops import cable
+from host_tools.ops.deploy import plan
 from tests.boards import deployed
 
 MQTT = '[mqtt]\nhost = "broker"\n'
@@ -94,7 +94,7 @@ def test_boards_get_none_of_it(file):
     def config():
         described = cluster.load(file)
         secrets = secrets_file.load(secrets_file.path_beside(file))
-        return cable.config_of(
+        return plan.config_of(
             described, described.nodes[1], deployed.kind_of(described, 1), secrets
         )
 

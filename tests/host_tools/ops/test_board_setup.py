@@ -6,7 +6,8 @@ import pytest
 
 from host_tools import folders
 from host_tools.config import boards, cluster
-from host_tools.ops import board_setup, cable
+from host_tools.ops import board_setup
+from host_tools.ops.deploy import plan
 from host_tools.toolchain import building
 
 FILE = """
@@ -38,7 +39,7 @@ def fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         building.forget()
         described = cluster.parse(tmp_path / "cluster.toml", FILE.format(settings=settings))
         board = described, described.nodes[1], boards.load("c3_supermini")
-        config = cable.board_config(*board)
+        config = plan.board_config(*board)
         return config.get("led"), config.get("button"), board_setup.notes(*board)
 
     return fit

@@ -17,7 +17,8 @@ from host_tools.device import app_failures, detect
 from host_tools.device.crash_record import NO_ENDS, Ends
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, Asked, Silent
 from host_tools.device.probe import Clock, Link, Probed
-from host_tools.ops import cable, capacity
+from host_tools.ops import capacity
+from host_tools.ops.deploy import plan
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair, findings, pairs, timing
 from tests.support.clusters import give_key
 
@@ -389,7 +390,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(detect, "ask_all", lambda names: [board.asked for board in boards])
     monkeypatch.setattr(command, "examine", lambda found, report: boards)
     monkeypatch.setattr(capacity, "statuses", lambda described, nodes: {})
-    monkeypatch.setattr(cable, "mark", lambda config, version: MARK)
+    monkeypatch.setattr(plan, "mark", lambda config, version: MARK)
     return tmp_path
 
 

@@ -12,9 +12,11 @@ from host_tools.config.cluster import Cluster, Member, load
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
-from host_tools.ops import cable, capacity, ota, quorum, rollout
-from host_tools.ops.cable import Deployed, DeployError
-from host_tools.ops.rollout import Job, Rollout
+from host_tools.ops import capacity, ota, quorum
+from host_tools.ops.deploy import cable, plan, rollout
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.outcome import Deployed, DeployError
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.raftlib import messages
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
@@ -145,7 +147,7 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     roll_out, monkeypatch: pytest.MonkeyPatch
 ) -> None:  # type: ignore[no-untyped-def]
     built = Built({}, Symbols({}, []), Budget(0, {}))
-    monkeypatch.setattr(cable, "built", lambda config: built)
+    monkeypatch.setattr(plan, "built", lambda config: built)
     for roles in ("leader", "follower", "follower"), (AT_REPL, AT_REPL, AT_REPL):
         boards = Boards(dict(enumerate(roles, 1)), failing=(1, 2, 3))
 

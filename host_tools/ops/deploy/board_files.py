@@ -13,7 +13,7 @@ from host_tools.device import romfs
 from host_tools.device.flashing import Report
 from host_tools.device.repl import CHUNK, BoardFailed, Repl
 from host_tools.device.romfs import ROM
-from host_tools.ops.boot_check import DeployError
+from host_tools.ops.deploy.outcome import DeployError
 from host_tools.toolchain.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
 from host_tools.toolchain.linked_firmware import MAIN
 

@@ -4,7 +4,7 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any
 
 import serial
 
@@ -12,8 +12,8 @@ from host_tools.config.cluster import is_address
 from host_tools.device import app_failures, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
+from host_tools.ops.deploy.outcome import DeployError, Heap
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain.budget import LEAST_RESERVE
 from host_tools.toolchain.symbols import Symbols
 
 UP_S = 60.0  # from a board's start to its node's, on a bad network
@@ -28,42 +28,6 @@ OF_BOARD = (
     "beat", "console", "espnow", "led", "link", "links", "lives", "peers",
     "log", "probation", "watchdog", "wifi",
 )  # fmt: skip
-
-
-class DeployError(Exception):
-    """A board can't be deployed, or doesn't come up; one line that says what to do."""
-
-
-class ProgramError(DeployError):
-    """The program can't run, or fails: on other boards, too, most likely."""
-
-
-class Heap(NamedTuple):
-    """As a board has measured it, in bytes. room: what more keys and values may take of `free`."""
-
-    free: int
-    room: int
-
-    @property
-    def failure(self) -> str:
-        """Empty unless the heap has grown into the memory that the radio needs."""
-        if self.free >= 0:
-            return ""
-        return (
-            f"it takes {-self.free:,} bytes of memory more than the board can take from its radio"
-        )
-
-    @property
-    def warning(self) -> str:
-        """Empty unless the heap is low."""
-        if self.free - self.room >= LEAST_RESERVE:
-            return ""
-        return (
-            f"the heap is low: {self.free:,} bytes are free, and the node needs {self.room:,} for "
-            f"more keys and values and {LEAST_RESERVE:,} to work. The node's code for clients and "
-            "updates comes and goes; if it stays that low, let the app allocate less, or the board "
-            "may lose its radio under load"
-        )
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ from host_tools.client import Client, ClusterError
 from host_tools.client.status import leader_of
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards, findings, remote_logs
-from host_tools.ops.boot_check import OF_BOARD
+from host_tools.ops.deploy.boot_check import OF_BOARD
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import symbols
 from host_tools.toolchain.jobs import Jobs

@@ -2,17 +2,16 @@
 
 Boards without a running node, all at the same time. Nodes that run are restarted one after the
 other, the leader last, when another one has taken over from it, so that the cluster goes on. What
-isn't plugged in, and runs, is deployed to over the network (ota.py).
+isn't plugged in, and runs, is deployed to over the network (network.py).
 
 Whether a node may found a cluster is not for the file alone to say: one that a running cluster
 doesn't know waits until it is added, or else new boards could make a second cluster of their own.
 """
 
-import hashlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -28,15 +27,16 @@ from host_tools.device.flashing import FlashError
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
-from host_tools.ops import cable, capacity, client_boards, job_check, ota, quorum
-from host_tools.ops.boot_check import DeployError, Heap, ProgramError
+from host_tools.ops import capacity, client_boards, ota, quorum
+from host_tools.ops.deploy import cable, install, job_check, measure, network, plan
+from host_tools.ops.deploy.job import Job, NotTried, NotUp
+from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.ota import Reached
 from host_tools.ops.quorum import Voters
 from host_tools.toolchain import building, libraries, symbols
 from host_tools.toolchain.jobs import Jobs
 from host_tools.toolchain.usage import Need
 
-BOOT_S = 30.0  # the first start after flashing makes a file system
 LOOK_S = 0.3
 HEARD_S = 5.0  # until a leader has heard a node that has come up
 CATCH_UP_S = 120.0  # until that node has what was written meanwhile
@@ -45,56 +45,7 @@ CATCH_UP_S = 120.0  # until that node has what was written meanwhile
 Report = Callable[[str, str, float | None], None]
 
 
-class NotUp(Exception):
-    """A node can't be brought up; one line that says what to do."""
-
-
-class NotTried(NotUp):
-    """It was left as it is, for the program has failed elsewhere."""
-
-
 TROUBLE = (PortError, ReplError, FlashError, DeployError, NotUp, FileError, capacity.TooSmall)
-
-
-@dataclass
-class Job:
-    """A node on its way, and what has become of it. problem: empty if it is up.
-
-    written, removed: files on the board. was_up: whether it was as it should be, and wasn't
-    touched. room_kb: of its heap, for keys and values; None if that isn't scarce, or it was up.
-    has_vote: whether it has come up with one. is_stranger: the cluster doesn't know it, as
-    far as it has told: it waits to be added. address: in its network, as it has told. was_tried:
-    False if it was left as it is because the program has failed on another one. failure: of the
-    program there (starting.Started); the node runs. asked: its board, if that is plugged in;
-    reached: or else the node, if it answers in the network. heap: as the board has measured it
-    after the start. notes: warnings, a line each.
-    """
-
-    member: Member
-    port: str = ""
-    micropython: str = ""
-    flashed: tuple[str, ...] = ()
-    wiped: bool = False
-    written: tuple[str, ...] = ()
-    removed: tuple[str, ...] = ()
-    was_up: bool = False
-    has_vote: bool = False
-    is_stranger: bool = False
-    was_tried: bool = True
-    problem: str = ""
-    failure: str = ""
-    address: str = ""
-    room_kb: int | None = None
-    heap: Heap | None = None
-    notes: tuple[str, ...] = ()
-    asked: Asked | None = field(default=None, repr=False)
-    reached: Reached | None = field(default=None, repr=False)
-    image: Path | None = field(default=None, repr=False)
-    firmware_mark: str = field(default="", repr=False)
-
-    @property
-    def is_done(self) -> bool:
-        return self.was_up or self.problem != ""
 
 
 class Rollout:
@@ -335,13 +286,13 @@ class Rollout:
         job.port, job.micropython, job.address = asked.port, asked.micropython, asked.address
         if asked.refusal:
             raise NotUp(asked.refusal)
-        capacity.note_psram(self._cluster, member, asked)
+        measure.note_psram(self._cluster, member, asked)
         if self._firmwares is not None:
             # A node keeps the variant of MicroPython that uses its PSRAM.
             kind = heaps.kind_of(self._cluster, member) if asked.node else board
             job.image = downloads.fitting(kind, self._firmwares)
         if job.image:
-            job.firmware_mark = _mark(flashing.application(job.image, board))
+            job.firmware_mark = install.mark(flashing.application(job.image, board))
         job.was_up = not self._force and self._is_up(job, asked)
 
     def _check_rooms(self, jobs: list[Job], told: Membership) -> None:
@@ -368,8 +319,8 @@ class Rollout:
 
     def _look_at_remote(self, job: Job, reached: Reached) -> None:
         job.micropython = reached.micropython
-        capacity.note_psram(self._cluster, job.member, reached.status)
-        files = cable.mark(self._config(job.member), reached.micropython)
+        measure.note_psram(self._cluster, job.member, reached.status)
+        files = plan.mark(self._config(job.member), reached.micropython)
         job.was_up = not self._force and reached.deployed.partition(".")[0] == files
 
     def _is_up(self, job: Job, asked: Asked) -> bool:
@@ -378,13 +329,13 @@ class Rollout:
         config = self._config(job.member)
         files, _, firmware = asked.deployed.partition(".")
         is_same = asked.node == job.member.id and job.firmware_mark in ("", firmware)
-        if not is_same or files != cable.mark(config, asked.micropython):
+        if not is_same or files != plan.mark(config, asked.micropython):
             return False
         folder = self._cluster.path.parent
         if not symbols.has_run(folder, job.member.id, asked.deployed):
             return False  # its program has failed: whoever deploys again wants to know about that
         # It may have been deployed from elsewhere.
-        symbols.save(folder, job.member.id, asked.deployed, cable.built(config).symbols)
+        symbols.save(folder, job.member.id, asked.deployed, plan.built(config).symbols)
         return True
 
     # A node that takes part
@@ -446,7 +397,7 @@ class Rollout:
         config = self._config(job.member)
         # Any heap but a plain ESP32's is known only once MicroPython runs.
         is_bounded = not self._force and board.chip == "esp32" and not firmware_image.variant(image)
-        too_large = cable.too_large(config, romfs.FUNCTION in image) if is_bounded else ""
+        too_large = plan.too_large(config, romfs.FUNCTION in image) if is_bounded else ""
         lacking = self._lacking(job, image)
         if asked.runs != NOTHING:
             self._report(job.member.id, "comparing MicroPython", None)
@@ -455,7 +406,7 @@ class Rollout:
                 if there != job.member.mac:
                     repl.restart()
                     raise NotUp(f"{job.port} has the board {there} now: `raftctl up` again")
-                has_all = cable.has_all(repl, board, job.image)
+                has_all = install.has_all(repl, board, job.image)
                 lacking = [] if has_all else libraries.absent(repl, lacking)
                 if not has_all and (lacking or too_large or job.image is None):
                     repl.restart()  # what has run may run on
@@ -468,7 +419,7 @@ class Rollout:
             )
         if too_large:
             raise ProgramError(too_large)
-        cable.check_imports(job.port, config, lacking)
+        plan.check_imports(job.port, config, lacking)
         done = flashing.flash(
             job.port, job.image, board, False, self._baud,
             lambda step, share: self._report(job.member.id, step, share), claim=True,
@@ -477,11 +428,11 @@ class Rollout:
         job.flashed, job.wiped = done.written, done.wiped
         hint = "; press RESET if it doesn't" if done.may_wait else ""
         self._report(job.member.id, f"starting MicroPython{hint}", None)
-        job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
+        job.port, job.micropython = install.booted(job.port, PRESS_S if done.may_wait else 0)
 
     def _lacking(self, job: Job, image: bytes) -> list[str]:
         """What the app certainly imports, and neither its folder nor the new MicroPython has."""
-        missing = cable.built(self._config(job.member)).missing
+        missing = plan.built(self._config(job.member)).missing
         needed = [module for module, by in missing.items() if by.need == Need.CERTAIN]
         return [module for module in needed if module.encode() not in image]
 
@@ -492,11 +443,11 @@ class Rollout:
             self._report(job.member.id, step, share)
 
         def refit(repl: Repl, facts: detect.Facts) -> dict[str, Any]:
-            capacity.measure(repl, facts, self._cluster, job.member, self._force)
+            measure.measure(repl, facts, self._cluster, job.member, self._force)
             return self._config(job.member)
 
         if job.reached:
-            done = ota.deploy(job.reached, config, report, folder, self._force)
+            done = network.deploy(job.reached, config, report, folder, self._force)
         else:
             done = cable.deploy(
                 job.port, config, job.member.mac, job.firmware_mark, report, folder, is_led,
@@ -514,7 +465,7 @@ class Rollout:
 
     def _config(self, member: Member) -> dict[str, Any]:
         kind = boards.load(member.board)
-        return cable.config_of(self._cluster, member, kind, self._secrets)
+        return plan.config_of(self._cluster, member, kind, self._secrets)
 
 
 def _rolls(job: Job) -> bool:
@@ -527,23 +478,3 @@ def _is_leader(job: Job, told: Membership | None) -> bool:
         return told.leader == job.member.id
     runs = job.reached.status["role"] if job.reached else job.asked and job.asked.runs
     return runs == "leader"
-
-
-def _mark(application: bytes) -> str:
-    return hashlib.sha256(application).hexdigest()[:8]
-
-
-def _booted(port: str, extra_s: float) -> tuple[str, str]:
-    """The board's present port and the version of MicroPython, when that has started."""
-    end = time.monotonic() + BOOT_S + extra_s
-    while True:
-        try:
-            with Repl(port, fresh=False) as repl:
-                return repl.port, detect.facts(repl).version
-        except (PortError, ReplError) as e:
-            if time.monotonic() > end:
-                raise NotUp(
-                    f"{port} was flashed, and MicroPython doesn't answer there: press RESET on "
-                    "the board, and `raftctl up` again"
-                ) from e
-            time.sleep(LOOK_S)

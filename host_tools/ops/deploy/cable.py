@@ -1,0 +1,142 @@
+"""Carries out a plan by cable: stops the board, writes its files, and waits until it is up."""
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from host_tools.device import detect, romfs
+from host_tools.device.detect import Facts
+from host_tools.device.flashing import Report
+from host_tools.device.repl import Repl
+from host_tools.device.romfs import ROM
+from host_tools.ops.deploy import boot_check
+from host_tools.ops.deploy.board_files import CONFIG, OURS_ALONE, synchronise
+from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError
+from host_tools.ops.deploy.plan import (
+    built,
+    check_format,
+    check_imports,
+    contents,
+    files,
+    too_large,
+)
+from host_tools.raftlib import CLIENT
+from host_tools.toolchain import libraries, symbols
+
+OLDEST = (1, 22)  # MicroPython
+
+# A watchdog that runs can't be stopped, and takes a longer time: it must not bite meanwhile.
+# Ctrl-C may have come before the firmware has put out the safe levels (firmware/board/levels.py).
+LOOSEN = """
+import esp32, machine
+record = bytearray(32)
+try:
+    esp32.NVS("raft").get_blob("outputs", record)
+    for entry in record[1 : 1 + record[0]]:
+        machine.Pin(entry & 127, machine.Pin.OUT, value=entry >> 7)
+except (OSError, ValueError):
+    pass
+machine.WDT(timeout=3600000)
+"""
+
+WAS_CLIENT = f"""
+import os
+print({CONFIG!r} in os.listdir() and '"credential": {{' in open({CONFIG!r}).read())
+"""
+
+
+def deploy(
+    port: str,
+    config: Mapping[str, Any],
+    mac: str,
+    firmware_mark: str,
+    report: Report,
+    folder: Path,
+    is_led: bool = False,
+    force: bool = False,
+    refit: Callable[[Repl, Facts], Mapping[str, Any]] | None = None,
+) -> Deployed:
+    """Make the board with that MAC the node of that configuration, and wait until it is up.
+
+    firmware_mark: of the MicroPython image that was flashed; empty leaves it as it is known there.
+    folder: where cluster.toml is, for the board's symbols. is_led: wait until it leads or follows,
+    too. force: deploy an app that seems too large. refit: measures the stopped board, and gives the
+    configuration for it. Raises PortError, ReplError, DeployError.
+    """
+    report("stopping what runs", None)
+    with Repl(port, reset=detect.Resetter()) as repl:
+        try:
+            repl.run(LOOSEN)
+            facts = detect.facts(repl)
+            _check(repl.port, facts, mac, files(config))
+            _check_use(repl, facts, CLIENT in config["board"])
+            config = refit(repl, facts) if refit else config
+            if not force and (why := too_large(config, facts.rom > 0)):
+                raise ProgramError(why)
+            absent = libraries.absent(repl, built(config).missing)
+            notes = check_imports(port, config, absent)
+            written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
+        except DeployError:
+            repl.restart()  # what has run may run on
+            raise
+        report("starting the node", None)
+        known = built(config).symbols
+        started = boot_check.until_up(port, repl.restart(), config, known, is_led)
+    heap = started.heap
+    failure = started.failure or ("" if force or heap is None else heap.failure)
+    if not failure:
+        symbols.note_run(folder, config["id"])
+    notes += started.notes
+    return Deployed(written, removed, started.has_vote, started.address, failure, heap, notes)
+
+
+def _bring(
+    repl: Repl,
+    config: Mapping[str, Any],
+    facts: Facts,
+    firmware_mark: str,
+    report: Report,
+    folder: Path,
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """What was written, and what was removed."""
+    firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
+    deployed, wanted = contents(config, facts.version, firmware_mark)
+    wanted = _placed(wanted, facts.rom)
+    report("comparing files", None)
+    done = synchronise(repl, wanted, report)
+    symbols.save(folder, config["id"], deployed, built(config).symbols, "app" not in config)
+    return done
+
+
+def _placed(made: Mapping[str, bytes], rom: int) -> dict[str, bytes]:
+    """What goes onto a board with so many bytes for ROMFS: with room there, the library in one."""
+    library = {path: data for path, data in made.items() if path.split("/")[0] in OURS_ALONE}
+    image = romfs.image(library)
+    if len(image) > rom:
+        return dict(made)
+    return {ROM: image} | {path: data for path, data in made.items() if path not in library}
+
+
+def _check(port: str, facts: Facts, mac: str, wanted: Mapping[str, bytes]) -> None:
+    """Whether this is the board, and can run what it gets."""
+    if facts.mac != mac:
+        raise DeployError(f"{port} has the board {facts.mac}, not {mac}: see `raftctl boards`")
+    if tuple(map(int, facts.version.split(".")[:2])) < OLDEST:
+        raise DeployError(
+            f"{port} has MicroPython {facts.version}: flash {OLDEST[0]}.{OLDEST[1]} or later"
+        )
+    check_format(port, f"MicroPython {facts.version}", facts.mpy, wanted)
+
+
+def _check_use(repl: Repl, facts: Facts, is_client: bool) -> None:
+    """Whether it can be a node, or a client board."""
+    if not is_client and not facts.has_raft:
+        raise DeployError(
+            f"{repl.port} has no partition for the raft log: flash it first, with `raftctl flash`"
+        )
+    # A file system keeps what is overwritten, until it needs the room.
+    if is_client and facts.node is not None and not repl.value(WAS_CLIENT):
+        raise DeployError(
+            f"{repl.port} was node {facts.node}, so its flash holds the cluster's key: `raftctl "
+            f"erase --port {repl.port}`, then `raftctl up`"
+        )

@@ -1,0 +1,71 @@
+"""Measures a board's heap, on which its plan depends."""
+
+# mypy: allow-untyped-calls
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from host_tools.config import boards
+from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES, RAFT
+from host_tools.config.cluster import Cluster, Member, flash_kb_needed
+from host_tools.device import flashing, heaps, romfs
+from host_tools.device.detect import Asked, Facts
+from host_tools.device.heaps import Measured
+from host_tools.device.repl import Repl
+from host_tools.ops.capacity import TooSmall, planned, shrinks, statuses
+from host_tools.ops.deploy.outcome import DeployError
+
+
+def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force: bool) -> None:
+    """Measure the heap of the member's board, which `heaps.kind_of` gives from then on.
+
+    Raises DeployError if the board can't hold what its kind promises or the cluster has; ReplError,
+    FileError.
+    """
+    kind, measured = boards.load(member.board), heaps.measure(repl)
+    if facts.rom >= romfs.BYTES and not measured.has_psram:
+        measured = replace(measured, has_romfs=True)
+    if kind.has_psram and not measured.has_psram and not force:
+        raise DeployError(
+            f"{repl.port} has no PSRAM that its MicroPython uses, and {kind.name} has: flash "
+            f"{kind.micropython} (`raftctl firmware`, `raftctl up`), or correct `board` in "
+            f"{described.path}"
+        )
+    if member.is_client:
+        return _save(described, member, measured)
+    log = next((part for part in facts.partitions if part.name == RAFT), None)
+    if log and kind.state_kb > NODE_STATE_KB and log.size < flash_kb_needed(kind.state_kb) * 1024:
+        raise DeployError(f"{repl.port} {flashing.other_log(log, kind)}")
+    before = heaps.load(described, member)
+    _save(described, member, measured)
+    # PSRAM's measured size varies a little, and has no effect on the room.
+    has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
+    if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost_romfs) and not force:
+        others = statuses(described, described.nodes.keys() - {member.id})
+        try:
+            shrinks(others, member.id, planned(described, member))
+        except TooSmall as e:
+            raise DeployError(f"{repl.port} has less memory than before; {e}") from e
+
+
+def note_psram(described: Cluster, member: Member, seen: Asked | Mapping[str, Any]) -> None:
+    """Record PSRAM that a board shows without being stopped, by cable or in its status.
+
+    Raises DeployError, FileError.
+    """
+    if isinstance(seen, Asked):
+        has_psram = bool(seen.micropython) and NO_PSRAM not in seen.psram
+        variant = boards.SPIRAM_OCT if seen.psram == (OCTAL,) else ""
+    else:
+        has_psram, variant = (seen.get("heap_free") or 0) >= PSRAM_BYTES, ""
+    if member.mac and has_psram and not heaps.load(described, member).has_psram:
+        variant = boards.SPIRAM if boards.load(member.board).chip == "esp32" else variant
+        _save(described, member, Measured(PSRAM_BYTES, variant))
+
+
+def _save(described: Cluster, member: Member, measured: Measured) -> None:
+    try:
+        heaps.save(described, member, measured)
+    except OSError as e:
+        raise DeployError(f"{e.filename} can't be written: {e.strerror}") from e

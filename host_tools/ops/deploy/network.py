@@ -1,0 +1,130 @@
+"""Carries out a plan over the network. The board tries the version, and keeps it or goes back."""
+
+# mypy: allow-untyped-calls
+
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+from host_tools.client.pending import text
+from host_tools.config.cluster import Cluster
+from host_tools.device.flashing import Report
+from host_tools.device.log_parser import Item
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
+from host_tools.ops.deploy.transfer import Transfer, room_for
+from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, Reached, UpdateError, Updater
+from host_tools.toolchain import symbols
+from host_tools.toolchain.linked_firmware import MAIN
+
+LOOK_S = 3.0  # for its status
+PAUSE_S = 0.5  # between two looks
+SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
+BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
+
+
+class GoneBack(Exception):
+    """The new version has failed there, with this; the one before runs again."""
+
+
+def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float) -> dict[str, Any]:
+    """Wait until the node has found the version of that mark good; its status then.
+
+    places: where it may be. switched: when it was told to start that one (s).
+    Raises GoneBack, UpdateError.
+    """
+    with ExitStack() as stack:
+        asking = [stack.enter_context(Updater(place, LOOK_S)) for place in places]
+        while (passed := asking[0].now() - switched) < BACK_S:
+            for asks in asking:
+                status = asks.statuses([node]).get(node)
+                if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
+                    continue  # it has yet to start anew
+                if status.get("deployed") == mark and "trial" not in status:
+                    return status
+                if status.get("gone_back") == mark:
+                    raise GoneBack(_why(asks, node))
+                if status.get("deployed") != mark:
+                    raise UpdateError(
+                        f"node {node} has not started the new version, and goes on with what it "
+                        "has: deploy again"
+                    )
+            asking[0].pause(PAUSE_S)
+    raise UpdateError(
+        f"node {node} has the new version, and isn't heard since: see what it says on its serial "
+        "line, with `raftctl monitor`"
+    )
+
+
+def _why(asks: Updater, node: int) -> str:
+    asks.timeout = ANSWER_S
+    asks.order(node, BEGIN)
+    return text(asks.order(node, WHY)).strip()
+
+
+def deploy(
+    reached: Reached, config: Mapping[str, Any], report: Report, folder: Path, force: bool = False
+) -> Deployed:
+    """Let the node run with that `raft-node.json` and its files; whole, or as it was.
+
+    folder: where cluster.toml is, for the board's symbols. force: deploy an app that seems too
+    large. Raises DeployError.
+    """
+    node = config["id"]
+    if not reached.deployed:
+        raise DeployError(
+            f"node {node} has a firmware that can't be replaced over the network yet: plug its "
+            "board in this time, and deploy again"
+        )
+    if "offline" in config["board"]:
+        raise DeployError(
+            f'node {node} would leave the network with link = "espnow": plug its board in, and '
+            "deploy again"
+        )
+    if not force and (why := plan.too_large(config)):
+        raise ProgramError(why)
+    firmware_mark = reached.deployed.partition(".")[2]
+    mark, files = plan.contents(config, reached.micropython, firmware_mark)
+    del files[MAIN]  # it finds the version that runs, and stays
+    try:
+        with Updater(reached.described) as asks:
+            transfer = Transfer(asks, node, files)
+            sent = _bring(transfer, node, files, report)
+            switched = transfer.switch(mark)
+        report("trying the new version", None)
+        status = await_trial(reached.places, node, mark, switched)
+    except GoneBack as e:
+        why, known = str(e), plan.built(config).symbols
+        told = known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
+        return Deployed(sent, (), True, "", told)
+    except UpdateError as e:
+        raise DeployError(str(e)) from e
+    symbols.save(folder, node, mark, plan.built(config).symbols)
+    heap = Heap(*status["start_heap"]) if "start_heap" in status else None
+    return Deployed(sent, (), True, "", heap=heap)
+
+
+def _bring(
+    transfer: Transfer, node: int, files: Mapping[str, bytes], report: Report
+) -> tuple[str, ...]:
+    """Give the node these files; the paths of those that travelled."""
+    report("making room", None)
+    facts = transfer.facts()
+    if "reuses" not in facts or facts["free"] < room_for(files):
+        transfer.clear()
+        facts = transfer.facts()
+    plan.check_format(f"node {node}", facts["interpreter"], facts["mpy"], files)
+    if facts["rom"]:
+        raise DeployError(
+            f"node {node} runs its code from ROMFS, which only a cable can change: plug it in"
+        )
+    if facts["free"] < room_for(files):
+        raise DeployError(
+            f"node {node} has {facts['free'] >> 10} KB left for files, and a new version beside "
+            f"the one that runs takes {room_for(files) >> 10}: remove files of yours there, or "
+            "plug it in"
+        )
+    report("comparing files", None)
+    transfer.bring(lambda share: report("sending files", share))
+    return tuple(transfer.sent)

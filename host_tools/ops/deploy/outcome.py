@@ -1,0 +1,58 @@
+"""What a deployment to one board ends with, whether by cable or over the network."""
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from host_tools.toolchain.budget import LEAST_RESERVE
+
+
+class DeployError(Exception):
+    """A board can't be deployed, or doesn't come up; one line that says what to do."""
+
+
+class ProgramError(DeployError):
+    """The program can't run, or fails: on other boards, too, most likely."""
+
+
+class Heap(NamedTuple):
+    """As a board has measured it, in bytes. room: what more keys and values may take of `free`."""
+
+    free: int
+    room: int
+
+    @property
+    def failure(self) -> str:
+        """Empty unless the heap has grown into the memory that the radio needs."""
+        if self.free >= 0:
+            return ""
+        return (
+            f"it takes {-self.free:,} bytes of memory more than the board can take from its radio"
+        )
+
+    @property
+    def warning(self) -> str:
+        """Empty unless the heap is low."""
+        if self.free - self.room >= LEAST_RESERVE:
+            return ""
+        return (
+            f"the heap is low: {self.free:,} bytes are free, and the node needs {self.room:,} for "
+            f"more keys and values and {LEAST_RESERVE:,} to work. The node's code for clients and "
+            "updates comes and goes; if it stays that low, let the app allocate less, or the board "
+            "may lose its radio under load"
+        )
+
+
+@dataclass(frozen=True)
+class Deployed:
+    """What was done: paths on the board. has_vote: no learner, as far as it has said.
+
+    address: in its network. failure, heap, notes: see `starting.Started`.
+    """
+
+    written: tuple[str, ...]
+    removed: tuple[str, ...]
+    has_vote: bool
+    address: str
+    failure: str = ""
+    heap: Heap | None = None
+    notes: tuple[str, ...] = ()

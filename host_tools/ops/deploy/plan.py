@@ -1,0 +1,166 @@
+"""What one board gets: its configuration, its memory budget and its files. No board is touched."""
+
+import json
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from threading import Lock
+from typing import Any
+
+from host_tools.config import app_settings, keys, secrets_file
+from host_tools.config.boards import (
+    MACHINE_CODES,
+    NODE_STATE_KB,
+    USUAL_HEAP_BYTES,
+    Board,
+)
+from host_tools.config.cluster import Cluster, Member
+from host_tools.config.model import ESPNOW
+from host_tools.config.secrets_file import Secrets, Wifi
+from host_tools.device import heaps
+from host_tools.ops import board_setup
+from host_tools.ops.deploy.board_files import CONFIG, sha256
+from host_tools.ops.deploy.outcome import DeployError, ProgramError
+from host_tools.raftlib import CLIENT
+from host_tools.toolchain import budget, building, libraries, tls
+from host_tools.toolchain.building import Built
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.usage import Need
+
+CLIENT_WATCHDOG_MS = 60_000
+# The key of a client board that leaves TLS so much of its heap (firmware/board/tls_heap.py)
+TLS, TLS_BYTES = "tls", 32_000
+
+_compiling = Lock()  # for all boards at a time ask for the same files
+
+
+def files(config: Mapping[str, Any]) -> Mapping[str, bytes]:
+    """All that goes onto a board with that configuration, by its path there. Raises DeployError."""
+    return built(config).files
+
+
+def built(config: Mapping[str, Any]) -> Built:
+    """What was made for a board with that configuration. Raises DeployError."""
+    with _compiling:
+        try:
+            app = config.get("app", {}).get("name", "")
+            return building.build(app, frozenset(config.get("board", {})))
+        except BuildError as e:
+            raise DeployError(f"{e}: correct it, and deploy again") from e
+
+
+def secrets_of(described: Cluster) -> Secrets:
+    """What `config_of` needs of secrets.toml. Raises SecretsError."""
+    sections = [secrets_file.CLUSTER] + [secrets_file.WIFI] * (described.link != ESPNOW)
+    return secrets_file.load(secrets_file.path_beside(described.path), *sections)
+
+
+def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets) -> dict[str, Any]:
+    """That node's configuration on a board (host_tools/CONFIGURATION.md).
+
+    secrets: with keys, and with Wi-Fi unless the link is ESP-NOW alone. Raises DeployError.
+    """
+    wifi = Wifi("", "") if described.link == ESPNOW else secrets.wifi
+    assert wifi
+    kind = heaps.kind_of(described, member, kind)
+    if member.is_client:
+        config = keys.client_board_config(described, member)
+    else:
+        config = described.config(member.id, secrets.keys)
+    config["board"] = board_config(described, member, kind)
+    config["wifi"] = {"ssid": wifi.ssid, "password": wifi.password}
+    if app := described.app_of(member):
+        config |= app_settings.config(app)
+        if (entry := built(config).entry) != f"apps.{app['name']}":
+            config["entry"] = entry
+        if built(config).shared:
+            config["shared"] = list(built(config).shared)
+    if member.is_client:
+        return config
+    if "small_heap" in config["board"]:
+        config |= built(config).budget.config()
+    elif kind.state_kb != NODE_STATE_KB:
+        config["state_kb"] = kind.state_kb
+    return config
+
+
+def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, Any]:
+    """The key `board` of that configuration."""
+    if not member.is_client:
+        return board_setup.node_config(described, member, kind)
+    kind = board_setup.fitted(described, member, kind)
+    # No peer waits for a client, so its app may block: a TLS handshake takes seconds.
+    config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
+    is_scarce = not kind.has_psram and kind.measured_bytes < 2 * USUAL_HEAP_BYTES
+    if is_scarce and _uses_tls(described.app_of(member), kind):
+        kind = replace(kind, measured_bytes=kind.measured_bytes - TLS_BYTES)
+        config[TLS] = True
+    config = kind.config() | config
+    is_dark = member.sleeps  # an RGB LED would stay lit through the sleep
+    return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}
+
+
+def _uses_tls(app: Mapping[str, Any], kind: Board) -> bool:
+    with _compiling, suppress(BuildError):  # `built` reports that
+        code = MACHINE_CODES[kind.chip]
+        return bool(app) and (any(tls.in_settings(app)) or building.uses_tls(app["name"], code))
+    return False
+
+
+def mark(config: Mapping[str, Any], micropython: str) -> str:
+    """What tells one deployment from another, without what must not be told. Nodes that differ in
+    their number alone have the same.
+
+    micropython: the version that it runs on.
+    """
+    public = {key: value for key, value in config.items() if key not in ("id", "wifi", "deployed")}
+    public["ssid"] = config.get("wifi", {}).get("ssid")
+    public["keys"] = [keys.number(key, config["cluster"]) for key in config["keys"]]
+    if "credential" in config:
+        public["credential"] = {**config["credential"], "key": ""}
+    parts = [micropython, json.dumps(public, sort_keys=True)]
+    parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config).items())]
+    return sha256("\n".join(parts).encode())[:8]
+
+
+def contents(
+    config: Mapping[str, Any], micropython: str, firmware_mark: str
+) -> tuple[str, dict[str, bytes]]:
+    """What tells that deployment, and all its files by their paths. Raises DeployError."""
+    deployed = f"{mark(config, micropython)}.{firmware_mark}"
+    # MicroPython joins no pair of escapes to one character.
+    text = json.dumps({**config, "deployed": deployed}, sort_keys=True, ensure_ascii=False)
+    return deployed, {**files(config), CONFIG: text.encode()}
+
+
+def too_large(config: Mapping[str, Any], has_romfs: bool = False) -> str:
+    """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
+    estimated = built(config).budget
+    if has_romfs and not estimated.in_flash:
+        estimated = replace(estimated, node=estimated.node - budget.IN_ROMFS)
+    return estimated.refusal() if "small_heap" in config["board"] and estimated.missing else ""
+
+
+def check_imports(port: str, config: Mapping[str, Any], absent: Sequence[str]) -> tuple[str, ...]:
+    """A warning for modules that the board lacks, and that the app may never import.
+
+    Raises ProgramError if it certainly imports one.
+    """
+    missing = built(config).missing
+    if needed := [module for module in absent if missing[module].need == Need.CERTAIN]:
+        raise ProgramError(libraries.remedy(port, needed, missing[needed[0]].file))
+    return tuple(
+        f"{file} may import {', '.join(name for name in absent if missing[name].file == file)}, "
+        "which the board doesn't have; that is harmless in code for other platforms"
+        for file in sorted({missing[module].file for module in absent})
+    )
+
+
+def check_format(board: str, interpreter: str, mpy: int, wanted: Mapping[str, bytes]) -> None:
+    """Whether it loads what mpy-cross makes here. mpy: the format that it knows."""
+    made = next(data for path, data in wanted.items() if path.endswith(".mpy"))[1]
+    if mpy != made:
+        raise DeployError(
+            f"{board} has {interpreter}, which loads bytecode of format {mpy}, and mpy-cross here "
+            f"makes format {made}: flash another MicroPython, or install another mpy-cross"
+        )
