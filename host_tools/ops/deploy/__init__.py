@@ -1,10 +1,10 @@
 """Brings firmware, app and configuration onto boards: `raftctl up` and `raftctl deploy`.
 
-rollout.py  the procedure, from top to bottom; job.py has what it knows of each board
-plan.py     what one board gets: configuration, memory and files
-order.py    which boards go first, and when a running node may be restarted
-install.py  flashes MicroPython, for `up`
-cable.py    carries out a plan over USB (measure.py, board_files.py, boot_check.py)
-network.py  carries out a plan over Wi-Fi (transfer.py)
-job_check.py  at the end, watches the jobs that only one board runs
+- rollout.py: the procedure, from top to bottom. job.py has what it knows of each board.
+- survey.py: what each board has, and whether it needs anything.
+- plan.py: what one board gets: configuration, memory and files.
+- order.py: which boards go first, and when a running node may be restarted.
+- install.py: flashes MicroPython, for `up`.
+- cable.py: carries out a plan over USB, with measure.py, board_files.py and boot_check.py.
+- network.py: carries out a plan over Wi-Fi, with transfer.py.
 """

@@ -4,16 +4,24 @@ import hashlib
 import time
 from pathlib import Path
 
+from host_tools.config import boards
 from host_tools.config.boards import (
     APP,
     RAFT,
     Board,
 )
-from host_tools.device import detect, flashing, romfs
+from host_tools.device import detect, firmware_image, flashing, romfs
+from host_tools.device.detect import NOTHING
+from host_tools.device.flashing import Report
+from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
+from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.cable import LOOSEN
-from host_tools.ops.deploy.job import NotUp
+from host_tools.ops.deploy.job import Job, NotUp
+from host_tools.ops.deploy.outcome import ProgramError
+from host_tools.toolchain import libraries
+from host_tools.toolchain.usage import Need
 
 # Where the boot loader takes the flash for larger than it is, MicroPython starts and can't use it.
 CAN_READ = """
@@ -70,11 +78,61 @@ LOOK_S = 0.3
 BOOT_S = 30.0  # the first start after flashing makes a file system
 
 
+def install(job: Job, force: bool, baud: int, report: Report) -> None:
+    """Let the job's board have its image, or any MicroPython that can keep a raft log.
+
+    The board is left as it is if the app couldn't run afterwards; with `force` its size doesn't
+    count. Raises NotUp, ProgramError, FlashError, PortError, ReplError.
+    """
+    assert job.asked
+    board = boards.load(job.member.board)
+    is_complete = False
+    image = job.image.read_bytes() if job.image else b""
+    # Any heap but a plain ESP32's is known only once MicroPython runs.
+    is_bounded = not force and board.chip == "esp32" and not firmware_image.variant(image)
+    too_large = plan.too_large(job.config, romfs.FUNCTION in image) if is_bounded else ""
+    lacking = _lacking(job, image)
+    if job.asked.runs != NOTHING:
+        report("comparing MicroPython", None)
+        with Repl(job.port, reset=detect.Resetter()) as repl:
+            there = detect.facts(repl).mac
+            if there != job.member.mac:
+                repl.restart()
+                raise NotUp(f"{job.port} has the board {there} now: `raftctl up` again")
+            is_complete = has_all(repl, board, job.image)
+            lacking = [] if is_complete else libraries.absent(repl, lacking)
+            if not is_complete and (lacking or too_large or job.image is None):
+                repl.restart()  # what has run may run on
+    if is_complete:
+        return
+    if job.image is None:
+        raise NotUp(
+            f"{job.port} has no MicroPython that can keep a raft log: get it with `raftctl "
+            f"firmware {board.name}`, or give its file with --firmware"
+        )
+    if too_large:
+        raise ProgramError(too_large)
+    plan.check_imports(job.port, job.config, lacking)
+    done = flashing.flash(
+        job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac
+    )
+    job.flashed, job.wiped = done.written, done.wiped
+    report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
+    job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
+
+
+def _lacking(job: Job, image: bytes) -> list[str]:
+    """What the app certainly imports, and neither its folder nor the new MicroPython has."""
+    missing = plan.built(job.config).missing
+    needed = [module for module, by in missing.items() if by.need == Need.CERTAIN]
+    return [module for module in needed if module.encode() not in image]
+
+
 def mark(application: bytes) -> str:
     return hashlib.sha256(application).hexdigest()[:8]
 
 
-def booted(port: str, extra_s: float) -> tuple[str, str]:
+def _booted(port: str, extra_s: float) -> tuple[str, str]:
     """The board's present port and the version of MicroPython, when that has started."""
     end = time.monotonic() + BOOT_S + extra_s
     while True:

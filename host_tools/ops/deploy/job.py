@@ -1,11 +1,13 @@
 """What a rollout knows of one board."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from host_tools.config.cluster import Member
 from host_tools.device.detect import Asked
-from host_tools.ops.deploy.outcome import Heap
+from host_tools.ops.deploy.outcome import Heap, ProgramError
 from host_tools.ops.ota import Reached
 
 
@@ -19,40 +21,48 @@ class NotTried(NotUp):
 
 @dataclass
 class Job:
-    """A node on its way, and what has become of it. problem: empty if it is up.
-
-    written, removed: files on the board. was_up: whether it was as it should be, and wasn't
-    touched. room_kb: of its heap, for keys and values; None if that isn't scarce, or it was up.
-    has_vote: whether it has come up with one. is_stranger: the cluster doesn't know it, as
-    far as it has told: it waits to be added. address: in its network, as it has told. was_tried:
-    False if it was left as it is because the program has failed on another one. failure: of the
-    program there (starting.Started); the node runs. asked: its board, if that is plugged in;
-    reached: or else the node, if it answers in the network. heap: as the board has measured it
-    after the start. notes: warnings, a line each.
-    """
+    """One board's way through a rollout."""
 
     member: Member
-    port: str = ""
-    micropython: str = ""
-    flashed: tuple[str, ...] = ()
-    wiped: bool = False
-    written: tuple[str, ...] = ()
-    removed: tuple[str, ...] = ()
-    was_up: bool = False
-    has_vote: bool = False
-    is_stranger: bool = False
-    was_tried: bool = True
-    problem: str = ""
-    failure: str = ""
-    address: str = ""
-    room_kb: int | None = None
-    heap: Heap | None = None
-    notes: tuple[str, ...] = ()
+    app: str = ""  # its name
+
+    # Where the board is: on a cable (`asked`), or else in the network (`reached`)
     asked: Asked | None = field(default=None, repr=False)
     reached: Reached | None = field(default=None, repr=False)
-    image: Path | None = field(default=None, repr=False)
+    port: str = ""
+    address: str = ""
+    micropython: str = ""
+    is_stranger: bool = False  # the cluster doesn't know it: it waits to be added
+
+    # Its plan (survey.py). It changes only if the heap, measured by cable, isn't as expected.
+    config: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    image: Path | None = field(default=None, repr=False)  # of MicroPython, for `up`
     firmware_mark: str = field(default="", repr=False)
+    was_up: bool = False  # it runs that plan already, and isn't touched
+
+    # What was done
+    flashed: tuple[str, ...] = ()
+    wiped: bool = False
+    written: tuple[str, ...] = ()  # paths on the board
+    removed: tuple[str, ...] = ()
+    has_vote: bool = False
+    room_kb: int | None = None  # for keys and values, where the heap is small
+    heap: Heap | None = None  # as the board measured it after the start
+    notes: tuple[str, ...] = ()  # warnings, a line each
+
+    # What went wrong
+    problem: str = ""  # empty if the board is up
+    failure: str = ""  # of the app, with its traceback; the node itself runs
+    was_tried: bool = True  # False: it was left alone, since the app failed on another board
 
     @property
     def is_done(self) -> bool:
         return self.was_up or self.problem != ""
+
+    def fail(self, failure: str) -> ProgramError:
+        """Record that the app fails on this board. Returns the error to report."""
+        self.failure = failure
+        what = f"apps/{self.app}.py" if self.app else "the new version"
+        return ProgramError(
+            f"{what} fails: {failure.splitlines()[-1]}; correct it, and deploy again"
+        )

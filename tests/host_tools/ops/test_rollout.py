@@ -13,7 +13,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import cable, plan, rollout
+from host_tools.ops.deploy import cable, order, plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
@@ -82,7 +82,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
 
     def run(boards: Boards, nodes: int, at_once: bool = False, app: str = "") -> list[Job]:
         monkeypatch.setattr(cable, "deploy", boards.deploy)
-        monkeypatch.setattr(rollout, "HEARD_S", boards.patience_s)
+        monkeypatch.setattr(order, "HEARD_S", boards.patience_s)
         members = [
             Member(i, "auto", 7100, 7200, mac(i), "esp32_generic") for i in range(1, nodes + 1)
         ]
@@ -279,7 +279,7 @@ def test_one_that_has_just_come_up_is_given_the_time_to_catch_up(roll_out) -> No
 
 
 def test_one_that_does_not_catch_up_holds_the_others_back(roll_out, monkeypatch) -> None:  # type: ignore[no-untyped-def]
-    monkeypatch.setattr(rollout, "CATCH_UP_S", 0.0)
+    monkeypatch.setattr(order, "CATCH_UP_S", 0.0)
     boards = Behind({1: "follower", 2: "leader", 3: "follower"}, step=0)
 
     jobs = roll_out(boards, nodes=3)

@@ -1,0 +1,80 @@
+"""Finds out what each board has and needs, and makes its plan. No node is disturbed."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from host_tools.config import boards
+from host_tools.config.cluster import Cluster
+from host_tools.config.secrets_file import Secrets
+from host_tools.device import downloads, flashing, heaps
+from host_tools.device.detect import Asked
+from host_tools.ops.deploy import install, measure, plan
+from host_tools.ops.deploy.job import Job, NotUp
+from host_tools.toolchain import symbols
+
+
+def survey(
+    job: Job, described: Cluster, secrets: Secrets, firmwares: Sequence[Path] | None, force: bool
+) -> None:
+    """Fill in the job's `config`, `image` and `was_up`. Raises NotUp, DeployError, FileError.
+
+    firmwares, force: see `Rollout`.
+    """
+    member = job.member
+    if job.reached:
+        job.micropython = job.reached.micropython
+        measure.note_psram(described, member, job.reached.status)
+        job.config = plan.config_of(described, member, boards.load(member.board), secrets)
+        deployed = job.reached.deployed.partition(".")[0]
+        job.was_up = not force and deployed == plan.mark(job.config, job.micropython)
+        return
+    asked, board = _checked(job, described), boards.load(member.board)
+    measure.note_psram(described, member, asked)
+    if firmwares is not None:
+        # A node keeps the variant of MicroPython that uses its PSRAM.
+        kind = heaps.kind_of(described, member) if asked.node else board
+        job.image = downloads.fitting(kind, firmwares)
+    if job.image:
+        job.firmware_mark = install.mark(flashing.application(job.image, board))
+    job.config = plan.config_of(described, member, board, secrets)
+    job.was_up = not force and _is_up(job, asked, described.path.parent)
+
+
+def _checked(job: Job, described: Cluster) -> Asked:
+    """The job's board, if it is plugged in and is what cluster.toml says. Raises NotUp."""
+    member, asked = job.member, job.asked
+    if not member.mac:
+        raise NotUp(
+            f"node {member.id} of {described.path} has no mac: set it to its board's MAC "
+            f"address (`raftctl boards`); on a computer `raftctl node --id {member.id}` runs it"
+        )
+    if asked is None:
+        raise NotUp(
+            f"the board {member.mac} was not found: plug it in (`raftctl boards` lists what is "
+            "there)"
+        )
+    board = boards.load(member.board)
+    if asked.chip != board.chip:
+        raise NotUp(
+            f"{asked.port} has an {asked.chip}, and {board.name} has an {board.chip}: correct "
+            f"`board` of {member.title} in {described.path}"
+        )
+    job.port, job.micropython, job.address = asked.port, asked.micropython, asked.address
+    if asked.refusal:
+        raise NotUp(asked.refusal)
+    return asked
+
+
+def _is_up(job: Job, asked: Asked, folder: Path) -> bool:
+    """Whether the board runs its plan already."""
+    if not asked.takes_part:
+        return False
+    files, _, firmware = asked.deployed.partition(".")
+    is_same = asked.node == job.member.id and job.firmware_mark in ("", firmware)
+    if not is_same or files != plan.mark(job.config, asked.micropython):
+        return False
+    if not symbols.has_run(folder, job.member.id, asked.deployed):
+        return False  # its app has failed, which another deployment should report again
+    # It may have been deployed from another computer.
+    symbols.save(folder, job.member.id, asked.deployed, plan.built(job.config).symbols)
+    return True
