@@ -2,7 +2,6 @@
 
 import dataclasses
 import json
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -21,20 +20,17 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
-from host_tools.client import Client, NotCommitted
+from host_tools.client import NotCommitted
 from host_tools.client.membership import Known, Membership
 from host_tools.client.resolver import Names
 from host_tools.config import cluster, edit
-from host_tools.config.cluster import AUTO, CLIENT_PORT, LOOPBACK, MAX_NODE, PORT, Cluster, Member
-from host_tools.config.tomlfile import FileError
+from host_tools.config.cluster import AUTO, MAX_NODE, Cluster, Member
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked
-from host_tools.ops import capacity, quorum
+from host_tools.ops import members as procedures
 from host_tools.text import UNTOLD, duration
 from host_tools.ui import tables
 
-WAIT_S = 600.0  # until a new member has caught up: its board may have to be plugged in
-LOOK_S = 0.2
 LOOK_UP_S = 2.0  # for the name of a new member
 
 node_argument = click.argument(
@@ -131,11 +127,11 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
     refused.
     """
     with _written(cluster_file, node, facts) as member, connected(cluster_file, timeout) as client:
-        was_in = _add(client, member)
+        was_in = procedures.add(client, member)
     if wait:
         _tell_waiting(member)
         with connected(cluster_file, timeout) as client:
-            _wait_until_in(client, member)
+            procedures.await_caught_up(client, member)
     if was_in and not wait:
         click.echo(
             f"Node {node} is already a member; it now has the address and priority in cluster.toml."
@@ -163,8 +159,7 @@ def remove(node: int, cluster_file: Path, keep: bool, timeout: float) -> None:
         member = client.cluster.nodes.get(node)
         told = client.members()
         if node in told.nodes:
-            _check_removal(told, node)
-            client.remove_member(node)
+            procedures.remove(client, node)
         elif member is None:
             known = ", ".join(map(str, told.nodes))
             raise Failure(f"there is no node {node}: the members are {known}", NOT_POSSIBLE)
@@ -200,12 +195,11 @@ def replace(old: int, new: int, cluster_file: Path, timeout: float, **facts: Any
         known = ", ".join(map(str, told.nodes))
         raise Failure(f"node {old} is no member: the members are {known}", NOT_POSSIBLE)
     with _written(cluster_file, new, facts) as member, connected(cluster_file, timeout) as client:
-        _add(client, member)
+        procedures.add(client, member)
     _tell_waiting(member)
     with connected(cluster_file, timeout) as client:
-        _wait_until_in(client, member)
-        _check_removal(client.members(), old)
-        client.remove_member(old)
+        procedures.await_caught_up(client, member)
+        procedures.remove(client, old)
     if leaving:
         edit.remove_node(cluster_file, old)
     click.echo(f"Node {new} has taken the place of node {old}, which is no member any more.")
@@ -268,7 +262,9 @@ def _described(cluster_file: Path, node: int, facts: dict[str, Any]) -> Member:
             NOT_POSSIBLE,
         )
     if node not in described.nodes:
-        edit.add_node(cluster_file, _new_member(described, node, told))
+        if described.has_boards and "host" not in told and not told.get("mac"):
+            told["mac"], told["board"] = _new_board(described, told.get("board", ""))
+        edit.add_node(cluster_file, procedures.new_member(node, told))
     elif told:
         raise Failure(
             f"{cluster_file} describes node {node} already: edit it there, then run "
@@ -276,30 +272,6 @@ def _described(cluster_file: Path, node: int, facts: dict[str, Any]) -> Member:
             NOT_POSSIBLE,
         )
     return cluster.load(cluster_file).nodes[node]
-
-
-def _new_member(described: Cluster, node: int, told: dict[str, Any]) -> Member:
-    mac, kind = told.get("mac", ""), told.get("board", "")
-    if described.has_boards and "host" not in told and not mac:
-        mac, kind = _new_board(described, kind)
-    if mac and not kind:
-        raise Failure(f"give the kind of the board {mac} with --board", NOT_POSSIBLE)
-    host = told.get("host", AUTO if mac else LOOPBACK)
-    problem = cluster.host_problem(host)
-    if problem:
-        raise Failure(f"node {node}'s host {host!r} can't be found: it {problem}", NOT_POSSIBLE)
-    offset = 0 if host == AUTO else node
-    return Member(
-        node,
-        host,
-        told.get("port", PORT + offset),
-        told.get("client_port", CLIENT_PORT + offset),
-        mac.lower(),
-        kind,
-        told.get("voter", True),
-        told.get("priority", 0),
-        join=True,
-    )
 
 
 def _new_board(described: Cluster, kind: str) -> tuple[str, str]:
@@ -335,63 +307,12 @@ def _farewell(member: Member) -> str:
     return f"If it runs it says `out`; its data is in state/node-{member.id}."
 
 
-# What the cluster says of it
-
-
-def _add(client: Client, member: Member) -> bool:
-    """Returns whether it was a member already. Raises Failure if it is too small."""
-    told = client.members()
-    if member.id not in told.nodes:
-        try:
-            capacity.admit(client.cluster, member, told, client.timeout)
-        except (capacity.TooSmall, FileError) as e:
-            raise Failure(str(e), NOT_POSSIBLE) from e
-    client.add_member(member)
-    return member.id in told.nodes
-
-
 def _tell_waiting(member: Member) -> None:
     click.echo(
         f"Node {member.id} is a member. Waiting until it has caught up; if it doesn't run:\n"
         f"  {_start(member)}",
         err=True,
     )
-
-
-def _wait_until_in(client: Client, member: Member) -> None:
-    """Until it has caught up, and votes if it is to. Raises Failure."""
-    end = time.monotonic() + WAIT_S
-    while time.monotonic() < end:
-        told = client.members()
-        known = told.nodes.get(member.id)
-        if known is None and told.leader:
-            raise Failure(f"node {member.id} was removed meanwhile", NOT_COMMITTED)
-        if known and (known.role == "voter" or not member.voter and known.state == "replicate"):
-            return
-        time.sleep(LOOK_S)
-    raise Failure(
-        f"node {member.id} is a member, and has not caught up within {WAIT_S:g} s: does it run "
-        "(`raftctl status`)?",
-        NOT_COMMITTED,
-    )
-
-
-def _check_removal(told: Membership, node: int) -> None:
-    """A majority of the rest must answer, or else nothing can be done from then on."""
-    rest = [voter for voter in told.voters if voter != node]
-    if not rest:
-        raise Failure(f"node {node} is the last voter: add another one first", NOT_POSSIBLE)
-    if not told.leader or node not in told.voters:
-        return
-    standing = quorum.voters(told).standing - {node}
-    needed = len(rest) // 2 + 1
-    if len(standing) < needed:
-        silent = next(voter for voter in rest if voter not in standing)
-        raise Failure(
-            f"without node {node}, {len(standing)} of {len(rest)} voters answer, and {needed} are "
-            f"needed: remove node {silent} first, which doesn't answer",
-            NOT_POSSIBLE,
-        )
 
 
 # How it looks

@@ -11,12 +11,12 @@ import pytest
 from click.testing import CliRunner, Result
 
 from host_tools.cli import main
-from host_tools.cli.commands import members as members_command
 from host_tools.cli.commands import recover as recover_command
 from host_tools.client.membership import Known
 from host_tools.config.cluster import LOOPBACK, Member, load
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked
+from host_tools.ops import members as procedures
 from host_tools.raftlib import admin, messages
 from host_tools.raftlib import members as records
 from tests.support.clusters import write
@@ -337,7 +337,7 @@ def test_a_node_does_not_take_its_own_place(file: Path) -> None:
 def test_one_that_does_not_catch_up_does_not_take_a_place(
     file: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(members_command, "WAIT_S", 0.5)
+    monkeypatch.setattr(procedures, "WAIT_S", 0.5)
     leader = Leader("voter", "voter", "voter", "standby")
     with fake_cluster(file, leader, silent, silent, silent) as cluster:
         cluster.behaviours[1] = without_changes(leader)
