@@ -30,19 +30,9 @@ def main():
 
         windows.apply()
 
-    from host_tools.virtual import (
-        clock_and_routing,
-        config,
-        fault_injection,
-        habits,
-        loopback,
-        system,
-        tracing,
-    )
+    from host_tools.virtual import config, habits, loopback, system, tracing
 
     config.home = os.getcwd() + "/"
-    fault_injection.apply()
-    clock_and_routing.apply()
     habits.apply()
     tracing.apply()
     settings = config.read()

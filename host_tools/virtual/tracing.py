@@ -25,7 +25,7 @@ import os
 import socket
 import time
 
-from host_tools.virtual.clock_and_routing import Clock, _ticks_add
+from host_tools.virtual.clock import Clock, ticks_add
 
 _VIEW = "RAFT_DESK_VIEW"
 _HOST = "127.0.0.1"
@@ -53,7 +53,7 @@ class Pace(Clock):
         if ms <= 0:
             await self._sleep_ms(0)
             return
-        end = _ticks_add(self.ticks_ms(), ms)
+        end = ticks_add(self.ticks_ms(), ms)
         while True:
             left = self._diff(end, self.ticks_ms())
             if left <= 0:

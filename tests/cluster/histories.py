@@ -24,7 +24,7 @@ from pathlib import Path
 
 from host_tools.client import Client, ClusterError
 from host_tools.local.launcher import CPYTHON
-from host_tools.local.supervisor import PROJECT, Processes
+from host_tools.local.supervisor import PROJECT
 from tests.cluster import history, staleness
 from tests.cluster.history import Operation
 from tests.cluster.linearizability import check
@@ -35,6 +35,7 @@ from tests.cluster.workers import CLIENTS, everyone
 from tests.mutants.named import mistake
 from tests.mutants.process import MutantProcesses
 from tests.support.clusters import free_cluster, write
+from tests.support.faulty_process import FaultyProcesses
 from tests.support.options import interpreter, write_figures
 
 NODES = 5
@@ -92,7 +93,7 @@ def record(
                 start = (
                     partial(MutantProcesses, cluster, mutant)
                     if mutant
-                    else (partial(Processes, cluster, interpreter))
+                    else (partial(FaultyProcesses, cluster, interpreter))
                 )
                 nemesis = Nemesis(cluster, start, network, client, seed)
                 with nemesis.processes:

@@ -7,9 +7,9 @@ from pathlib import Path
 from host_tools.client import Client, NotCommitted
 from host_tools.client.status import members_of
 from host_tools.config.cluster import Cluster
-from host_tools.local.supervisor import Processes
 from tests.cluster.network import Network, recorded
 from tests.support.clusters import free_cluster
+from tests.support.faulty_process import FaultyProcesses
 
 NODES = 3
 # Slow elections: what is recorded and replayed must not depend on how busy this machine is.
@@ -57,7 +57,7 @@ def live(cluster: Cluster, interpreter: str) -> list[tuple[int, bytes]]:
         through.write_text(network.clients.to_toml())
         with (
             Client(through, PATIENCE_S) as client,
-            Processes(cluster, interpreter, lambda node, line: None) as processes,
+            FaultyProcesses(cluster, interpreter, lambda node, line: None) as processes,
         ):
             for node in cluster.nodes:
                 processes.start(node, network.environment)

@@ -6,15 +6,15 @@ import sys
 from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parent.parent.parent
-RUN = PROJECT / "host_tools" / "virtual" / "run.py"
+RUN = PROJECT / "tests" / "support" / "faulty_run.py"
 
 
 def main() -> None:
     # In the place of this script's folder
     sys.path[0] = str(PROJECT)
-    from host_tools.virtual import clock_and_routing
+    from host_tools.virtual import habits
 
-    apply = clock_and_routing.apply
+    apply = habits.apply
 
     def apply_and_err() -> None:
         """Not earlier: faults are applied before anything of the node is imported."""
@@ -25,7 +25,7 @@ def main() -> None:
         for name, part in mistake(os.environ["RAFT_MUTANT"]).parts.items():
             setattr(raft.node, name, part)
 
-    clock_and_routing.apply = apply_and_err
+    habits.apply = apply_and_err
     runpy.run_path(str(RUN), run_name="__main__")
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 def main() -> None:
     project = __file__[: __file__.rindex("/tests/")]
-    run = project + "/host_tools/virtual/run.py"
+    run = project + "/tests/support/faulty_run.py"
     for folder in ("/firmware", "/host_tools/virtual/stubs"):
         sys.path.insert(0, project + folder)
     sys.path.append(project)

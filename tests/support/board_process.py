@@ -72,11 +72,13 @@ class Board:
         shutil.copytree(FIRMWARE, self.project / "firmware")
         shutil.copytree(PROJECT / "host_tools" / "virtual", self.project / "host_tools" / "virtual")
         (self.project / "host_tools" / "__init__.py").touch()
+        shutil.copytree(PROJECT / "tests" / "support", self.project / "tests" / "support")
+        (self.project / "tests" / "__init__.py").touch()
         for name, text in APPS.items():
             (self.project / "firmware" / "apps" / f"{name}.py").write_text(BEGINNING + text)
 
     def start(self) -> Process:
-        run = self.project / "host_tools" / "virtual" / "run.py"
+        run = self.project / "tests" / "support" / "faulty_run.py"
         command = [*self._interpreter, str(run), str(self.folder), "0", *self._interpreter]
         self._running.append(Process(command))
         return self._running[-1]

@@ -9,12 +9,12 @@ from typing import Any, Self
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import parse
 from host_tools.local import launcher
-from host_tools.virtual.fault_injection import SET
 from tests.support.clusters import KEYS
+from tests.support.fault_injection import SET
+from tests.support.faulty_process import RUN
 from tests.support.node_process import PATIENCE_S, PROJECT, Process
 
 FAULT = "[fault] "
-RUN = PROJECT / "host_tools" / "virtual" / "run.py"
 PROGRAMS = PROJECT / "tests" / "support" / "programs"
 # Where a failure may keep another from being told, or counted
 TELLING = (

@@ -4,7 +4,7 @@
 
 All of them that are called at all, in as many lives as that takes; `make test-all` has some.
 What they raise is what a function of a program may, want of memory, what the outside may be the
-reason of, and in coroutines the cancellation of another task (virtual/fault_injection.py).
+reason of, and in coroutines the cancellation of another task (support/fault_injection.py).
 """
 
 import argparse
@@ -16,8 +16,8 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError
 from host_tools.local.launcher import CPYTHON
-from host_tools.virtual.fault_injection import FAIL
 from tests.support.clusters import free_cluster, tells
+from tests.support.fault_injection import FAIL
 from tests.support.life import QUICK, TELLING, WIFI, Life, environment_of
 
 BOARD = {"led": 2, "led_kind": "rgb", "watchdog_ms": 8000}

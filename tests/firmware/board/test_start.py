@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from host_tools.virtual.fault_injection import SET
 from tests.support.board_process import TOO_SMALL_KB, WIFI, Board
+from tests.support.fault_injection import SET
 from tests.support.node_process import each_interpreter
 
 NO_AP_FOUND, BEACON_TIMEOUT, HANDSHAKE_TIMEOUT = "201", "200", "204"

@@ -12,6 +12,7 @@ import pytest
 from host_tools.client import Client
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.local import launcher
+from tests.support import faulty_process
 from tests.support.clusters import KEYS, free_cluster, write
 from tests.support.node_process import PATIENCE_S, Process, each_interpreter
 
@@ -102,7 +103,7 @@ def test_a_name_that_nobody_answers_for_holds_nothing_up(tmp_path: Path, interpr
             folder.mkdir()
             (folder / "config.json").write_text(json.dumps(told.desk_config(node, KEYS)))
             (folder / "raft.flash").write_bytes(b"\xff" * 1024 * told.flash_kb)
-            run = [*command, str(launcher.RUN), str(folder), "0", *command]
+            run = [*command, str(faulty_process.RUN), str(folder), "0", *command]
             nodes.append(Process(run, environment={"RAFT_DESK_NAMES": str(names)}))
         for process in nodes:
             process.until(lambda process=process: len(process.events("stat")) > 1)  # type: ignore[misc]

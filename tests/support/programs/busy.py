@@ -17,9 +17,9 @@ import gc
 import os
 import time
 
-from host_tools.virtual import fault_injection
 from raft import Node
 from raft.interpreter import free_heap, sleep_ms
+from tests.support import fault_injection
 
 ORDER = "order"
 TURN_MS = 20

@@ -33,7 +33,7 @@ SPARED = (
 # Of a program, for want of memory, by what lies outside; and in a coroutine, of a task that it
 # waits for.
 KINDS = (ValueError, MemoryError, OSError)
-KINDS_OF_COROUTINES = KINDS + (asyncio.CancelledError,)
+KINDS_OF_COROUTINES = ValueError, MemoryError, OSError, asyncio.CancelledError
 
 
 async def _coroutine():

@@ -12,6 +12,8 @@ They are told by the environment of its process:
 import os
 import time
 
+from host_tools.virtual.clock import Clock
+
 _CLOCK = "RAFT_DESK_CLOCK"
 _VIA = "RAFT_DESK_VIA"
 _NAMES = "RAFT_DESK_NAMES"
@@ -30,32 +32,6 @@ def apply():
     names = os.getenv(_NAMES)
     if names:
         _name(names)
-
-
-class Clock:
-    """The time (ms) of a clock that ticks `permille` times while the real one ticks 1000 times.
-
-    ticks_ms, ticks_diff, sleep_ms: those of the real one.
-    """
-
-    def __init__(self, permille, ticks_ms, ticks_diff, sleep_ms):
-        self._permille = permille
-        self._real_ms = ticks_ms
-        self._diff = ticks_diff
-        self._sleep_ms = sleep_ms
-        self._read = self._ticks = ticks_ms()
-        self._rest = 0  # thousandths of a tick
-
-    def ticks_ms(self):
-        now = self._real_ms()
-        self._rest += self._diff(now, self._read) * self._permille
-        self._read = now
-        self._ticks = _ticks_add(self._ticks, self._rest // 1000)
-        self._rest %= 1000
-        return self._ticks
-
-    def sleep_ms(self, ms):
-        return self._sleep_ms((ms * 1000 + self._permille - 1) // self._permille)
 
 
 def _skew(permille):
@@ -101,8 +77,3 @@ def _name(folder):
 
 def _hashable(address):
     return address if isinstance(address, tuple) else bytes(address)
-
-
-def _ticks_add(ticks, ms):
-    add = getattr(time, "ticks_add", None)  # which wraps, as ticks do there
-    return add(ticks, ms) if add else ticks + ms
