@@ -47,7 +47,7 @@ OPENING_MS = 1500  # until a leader that opens no session as it is submitted is 
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: do most of the boards reach each other?"
-FULL = "no memory is left for more keys and values (state_kb)"
+FULL = "the store is full: delete some keys"
 
 
 class Client:
@@ -211,7 +211,7 @@ class Client:
             await sleep_ms(LISTEN_MS)
             passed_ms = ticks_diff(ticks_ms(), began)
         if data:
-            raise Unknown("it may have an effect, or may yet: read the key before you go on")
+            raise Unknown("the write may have happened, or still may: read the key")
         raise NotCommitted(why)
 
     async def _begin(self, payload, began):

@@ -174,7 +174,7 @@ def _owner(owner):
 
 def _checked(key):
     if not 1 <= len(key) <= MAX_KEY:
-        raise ValueError("a key has 1 to %d bytes, this one %d" % (MAX_KEY, len(key)))
+        raise ValueError("key of %d bytes: use 1 to %d" % (len(key), MAX_KEY))
     return key
 
 

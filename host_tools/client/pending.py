@@ -22,8 +22,7 @@ OPEN_OUTCOME = "the command may have taken effect, or may yet: read the key befo
 PROBLEMS = {
     messages.BUSY: "too many commands wait for commit, or for room in the flash, or a "
     "client's credential sends too many requests",
-    messages.STATE_FULL: "the cluster's smallest member has no memory left for more keys and "
-    "values (state_kb)",
+    messages.STATE_FULL: "the store is full: delete some keys, or see `raftctl manual limits`",
     messages.BAD: "the leader doesn't understand the request: it runs another version or app",
 }
 HOPELESS = (messages.STATE_FULL, messages.BAD)

@@ -58,7 +58,7 @@ def table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], absent: s
     """One line per node; `absent` is what is shown for the role of one that doesn't answer."""
     names = ("node", "role", "term", "leader", "commit", "applied", "last", "flash", "up")
     has_marks = any(status.get("deployed") for status in statuses.values())  # of boards
-    more = ("interpreter", "deployed") if has_marks else ("interpreter",)
+    more = ["interpreter", "version"] + ["deployed"] * has_marks
     links = ["link"] if any(map(link, statuses.values())) else []
     made = plain_table(*names, *more, *links, left=("role", *more, *links))
     for node in sorted(cluster.nodes.keys() | statuses):
@@ -159,6 +159,7 @@ def _cells(status: Mapping[str, Any], role: str) -> list[str]:
         f"{100 * flash['used'] / flash['sectors']:.0f}%",
         duration(status["uptime_ms"]),
         status["interpreter"],
+        status.get("version", UNTOLD),
     ]
 
 

@@ -126,7 +126,7 @@ def has_room(client: Client, key: str) -> bool:
     try:
         client.put(key, VALUE)
     except ClusterError as e:
-        assert "no memory left for more keys" in str(e)
+        assert "the store is full" in str(e)
         return False
     return True
 

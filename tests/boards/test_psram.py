@@ -78,7 +78,7 @@ def test_100_kb_outlive_snapshots_a_power_cut_and_a_board_that_was_off(house: Gr
     assert min(told["flash"]["snapshot"] for told in statuses.values()) > 9 * KEYS
 
     def overfill() -> None:
-        with Client(file) as client, pytest.raises(ClusterError, match="state_kb"):
+        with Client(file) as client, pytest.raises(ClusterError, match="store is full"):
             for number in range(KEYS):
                 client.put(f"more-{number}", bytes(VALUE_BYTES))
 

@@ -12,7 +12,7 @@ from tests.support.clusters import write
 from tests.support.versions import KB, Nodes, cluster_of
 from tests.support.waiting import until
 
-FULL = "no memory is left"
+FULL = "the store is full"
 REPORTER = """
 import asyncio, os
 from raft import Node

@@ -20,47 +20,53 @@ from host_tools.toolchain.usage import Usage
 from raft.server import status
 from tests.support.largest import largest
 
-# Of version 0.1.0
+# Of version 0.1.0: the commits a351110, 9130dab and 546fdb9
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
+    "bridge": "--cluster",
     "cas": "--absent --cluster --timeout",
-    "credential": "--cluster --role",
-    "delete": "--cluster --timeout",
+    "count": "--cluster --timeout",
+    "credential": "--cluster --micropython --role",
+    "delete": "--cluster --prefix --timeout",
     "demo": "--habit --interpreter --nodes --seconds",
-    "deploy": "--at-once --cluster --force --json --port",
-    "doctor": "--cluster --json --port",
-    "erase": "--port --yes",
+    "deploy": "--at-once --backup --check --cluster --force --json --port --yes",
+    "doctor": "--cluster --json --port --report",
+    "erase": "--backup --port --yes",
+    "export": "--cluster --output --timeout -o",
     "firmware": "--cluster --json --version",
-    "flash": "--baud --board --firmware --json --port --wipe",
-    "get": "--cluster --json --node --stale --timeout",
-    "init": "--board --cluster --desk --force --name --nodes --port --ssid",
+    "flash": "--backup --baud --board --firmware --json --port --wipe",
+    "get": "--cluster --json --node --prefix --raw --stale --timeout",
+    "import": "--cluster --dry-run --force --lock --prune --timeout",
+    "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid",
     "key": "",
     "key finish": "--cluster --force --timeout",
     "key new": "--cluster",
     "key rotate": "--cluster",
     "key show": "--cluster --json --timeout",
     "keys": "--cluster --json --timeout",
+    "lock": "--cluster --timeout --ttl --wait",
     "members": "--cluster --json --timeout",
-    "monitor": "--filter --json --log-dir",
+    "monitor": "--cluster --filter --json --log-dir",
     "node": "--app --cluster --id --interpreter --state",
     "promote": "--cluster --timeout",
-    "put": "--cluster --timeout",
+    "put": "--cluster --timeout --ttl",
     "recover": "--cluster --timeout --yes",
     "remove": "--cluster --keep --timeout",
     "repl": "",
     "replace": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter",
     "status": "--cluster --flash --json --timeout",
     "transfer": "--cluster --timeout",
-    "up": "--at-once --cluster --firmware --json --port",
+    "up": "--at-once --backup --cluster --firmware --force --json --port --yes",
+    "view": "--browser --cluster --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
-TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots setup soak test test-power up"
+TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots setup soak test test-all test-home-assistant test-oldest test-power test-windows up view"
 CLIENT = {
-    "Client": "add add_member cas close delete get keys local lock members promote put recover remove_member statuses transfer unlock watch",
-    "Watch": "close",
+    "Client": "add add_member advice cas close cluster delete get keys leader local lock members promote put recover remove_member statuses timeout transfer ttls unlock watch",
+    "Watch": "advice after close cluster leader timeout",
     "Copy": "",
-    "Member": "board join mac priority voter",
+    "Member": "app board cache_kb is_client join mac priority role sleeps title voter",
     "Membership": "behind voters",
 }
 ERRORS = ("ClusterError", "NotCommitted", "Refused", "Unknown", "Gone")
@@ -75,9 +81,15 @@ FOR_APPS = {
     "raft.shared": "Counter Dict Machine decoded encoded",
     "raft.watch": "Watch",
 }
-EVENTS = "address alarm alone board boot candidate crash damage failure flash_fault follower found leader learner link links lock_kept members moved out recovered reset restarted restored safe_mode start stat stopped swapped trusted updating wifi_down wifi_up wiped"
-STATUS_KEYS = "applied cluster commit doubt flash heap_free interpreter keys last last_term leader lines_lost members node out role silent term udp uptime_ms version"
-DEPLOY_KEYS = "address failure flashed is_member mac micropython node port problem removed room_kb was_tried was_up wiped written"
+METHODS_FOR_APPS = {
+    "raft.program.Node": "client counter deep_sleep dict exclusive from_config in_thread is_stopped leader_only local lock machine members on_role run serve status task",
+    "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
+    "raft.shared.Counter": "add get value",
+    "raft.shared.Machine": "command local query",
+}
+EVENTS = "address alarm alone blamed blocked board boot candidate channel crash damage failure flash_fault follower forgiven found handover leader learner link links lock_kept lock_lost members moved out overfull precandidate recovered replaced reset restarted restored retry safe_mode sleep start stat stopped swapped trusted tx_power updating wifi_down wifi_up wiped"
+STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost members node out role room silent smallest state term udp uptime_ms version"
+DEPLOY_KEYS = "address failure flashed heap_free is_member mac micropython node port problem removed room_kb warnings was_tried was_up wiped written"
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -120,6 +132,14 @@ def test_what_apps_import_is_there_in_the_sources_and_for_the_linker(module):
     assert [name for name in names if not hasattr(importlib.import_module(module), name)] == []
     used = features.of(Usage(), {module: names}, everything=False)  # raises if one is unknown
     assert module == "raft" or set(dict(used.imports)[module]) == names
+
+
+@pytest.mark.parametrize("path", METHODS_FOR_APPS)
+def test_the_classes_for_apps_have_their_released_methods(path):
+    module, _, name = path.rpartition(".")
+    found = getattr(importlib.import_module(module), name)
+
+    assert [word for word in METHODS_FOR_APPS[path].split() if not hasattr(found, word)] == []
 
 
 def test_the_released_events_are_still_printed():

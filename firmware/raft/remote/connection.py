@@ -125,7 +125,7 @@ class Connection:
             self._session, self._renewals = 0, RENEWALS
             if not doubts:
                 return None
-        raise Unknown("it may have an effect, or may yet: read the key before you go on")
+        raise Unknown("the write may have happened, or still may: read the key")
 
     async def call(self, kind: int, payload: bytes, began, timeout_ms: int, doubts=None):
         """The leader's result (bytes). Raises NotCommitted.
@@ -158,7 +158,7 @@ class Connection:
             if status == messages.REFUSED:
                 raise NotCommitted(result.decode())
             if status == messages.STATE_FULL:
-                raise NotCommitted("no memory is left for more keys and values (state_kb)")
+                raise NotCommitted("the store is full: delete some keys")
             if status == messages.BAD:
                 raise NotCommitted("the leader doesn't understand %r" % payload[:20])
             number = 0

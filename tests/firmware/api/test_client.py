@@ -236,7 +236,7 @@ def test_what_there_is_no_room_for_is_never_sent() -> None:
 
     failure = world.failure(put, lambda client: client.put(b"l", b"v" * 50))
 
-    assert isinstance(failure, NotCommitted) and "state_kb" in str(failure)
+    assert isinstance(failure, NotCommitted) and "store is full" in str(failure)
     assert len(world.submitted) == 1
     assert world.run(lambda client: client.delete(b"k")) is True  # that needs none
 
@@ -277,7 +277,7 @@ def test_what_there_is_no_room_for_is_not_sent_while_a_snapshot_is_read_back_eit
 
     world.after(500, end, None)
 
-    assert "state_kb" in str(world.failure(lambda client: client.put(b"l", b"v" * 50)))
+    assert "store is full" in str(world.failure(lambda client: client.put(b"l", b"v" * 50)))
     assert not world.submitted
 
 
