@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.installation import trial, ways
+from tests.installation import manual_path, trial, ways
 
 
 @pytest.fixture(scope="module")
@@ -16,13 +16,14 @@ def files(raftctl: Path) -> set[Path]:
     return {file for file in raftctl.parents[1].rglob("*") if "__pycache__" not in file.parts}
 
 
-def test_a_wheel_runs_clusters_of_processes_and_of_boards(raftctl: Path, tmp_path: Path) -> None:
+def test_a_wheel_follows_the_manual_from_the_demo_to_an_app_on_boards(raftctl, tmp_path):
     before = files(raftctl)
-    trial.try_demo(raftctl, tmp_path)
+    manual_path.install(raftctl, tmp_path)
     assert list(tmp_path.iterdir()) == []
-    trial.try_cluster(raftctl, tmp_path)
-
-    trial.try_boards(raftctl, tmp_path)
+    for step in trial.try_cluster, manual_path.desk, manual_path.setup:
+        folder = tmp_path / step.__name__
+        folder.mkdir()
+        step(raftctl, folder)
     assert files(raftctl) == before  # nothing is written there
 
 
