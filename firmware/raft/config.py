@@ -1,4 +1,35 @@
-"""What `config.json` must say for a node to run."""
+"""What `config.json` must say for a node to run.
+
+The node reads `raft-node.json`, or failing that `config.json`, from its working directory.
+
+- id, cluster: node id and cluster name.
+- nodes: per id: `host`, `port`, `client_port`; optionally `voter`, `priority`, `join` (waits to be
+  added).
+- keys: list with the cluster key, 64 hexadecimal digits; two during a rotation, newest first.
+- dead, heartbeat_ms, election_ms, lease, session_s, secrecy: as in cluster.toml.
+- state_kb: RAM for the state machine. Default: 24, or by the kind; without PSRAM, `room_kb`.
+- room_kb: RAM that the app leaves for it, as estimated by `raftctl deploy`. Default: 8.
+- flash_kb: without PSRAM, room for long values besides, in steps of 8. Default: 0.
+- heap_loan: without PSRAM, bytes that the heap borrows from the radio. Default: 0.
+- watch_kb: RAM for the recent changes that watches read. Default: 4; without PSRAM, 1.
+- report_ms: interval between `stat` events. Default: 2000.
+- wifi: `ssid`, `password`. Default: no network.
+- board: all optional: `led` and `button` (pins), `led_kind`, `txpower` (dBm), `watchdog_ms`,
+  `small_heap` (no PSRAM), `heap_N` (a measured heap of N bytes), `room_N` (from `room_kb`), `usb`
+  (TinyUSB console), `xtensawin` or `rv32imc` (architecture), `espnow` (the channel), `offline`
+  (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`.
+- app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
+- entry: the module that runs the app. Default: `apps.NAME`.
+- shared: what the board shares with the app: `wifi`, `rtc`, `files`. Default: none.
+- floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.
+  Default: none.
+- deployed: the deployment's mark, reported by the `board` event. Default: empty.
+- desk: `habits` and `broadcast`, for a node on a computer. Default: none.
+
+A client board's file has `client` and perhaps `tls` in `board`, the keys of its `[[client]]`, the
+board's own key in `keys`, and a `credential`: `key_number`, `number`, `role` (1 reads, 2 writes)
+and `key`. The client library needs only that, `nodes` and `secrecy`.
+"""
 
 import json
 import os

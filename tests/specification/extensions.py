@@ -8,6 +8,26 @@ In EXTENSIONS they have their places. "Messages" are those that have no effect o
 the specification, but for their term: pre-votes and their answers, commands that are rescued, the
 word to stand (TimeoutNow), questions for a read index, pieces of snapshots, answers of nodes in
 doubt.
+
+Why each is safe:
+
+- pre-vote, check-quorum: A pre-vote changes no term or vote. A candidate or leader that steps down
+  keeps its vote and can't lead that term again. A refused vote is equivalent to a lost request.
+- datagrams: A leader may send any part of its own log, any number of times. A message without
+  entries claims less.
+- commit index: Committed entries stay committed. A node may keep its commit index despite an old
+  message and report it in any reply. A leader may adopt it, because by Leader Completeness it has
+  those entries.
+- durability: A leader sends entries while writing them. A power cut loses only entries of its own
+  term for which it hasn't counted itself.
+- snapshots: They replace only committed entries.
+- membership: Majorities use the latest configuration in the node's log. Voters change one at a
+  time, after the previous change and an entry of the leader's term have committed, so majorities
+  overlap (dissertation 4.1, and Ongaro's 2015 correction).
+- recovery from damage (`doubt`): A node that may have lost acknowledged state doesn't vote,
+  campaign or count towards a majority. That ends when all it may have acknowledged is committed
+  without it, or when the leader has since heard from all other voters and the node has caught up.
+- other messages: They affect the state only through a newer term (`UpdateTerm`).
 """
 
 from collections import Counter

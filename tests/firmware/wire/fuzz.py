@@ -4,6 +4,10 @@
 
 Portable. What it sends is made of noise, and of what was said in this cluster, and in others,
 before and since the node's start: recorded, and sent again, to either port, as it was or changed.
+
+No term, vote, entry, commit index, session or address may change, and the heap must not grow. The
+node may reply only to handshakes and to requests with an expired challenge. A client key may change
+only what its role permits.
 """
 
 import gc
