@@ -46,7 +46,7 @@ MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
-NO_LEADER = "no leader has answered in time: do most of the boards reach each other?"
+NO_LEADER = "no leader has answered in time: is a majority connected?"
 FULL = "the store is full: delete some keys"
 
 

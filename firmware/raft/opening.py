@@ -87,6 +87,4 @@ def _is_known_to_agree(node, leader: int) -> bool:
 
 def _check_time(began, timeout_ms):
     if ticks_diff(ticks_ms(), began) >= timeout_ms:
-        raise NotCommitted(
-            "no leader has answered in time: do most of the boards reach each other?"
-        )
+        raise NotCommitted("no leader has answered in time: is a majority connected?")

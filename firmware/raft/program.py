@@ -67,7 +67,7 @@ class Node(Driver):
         """Run node and program, until the node is stopped, or fails: then it raises why."""
         if not hosts:
             raise RuntimeError(
-                "node.run() must run under main.py: reset the board, or use `raftctl node --app`"
+                "node.run() needs main.py: reset the board, or use `raftctl node --app`"
             )
         hosts[0][0].run_node(self, super().serve, self.begin)
 
@@ -112,7 +112,7 @@ class Node(Driver):
     def output(self, pin: int, lock: str, safe: int = 0):
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         if self.supervisor or self.is_served or not hosts:
-            raise RuntimeError("node.output() must come before node.run(), and run under main.py")
+            raise RuntimeError("node.output() must come before node.run(), under main.py")
         return hosts[0][0].guard_of(self).make_output(pin, _checked(lock).encode(), safe)
 
     def machine(self, name, machine):

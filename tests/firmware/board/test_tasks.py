@@ -2,7 +2,7 @@
 
 import asyncio
 
-from raft.interpreter import sleep_ms
+from raft.interpreter import sleep_ms, ticks_ms
 from tests.support.board_folder import stand_in
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
@@ -14,7 +14,7 @@ machine = stand_in("machine")
 esp32 = stand_in("esp32")
 stand_in("network")
 
-from board import safe_mode, tasks, watchdog  # noqa: E402
+from board import failure, safe_mode, tasks, watchdog  # noqa: E402
 from board.radio import wifi  # noqa: E402
 from board.serial import usb  # noqa: E402
 from raft import program  # noqa: E402
@@ -230,6 +230,7 @@ class Node:
     def __init__(self) -> None:
         self.endpoint = self
         self.received = 0
+        self.about = {}
         self.errors: list = []  # type: ignore[type-arg]
 
     def failed(self, name, error):  # type: ignore[no-untyped-def]
@@ -369,6 +370,7 @@ def test_a_node_ends_whose_program_has_left_no_memory_to_tell_of_it() -> None:
     machine.RTC().memory(b"")
     beside, no_memory = tasks.Tasks(tell, safe_mode.Lives()), [True]
     beside.node = node = Node()
+    failure._written_at = ticks_ms()  # so that it writes no file here
     for _ in range(tasks.UNTOLD - 1):
         beside.failed("app", ValueError(1))
     no_memory[0] = False
