@@ -88,10 +88,12 @@ class Leader:
         return result
 
     def __call__(self, request: Request) -> list[Reply | bytes]:
-        return self._spoil(request, Reply(messages.OK, self._node, self._answer(request)))
+        answer = self._answer(request)
+        status = messages.BAD if answer is None else messages.OK
+        return self._spoil(request, Reply(status, self._node, answer or b""))
 
-    def _answer(self, request: Request) -> bytes:
-        answer: bytes = b"{}"
+    def _answer(self, request: Request) -> bytes | None:
+        answer: bytes | None = b"{}"
         if request.kind == messages.WRITE:
             self._index += 1
             answer = self._sessions.apply(self._index, sessions.entry(self.time, request.payload))

@@ -18,3 +18,9 @@ def folder(tmp_path: Path) -> Path:
     made = tmp_path / "szklarnia Łódź"
     made.mkdir()
     return made
+
+
+def pytest_terminal_summary(terminalreporter):
+    terminalreporter.write_line(f"Wine: {len(wine.second_tries)} commands were started again")
+    for command in wine.second_tries:
+        terminalreporter.write_line(command)

@@ -31,6 +31,8 @@ TAKE_TERMINAL = "sh", "-c", ': < "$(tty)"; exec "$@"', "sh"
 CTRL_C = b"\x03"
 SITECUSTOMIZE = PROGRAMS / "sitecustomize.py"
 
+second_tries: list[str] = []  # the summary names them, lest they hide a fault of raftctl
+
 
 def command(program: str | Path, *arguments: str | Path) -> list[str]:
     """Paths among the arguments become those of Windows."""
@@ -166,7 +168,7 @@ def run(*words: str | Path, folder: Path = FOLDER, status: int = 0, **variables:
         has_failed = program.wait() != status
     if has_failed and not program.out + program.err:
         # Seen under Wine once in some hundred starts; Python itself never fails without a word.
-        print("started again:", program)
+        second_tries.append(str(program))
         with Program(*words, folder=folder, **variables) as program:
             program.wait()
     assert program.wait() == status, str(program)

@@ -57,7 +57,7 @@ def monitor(
     pattern: str,
     log_dir: Path | None,
 ) -> None:
-    """Watch boards over their serial ports or the network, all at once.
+    """Watch all boards, over serial ports or the network.
 
     NODES are ids, PORTS /dev/ttyUSB0, COM3, socket://host:port or rfc2217://host:port; without one,
     all boards on USB are watched. It never resets a board, and waits for a port that disappears.

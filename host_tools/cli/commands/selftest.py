@@ -42,7 +42,7 @@ WARNING = (
 def selftest(
     cluster_file: Path, names: tuple[str, ...], rounds: int, by_hand: bool, yes: bool
 ) -> None:
-    """Reset your running boards under writes, and check that none is lost.
+    """Reset your boards under writes, and check that none is lost.
 
     Resets the nodes on USB through their cables, which takes some minutes. It writes one key of its
     own, and deletes that at the end, also after Ctrl-C. The report is Markdown, without names,

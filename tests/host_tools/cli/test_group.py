@@ -203,7 +203,7 @@ def test_a_node_that_is_a_board_does_not_run_here(file: Path) -> None:
     assert result.exit_code == NOT_POSSIBLE
     assert result.stderr == (
         "Error: node 1 is the board 24:0a:c4:00:00:01, and not on this machine: `raftctl up 1` "
-        "starts it\n"
+        "starts it, and `raftctl view --desk` imitates all boards here\n"
     )
 
 
@@ -215,7 +215,7 @@ def test_status_shows_each_node_and_those_that_are_missing(file: Path) -> None:
 
     assert result.exit_code == OK
     _, first, second, third = result.stdout.splitlines()
-    assert " ".join(first.split()) == "1 leader 3 1 5 5 6 25% 1m05s CPython 3.11.7"
+    assert " ".join(first.split()) == "1 leader 3 1 5 5 6 25% 1m05s CPython 3.11.7 -"
     assert second.split()[1] == "follower"
     assert third.split() == ["3", "unreachable"]
     assert "\x1b" not in result.stdout
@@ -316,7 +316,7 @@ def test_status_names_the_task_that_resets_or_blocks_a_board(file):
     with fake_cluster(file, *nodes):
         result = run(file, "status", *SHORT)
 
-    remedy = "run calls that block with `await node.in_thread(function, ...)`"
+    remedy = "run calls that block with `await node.in_thread(function, ...)`, and let loops await"
     assert result.stdout.splitlines()[4:] == [
         "node 2: the app's task publish has blocked the node until the watchdog reset the board; "
         f"the task is disabled, and tried again in 40 s: {remedy}",

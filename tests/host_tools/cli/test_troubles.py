@@ -24,7 +24,7 @@ from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
 from tests.support.clusters import KEYS, give_key
 
-NEEDS_NOTHING = ["demo"]
+NEEDS_NOTHING = ["demo", "manual", "micropython"]
 ARGUMENTS = {"cas": ["k", "old", "new"], "replace": ["2", "4"], "credential": ["x"]}
 UNKNOWN_HOST = "x.invalid"  # RFC 2606: there is none, whatever the network
 BROKEN = {
