@@ -43,7 +43,6 @@ STATE = (
     "role", "term", "vote", "leader", "commit", "last", "snapshot", "timer", "match", "voters",
     "others",
 )  # fmt: skip
-URGENT = 4  # the first so many are told at once, the others when somebody looks closely
 SHOWN = 48  # entries of a log that is told as a whole
 MOST_TEXT = 40  # characters of a key or value
 

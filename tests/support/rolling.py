@@ -1,6 +1,5 @@
 """Restarts of all nodes in turn, while clients write: what that costs these."""
 
-import statistics
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -66,9 +65,6 @@ class Writers:
     def pause_ms(self) -> float:
         """The longest that any write has taken."""
         return 1000 * max(max(writer.took_s) for writer in self._all)
-
-    def usual_ms(self) -> float:
-        return 1000 * statistics.median(s for writer in self._all for s in writer.took_s)
 
 
 def restart_in_turn(

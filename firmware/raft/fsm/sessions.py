@@ -41,7 +41,6 @@ RETRIES_S = 10  # at least, for copies of a command may be under way so long
 # Then a new one ends the oldest early
 MANY_SESSIONS = SMALL_SESSIONS if SMALL_HEAP else MAX_SESSIONS + 1
 MAX_RESULT = 16  # bytes of what a state machine's `apply` returns
-MAX_CHUNK = 1200  # bytes of one chunk of a state machine's snapshot
 OPENED_BYTES = 9  # of the result of opening a session
 CLOCK_BYTES = 8  # of the chunk behind the sessions of a snapshot: shorter than any of them
 
@@ -108,7 +107,7 @@ class Sessions:
     What a state machine must have (`kv.KeyValue` is one; firmware/PROGRAMS.md tells more):
     `apply(payload, now) -> bytes` (at most MAX_RESULT; now: `time`) must be deterministic and
     must not raise; `is_valid(payload)` and `room_for(payload)` are asked by the leader before it
-    proposes. `snapshot()` gives an iterator of chunks (bytes, at most MAX_CHUNK each) of the
+    proposes. `snapshot()` gives an iterator of chunks (bytes, within firmware/LIMITS.md) of the
     state at the time of the call, whatever is applied until it ends; `reset()` forgets all, and
     then `restore(chunk)` gets these chunks, one by one and in order. `max_bytes`: what all of
     them may have together, with 2 more for each.
