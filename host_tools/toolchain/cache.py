@@ -1,5 +1,6 @@
 """Keeps linked firmware in the user's cache folder: linking takes ten seconds, loading none."""
 
+import gc
 import hashlib
 import json
 import sys
@@ -14,14 +15,13 @@ from pathlib import Path
 import mpy_cross
 import platformdirs
 
-from host_tools.config.boards import ROOM_KEY
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain import linked_firmware
 from host_tools.toolchain.features import Features
 from host_tools.toolchain.linked_firmware import Firmware
 from host_tools.toolchain.symbols import Symbols
 
-MAX_ENTRIES = 64  # of about 60 KB each; those that were used longest ago go first
+MAX_ENTRIES = 128  # of about 60 KB each; those that were used longest ago go first
 INDEX = "index.json"
 # All that the result depends on, beside the arguments
 INPUTS = (
@@ -31,13 +31,21 @@ INPUTS = (
 
 
 def firmware(features: Features | None, board: Collection[str]) -> Firmware:
+    """For a board with those keys in its configuration. Raises BuildError."""
+    return linked_firmware.with_native(_linked(features, linked_firmware.deciding(board)), board)
+
+
+def _linked(features: Features | None, board: list[str]) -> Firmware:
     """As `linked_firmware.build`. A cache that is damaged, or can't be written, only costs time."""
-    board = [key for key in board if not key.startswith(ROOM_KEY)]  # the same code for any room
-    key = hashlib.sha256(repr((_inputs(), features, sorted(board))).encode()).hexdigest()
+    key = hashlib.sha256(repr((_inputs(), features, board)).encode()).hexdigest()
     file = platformdirs.user_cache_path("raftctl") / "linked" / f"{key[:32]}.zip"
     with suppress(OSError, ValueError, KeyError, TypeError, zipfile.BadZipFile, zlib.error):
         return _load(file)
-    made = linked_firmware.build(features, board)
+    gc.disable()  # linking leaves little garbage, and looking for it would take a sixth of its time
+    try:
+        made = linked_firmware.build(features, board)
+    finally:
+        gc.enable()
     with suppress(OSError):
         _save(file, made)
     return made

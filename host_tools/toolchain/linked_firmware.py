@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from host_tools.config.boards import MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
+from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
 from host_tools.folders import FIRMWARE
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import linker, qstr_order
@@ -79,6 +79,7 @@ NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is link
 INTERNAL = re.compile(
     r"\b(?:(raft)\.(?:wire|fsm|storage|consensus|server|remote)|(board)\.(?:app|ota|radio|serial))\b"
 )
+DECIDING = CLIENT, "espnow", "lease", "led", "offline", "small_heap", "tls", "usb", "watchdog_ms"
 NUMBERED = "definition_%d"  # what a function is called where only that matters
 
 
@@ -176,7 +177,8 @@ def _built_in(source: str) -> str:
 
 
 def build(features: Features | None, board: Collection[str]) -> Firmware:
-    """See `heads` for the arguments. Raises BuildError."""
+    """All but the machine code. See `heads` for the arguments. Raises BuildError."""
+    board = deciding(board)
     files, functions = {MAIN: (FIRMWARE / MAIN).read_bytes()}, {}
     try:
         linked = link(features, board)
@@ -185,8 +187,6 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     for name, source in linked.sources.items():
         own = flat(name)
         files[_file(name)], functions[own] = told_apart(own, flat(source), linked.origins[name])
-    for machine_code in set(board) & set(MACHINE_CODES.values()):
-        files[_file(NATIVE)] = native(machine_code)
     used = features or Features()
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
@@ -194,6 +194,17 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     loaded += CLIENT_LAZY if CLIENT in board else ()
     paths = tuple(path for path in dict.fromkeys(map(_file, loaded)) if path in files)
     return Firmware(files, paths, Symbols(functions, linked.texts))
+
+
+def deciding(board: Collection[str]) -> list[str]:
+    """Those keys of a board's configuration on which `build` depends."""
+    return sorted(key for key in board if key in DECIDING or key.startswith(HEAP_KEY))
+
+
+def with_native(made: Firmware, board: Collection[str]) -> Firmware:
+    """The same with the machine code for that board's chip, if it has any. Raises BuildError."""
+    codes = set(board) & set(MACHINE_CODES.values())
+    return replace(made, files={**made.files, **{_file(NATIVE): native(code) for code in codes}})
 
 
 def told_apart(

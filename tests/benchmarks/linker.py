@@ -42,7 +42,7 @@ PASSES = {
 def idle_bytes(stand_ins):
     with ExitStack() as stack:
         stack.callback(callers.give_back)
-        stack.enter_context(patch("host_tools.toolchain.cache.firmware", linked_firmware.build))
+        stack.enter_context(patch("host_tools.toolchain.cache._linked", linked_firmware.build))
         stack.enter_context(patch("tests.boards.fill.fill_up", nothing))
         stack.enter_context(patch("tests.boards.fill.NODES", 3))
         stack.enter_context(patch("tests.boards.watched.MOST_HEAP", 1 << 23))

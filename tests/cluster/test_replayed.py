@@ -85,9 +85,13 @@ def may_be_answered(data: bytes, node: int) -> bool:
 
 
 def state(client: Client) -> dict[int, Any]:
-    """What must not change, of each node."""
+    """What must not change, of each node.
+
+    The log may grow meanwhile, by the members' announcements. A replayed write that was accepted
+    would show in its reply.
+    """
     statuses = client.statuses()
-    kept = ("role", "term", "leader", "commit", "applied", "last", "last_term", "members", "doubt")
+    kept = ("role", "term", "leader", "last_term", "members", "doubt")
     return {node: [status[name] for name in kept] for node, status in statuses.items()}
 
 

@@ -37,7 +37,7 @@ class SnapshotOfWhatIsNotCommitted(EagerCompaction):
     """A snapshot is said to stand for entries that aren't committed."""
 
     def step(self, applied: int) -> bool:
-        return bool(super().step(self._core.log.last if self._writer is None else applied))
+        return bool(super().step(self._core.log.last if self.writer is None else applied))
 
 
 class SnapshotWithoutTheSessions(Sessions):

@@ -47,7 +47,7 @@ class Mutant:
 
 MUTANTS = {
     "sessions-without-epoch": Mutant(
-        60,
+        38,
         "a client gets no command done",
         (
             ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),

@@ -8,25 +8,33 @@ PLAIN = {"arg", "asname", "attr", "ctx", "id", "kind", "level", "module", "name"
 LEAVES = ast.Constant, ast.Global, ast.Nonlocal, ast.alias
 
 
-_inner: dict[type[ast.AST], tuple[str, ...]] = {}  # class of nodes -> fields that may hold others
+class _Fields(dict[type[ast.AST], tuple[str, ...]]):
+    """For each class of nodes, the fields that may hold other nodes."""
+
+    def __missing__(self, kind: type[ast.AST]) -> tuple[str, ...]:
+        fields = () if issubclass(kind, LEAVES) else kind._fields
+        self[kind] = found = tuple(field for field in fields if field not in PLAIN)
+        return found
 
 
-def _look_at(kind: type[ast.AST]) -> tuple[str, ...]:
-    fields = () if issubclass(kind, LEAVES) else kind._fields
-    _inner[kind] = found = tuple(field for field in fields if field not in PLAIN)
-    return found
+_fields = _Fields()
+
+
+def _add_children(node: ast.AST, fields: tuple[str, ...], found: list[ast.AST]) -> None:
+    for field in fields:
+        value = getattr(node, field, None)
+        if value.__class__ is list:
+            for inner in value:
+                if isinstance(inner, ast.AST):
+                    found.append(inner)
+        elif isinstance(value, ast.AST):
+            found.append(value)
 
 
 def children(node: ast.AST) -> list[ast.AST]:
     """Those right below it, in the order of `ast.iter_child_nodes`."""
     found: list[ast.AST] = []
-    kind = type(node)
-    for field in _inner[kind] if kind in _inner else _look_at(kind):
-        value = getattr(node, field, None)
-        if value.__class__ is list:
-            found += [inner for inner in value if isinstance(inner, ast.AST)]
-        elif isinstance(value, ast.AST):
-            found.append(value)
+    _add_children(node, _fields[type(node)], found)
     return found
 
 
@@ -34,5 +42,6 @@ def walk(node: ast.AST) -> Iterator[ast.AST]:
     """The node and all below it, in the order of `ast.walk`, without Load, Store and Del."""
     found = [node]
     for node in found:
-        found += children(node)
+        if fields := _fields[type(node)]:
+            _add_children(node, fields, found)
         yield node
