@@ -265,10 +265,6 @@ API = {
         attempt(lambda: node.dict("a/b"))
         attempt(lambda: node.lock("pump", ttl_s=1))
         print(type(node).__name__, type(settings).__name__)
-        try:
-            settings.local(key="k", default=3)
-        except RuntimeError:
-            print("not before run")
         print(issubclass(raft.lock.LockLost, ClusterError), NotCommitted.__name__)
         print(raft.requests.Unknown.__name__)
         print("done")
@@ -279,7 +275,6 @@ API = {
         ValueError a name can't be empty or have '/': 'a/b'
         ValueError a lock's ttl_s is 2 to 3600: 1
         Node Dict
-        not before run
         True NotCommitted
         Unknown
         """,

@@ -73,7 +73,7 @@ MUTANTS = {
         ),
     ),
     "apps-skip-the-room-check": Mutant(
-        226,
+        99,
         "the store grows to",
         (
             (
