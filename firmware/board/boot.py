@@ -138,7 +138,8 @@ def radio(folder):
     if isinstance(settings.get("heap_loan"), int):
         from board.heap_loan import borrow
 
-        wifi.anchor = borrow(settings["heap_loan"])  # type: ignore[attr-defined]
+        stack = settings.get("thread_stack", 0)
+        wifi.anchor = borrow(settings["heap_loan"], stack)  # type: ignore[attr-defined]
         unload("board", "heap_loan")
     elif HAS_PSRAM and WAKES_LATE:  # on a board
         from board.heap_loan import widen

@@ -12,14 +12,17 @@ import esp32
 
 from raft.interpreter import GROWN_BYTES, enlarge_heap
 
-KEPT_BYTES = 12000  # of ESP-IDF's largest block: with less than 10,000 the radio sends nothing
+RADIO_BYTES = 10000  # of ESP-IDF's largest block: with less, the radio sends nothing
+SPARE_BYTES = 2000  # more, unless a thread's stack is kept, which is free most of the time
 AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
 HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
-def borrow(wanted: int) -> list | None:
+def borrow(wanted: int, stack: int) -> list | None:
     """Let the heap grow by `wanted` bytes more than it would, or by what the radio can spare.
+
+    stack: bytes that a thread will take from the radio's memory, or 0.
 
     Returns an object in the new area, or None if nothing was borrowed. The caller must keep that
     object, because MicroPython gives back an area that is empty.
@@ -28,7 +31,8 @@ def borrow(wanted: int) -> list | None:
     largest = _largest()
     heap = gc.mem_alloc() + gc.mem_free() - largest
     # An area also holds the collector's tables: a 43rd of it.
-    loan = min(wanted, (largest - KEPT_BYTES) * 42 // 43 - heap)
+    kept = RADIO_BYTES + max(stack, SPARE_BYTES)
+    loan = min(wanted, (largest - kept) * 42 // 43 - heap)
     if loan <= 0 or heap > GROWN_BYTES * 3 // 4:  # it has grown already, for a large boot.py
         return None
     anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)

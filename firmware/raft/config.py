@@ -11,6 +11,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - room_kb: RAM that the app leaves for it, as estimated by `raftctl deploy`. Default: 8.
 - flash_kb: without PSRAM, room for long values besides, in steps of 8. Default: 0.
 - heap_loan: without PSRAM, bytes that the heap borrows from the radio. Default: 0.
+- thread_stack: bytes that this loan must leave the radio for a thread. Default: 0.
 - watch_kb: RAM for the recent changes that watches read. Default: 4; without PSRAM, 1.
 - report_ms: interval between `stat` events. Default: 2000.
 - wifi: `ssid`, `password`. Default: no network.

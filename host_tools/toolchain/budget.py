@@ -40,12 +40,15 @@ ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgott
 COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
 COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
+THREAD_START = "start_new_thread"
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/heap_loan.py).
 OWN_RESERVE = 5_700
 MAX_LOAN = 13_312
 USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
+STACK = 6_200  # of a thread, which comes from the radio's memory too
+USUAL_LOAN_BESIDE_STACK = 7_168 + ROUNDING
 
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
@@ -68,6 +71,7 @@ class Budget:
     roaming: ROAMING or 0. counting: COUNTING and GUARDING, as far as they apply. heap: without the
     loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
     app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
+    has_thread: whether the node or its app starts one.
     """
 
     node: int
@@ -79,6 +83,12 @@ class Budget:
     counting: int = 0
     max_loan: int = MAX_LOAN
     in_flash: int = 0
+    has_thread: bool = False
+
+    @property
+    def usual_loan(self) -> int:
+        """That every MicroPython grants."""
+        return min(self.max_loan, USUAL_LOAN_BESIDE_STACK if self.has_thread else USUAL_LOAN)
 
     @property
     def free(self) -> int:
@@ -94,7 +104,8 @@ class Budget:
         """
         beyond = max(0, self.heap - HEAP) + self.in_flash
         most = min(USUAL_ROOM_KB + beyond // 2048, limits.STATE_KB)
-        left = self.free - self.roaming - (OWN_RESERVE if self.max_loan else RESERVE)
+        own = max(OWN_RESERVE, RESERVE - self.usual_loan)
+        left = self.free - self.roaming - own
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
 
     @property
@@ -120,8 +131,7 @@ class Budget:
     @property
     def is_tight(self) -> bool:
         """Whether the full reserve needs more than the usual loan."""
-        loan = min(self.max_loan, USUAL_LOAN)
-        return self.free + loan - 1024 * self.room_kb < self.full_reserve
+        return self.free + self.usual_loan - 1024 * self.room_kb < self.full_reserve
 
     @property
     def missing(self) -> int:
@@ -132,7 +142,11 @@ class Budget:
     def config(self) -> dict[str, int]:
         """The plan's keys in the node's configuration."""
         keys = {"room_kb": self.room_kb, "flash_kb": self.flash_kb}
-        return keys | ({"heap_loan": self.loan} if self.loan else {})
+        if self.loan:
+            keys["heap_loan"] = self.loan
+            if self.has_thread:
+                keys["thread_stack"] = STACK
+        return keys
 
     def rows(self) -> list[tuple[str, int]]:
         """What takes how much, largest modules first. Beside `missing` it adds up to `heap` and
@@ -169,8 +183,10 @@ def estimate(
     is_node = CLIENT not in board
     node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
     known = set[str | int](linker.firmware_names())
+    has_thread = False
     for data in firmware:
         module = Module(data)
+        has_thread |= THREAD_START in module.names
         node += _code_bytes(data, module, known)
         known.update(module.names)
     sizes = {}
@@ -178,6 +194,7 @@ def estimate(
     for data in modules:
         module = Module(data)
         uses_tls += tls.in_module(module)
+        has_thread |= THREAD_START in module.names
         names = {name for name in module.names if isinstance(name, str)}
         code = _code_bytes(data, module, known)
         sizes[str(module.names[0])] = MODULE + code + NAME * len(names - known)
@@ -194,7 +211,7 @@ def estimate(
     in_flash = (is_node and "romfs" in board) * IN_ROMFS
     return Budget(
         node - in_flash, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
-        is_node * counting, is_node * MAX_LOAN, in_flash,
+        is_node * counting, is_node * MAX_LOAN, in_flash, has_thread,
     )  # fmt: skip
 
 

@@ -42,6 +42,15 @@ def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
     assert all(plan.reserve >= least for plan in plans if not plan.missing)
 
 
+def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
+    board = frozenset({"small_heap", "watchdog_ms", "button", "xtensawin"})
+    plan = building.build("mqtt_gateway", board).budget
+
+    assert plan.has_thread and plan.config()["thread_stack"] == budget.STACK
+    assert plan.loan + budget.STACK <= budget.MAX_LOAN + 100 and not plan.is_tight
+    assert plan.room_kb >= 5, "as much as at 546fdb9"
+
+
 def limits_of(is_small):
     with patch.object(interpreter, "SMALL_HEAP", is_small):
         return runpy.run_path(str(FIRMWARE / "raft" / "limits.py"))
