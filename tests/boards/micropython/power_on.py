@@ -94,7 +94,7 @@ class Partitions(Module):
 
 
 class Stdin(io.IOBase):
-    """What a program can read: nothing behind a Ctrl-C, which interrupts it."""
+    """What a program can read: nothing behind a Ctrl-C, unless `kbd_intr` has disabled that."""
 
     def __init__(self, stream):
         self._stream = stream
@@ -103,7 +103,8 @@ class Stdin(io.IOBase):
         data = self._stream.read(0)
         while len(data) < size:
             c = self._stream.read(1)
-            if not c or ord(c) == CTRL_C[0]:  # or the other end of the line is gone
+            # Without `c`, the other end of the line is gone.
+            if not c or ord(c) == CTRL_C[0] and is_interruptible:
                 system.forget_interrupt()
                 raise KeyboardInterrupt
             data += c
