@@ -22,7 +22,8 @@ OPEN_OUTCOME = "the command may have taken effect, or may yet: read the key befo
 PROBLEMS = {
     messages.BUSY: "too many commands wait for commit, or for room in the flash, or a "
     "client's credential sends too many requests",
-    messages.STATE_FULL: "the store is full: delete some keys, or see `raftctl manual limits`",
+    messages.STATE_FULL: "the store is full, with no memory left: delete some keys, or see "
+    "`raftctl manual limits`",
     messages.BAD: "the leader doesn't understand the request: it runs another version or app",
 }
 HOPELESS = (messages.STATE_FULL, messages.BAD)
