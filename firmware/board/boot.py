@@ -138,8 +138,7 @@ def radio(folder):
     if isinstance(settings.get("heap_loan"), int):
         from board.heap_loan import borrow
 
-        stack = settings.get("thread_stack", 0)
-        wifi.anchor = borrow(settings["heap_loan"], stack)  # type: ignore[attr-defined]
+        wifi.anchor = borrow(settings)  # type: ignore[attr-defined]
         unload("board", "heap_loan")
     elif HAS_PSRAM and WAKES_LATE:  # on a board
         from board.heap_loan import widen

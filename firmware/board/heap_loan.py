@@ -19,10 +19,8 @@ HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
-def borrow(wanted: int, stack: int) -> list | None:
-    """Let the heap grow by `wanted` bytes more than it would, or by what the radio can spare.
-
-    stack: bytes that a thread will take from the radio's memory, or 0.
+def borrow(settings: dict) -> list | None:
+    """Let the heap grow by `heap_loan` bytes more than it would, or by what the radio can spare.
 
     Returns an object in the new area, or None if nothing was borrowed. The caller must keep that
     object, because MicroPython gives back an area that is empty.
@@ -31,8 +29,8 @@ def borrow(wanted: int, stack: int) -> list | None:
     largest = _largest()
     heap = gc.mem_alloc() + gc.mem_free() - largest
     # An area also holds the collector's tables: a 43rd of it.
-    kept = RADIO_BYTES + max(stack, SPARE_BYTES)
-    loan = min(wanted, (largest - kept) * 42 // 43 - heap)
+    kept = RADIO_BYTES + max(settings.get("thread_stack", 0), SPARE_BYTES)
+    loan = min(settings["heap_loan"], (largest - kept) * 42 // 43 - heap)
     if loan <= 0 or heap > GROWN_BYTES * 3 // 4:  # it has grown already, for a large boot.py
         return None
     anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)
