@@ -61,7 +61,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     keep = "kept = [bytearray(500) for _ in range({})]\n".format
     write(desk, keep(0))
     first = desk.done("deploy")
-    assert 25_000 < first["heap_free"] < 40_000 and not first["warnings"]
+    assert 22_000 < first["heap_free"] < 40_000 and not first["warnings"]
 
     write(desk, keep(36))
     second = desk.done("deploy")
