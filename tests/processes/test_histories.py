@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from host_tools.local.supervisor import Processes
 from tests.cluster import histories, history
 from tests.cluster.histories import Run, keep, record, verdict
 from tests.cluster.history import CAS, GET, Operation
 from tests.cluster.recording import READINGS, SHARES
 from tests.cluster.workers import CHILDREN, THREADS
+from tests.support.faulty_process import FaultyProcesses
 
 SEED = 1
 SECONDS = 5.0
@@ -111,7 +111,7 @@ def test_a_history_that_was_kept_is_checked_again_by_the_command_that_was_printe
     assert f"linearizable: {len(run.history)} operations" in capsys.readouterr().out
 
 
-class ProcessesThatEnd(Processes):
+class ProcessesThatEnd(FaultyProcesses):
     """Nodes that are to stand still end."""
 
     def pause(self, node: int) -> None:
@@ -122,7 +122,7 @@ def test_a_node_that_ends_by_itself_is_told_and_the_history_is_kept(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(histories, "BUILD", tmp_path / "build")
-    monkeypatch.setattr(histories, "Processes", ProcessesThatEnd)
+    monkeypatch.setattr(histories, "FaultyProcesses", ProcessesThatEnd)
     monkeypatch.setattr("sys.argv", ["histories.py", "--seed", str(SEED), "--minutes", "2"])
 
     assert histories.main() == 1

@@ -46,7 +46,7 @@ class Life:
 
     A bite of its watchdog ends the process, and another one goes on; in safe mode it is reset by
     hand. Call `look` often. lines: of all processes; bites, safe_modes: how many there were. heap:
-    of MicroPython, such as 420k; empty: as it is by default.
+    of MicroPython, such as 560k; empty: as it is by default.
     """
 
     def __init__(
