@@ -4,6 +4,7 @@ import ast
 import builtins
 import importlib
 import importlib.util
+import os
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
@@ -143,7 +144,9 @@ class Importer:
 
 
 def _is_module(stem: Path) -> bool:
-    return stem.is_dir() or stem.with_name(f"{stem.name}.py").is_file()
+    """Capitals count, as on a board: Windows and macOS would take node.py for `raft.Node`."""
+    found = stem if stem.is_dir() else stem.with_name(f"{stem.name}.py")
+    return found.exists() and found.name in os.listdir(found.parent)
 
 
 def _is_aliased(name: str, stand_ins: Mapping[str, object]) -> bool:
