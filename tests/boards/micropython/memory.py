@@ -41,7 +41,7 @@ class Memory:
         self.heap = FIRST
         self.left = LARGEST
         self.lives = self.most = self.lent = 0
-        self.has_radio = False
+        self.has_radio = self._has_surplus = False
         self._file = file
         self._looked = time.ticks_ms()
         gc.collect()
@@ -56,6 +56,8 @@ class Memory:
 
     def look(self):
         """Let the heap grow if what lives has outgrown it."""
+        if self._has_surplus:
+            self._take_surplus()
         is_final = self._is_scarce and self.heap > FIRST
         pause_ms = FINAL_LOOK_MS if is_final else LOOK_MS
         is_due = time.ticks_diff(time.ticks_ms(), self._looked) >= pause_ms
@@ -83,7 +85,12 @@ class Memory:
     def _take_surplus(self):
         """Leave the program no more than the heap has now."""
         size = max(0, self._all - max(self.heap, 2 * FIRST))
-        self._surplus = bytes(size)
+        try:
+            self._surplus = bytes(size)
+        except MemoryError:  # the allocation that made the heap grow is still in the way
+            self._has_surplus = True
+            return
+        self._has_surplus = False
         self._base += size
         self._all -= size
 
