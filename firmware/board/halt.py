@@ -44,6 +44,7 @@ def interrupted(tasks, events, has_watchdog) -> None:
             kbd_intr(-1)  # tools send several Ctrl-C; the REPL enables it again
         except ImportError:
             pass  # CPython
+        tasks.parts.clear()  # else the console may read what a tool has typed for the REPL
         asyncio.run(tasks.stop())  # MicroPython continues all other tasks meanwhile
     events("stopped")
     if has_watchdog:
