@@ -48,7 +48,7 @@ OWN_RESERVE = 5_700
 MAX_LOAN = 13_312
 USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
 STACK = 6_200  # of a thread, which comes from the radio's memory too
-USUAL_LOAN_BESIDE_STACK = 7_168 + ROUNDING
+USUAL_LOAN_BESIDE_STACK = 7_168 + ROUNDING  # a loan is rounded down, so 7 KB are borrowed
 
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
@@ -87,7 +87,7 @@ class Budget:
 
     @property
     def usual_loan(self) -> int:
-        """That every MicroPython grants."""
+        """The bytes that the radio can spare under every MicroPython."""
         return min(self.max_loan, USUAL_LOAN_BESIDE_STACK if self.has_thread else USUAL_LOAN)
 
     @property
