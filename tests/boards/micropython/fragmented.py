@@ -11,6 +11,7 @@ sys.path[:] = [PROJECT, ".frozen"]
 POWER_ON = "tests.boards.micropython.power_on"
 BLOCK_BYTES, PIECE_BYTES = 16, 256
 EVERY_MS = 500
+MAX_CUTS = 8
 
 sys.modules[POWER_ON] = sys  # not yet
 from tests.boards.micropython import in_world  # noqa: E402
@@ -50,13 +51,20 @@ def has_longer_piece():
     return True
 
 
+def cut_completely():
+    """Repeat `cut`: a stale pointer on the stack can keep garbage alive through one collection."""
+    for _ in range(MAX_CUTS):
+        cut()
+        if not has_longer_piece():
+            print("the heap is cut")
+            return
+
+
 def run_until(time, plain=world.run_until):
     global due_ms
     if len(world.queue.waiting) >= 2 and world.now >= due_ms:  # it listens at both ports
         is_first, due_ms = not due_ms, world.now + EVERY_MS
-        cut()
-        if is_first and not has_longer_piece():
-            print("the heap is cut")
+        (cut_completely if is_first else cut)()
     plain(time)
 
 
