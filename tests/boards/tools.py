@@ -10,7 +10,7 @@ import pytest
 
 from host_tools.device import loader
 
-PATIENCE_S = 60
+PATIENCE_S = 300  # `mip install` alone takes a minute on a busy machine
 
 
 def esptool(port: Path, *arguments: str | Path) -> subprocess.CompletedProcess[str]:

@@ -100,7 +100,8 @@ def test_the_clock_of_a_board_is_compared_with_the_hosts(tmp_path: Path, rate: f
 
     # both ends of what the host knows hold, however late it was
     assert clock and clock.least >= 1000 * CLOCK_S - 1
-    assert clock.least - 1 <= clock.board / rate <= clock.most + 3
+    tick_ms = 1 / rate  # the board counts whole milliseconds of its own
+    assert clock.least - 1 - tick_ms <= clock.board / rate <= clock.most + 3
     assert clock.least <= clock.host <= clock.most
 
 
