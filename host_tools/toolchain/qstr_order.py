@@ -33,28 +33,32 @@ def first(module: Module) -> list[int]:
                 sizes[number] -= times * (place >= SHORT)
     ranked = sorted(uses, key=lambda place: -uses[place].total())
     inside, outside = ranked[: SHORT - OWN], ranked[SHORT - OWN :]
-    for place in outside:
+
+    def cost(place: int, sign: int) -> int:
+        """Bytes of heap that it costs if each use of the name takes `sign` bytes more."""
+        total = 0
         for number, times in uses[place].items():
-            sizes[number] += times
+            total += _heap(sizes[number] + sign * times) - _heap(sizes[number])
+        return total
 
-    def change(out: int, back: int) -> tuple[int, dict[int, int]]:
-        """Bytes of heap that it costs to have one name in the place of another, and new sizes."""
-        new = {number: sizes[number] + times for number, times in uses[out].items()}
-        for number, times in uses[back].items():
-            new[number] = new.get(number, sizes[number]) - times
-        return sum(_heap(size) - _heap(sizes[number]) for number, size in new.items()), new
+    def resize(place: int, sign: int) -> None:
+        for number, times in uses[place].items():
+            sizes[number] += sign * times
 
-    is_better = True
+    for place in outside:
+        resize(place, 1)
+    is_better = bool(outside)
     while is_better:
         is_better = False
         for i in reversed(range(len(inside))):
-            costs = [change(inside[i], place)[0] for place in outside]
-            if costs and min(costs) < 0:
+            loss = cost(inside[i], 1)
+            resize(inside[i], 1)
+            costs = [cost(place, -1) for place in outside]
+            if loss + min(costs) < 0:
                 j = costs.index(min(costs))
-                for number, size in change(inside[i], outside[j])[1].items():
-                    sizes[number] = size
                 inside[i], outside[j] = outside[j], inside[i]
                 is_better = True
+            resize(inside[i], -1)
     return inside
 
 

@@ -9,6 +9,12 @@ from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
+# Nodes that keep a function's body from being put into another function
+IMMOVABLE = frozenset({
+    ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef, ast.GeneratorExp, ast.Global,
+    ast.Yield, ast.YieldFrom, ast.Nonlocal, ast.ImportFrom,
+})  # fmt: skip
+
 
 @dataclass(frozen=True)
 class Candidate:
@@ -41,7 +47,7 @@ def candidates(program: Program, kept: Container[str]) -> dict[str, Candidate]:
     callers: defaultdict[str, set[str]] = defaultdict(set)  # modules
     for module in program.modules.values():
         for node in walk(module.tree):
-            if isinstance(node, ast.Module | ast.ClassDef):
+            if isinstance(node, (ast.Module, ast.ClassDef)):
                 is_method = isinstance(node, ast.ClassDef)
                 for inner in node.body:
                     if isinstance(inner, Function):
@@ -113,11 +119,7 @@ def _can_move(function: Function) -> bool:
     if function.decorator_list or arguments.vararg or arguments.kwarg or arguments.kwonlyargs:
         return False
     for node in walk(ast.Module(function.body, [])):
-        if isinstance(node, Function | ast.Lambda | ast.ClassDef | ast.GeneratorExp | ast.Global):
-            return False
-        if isinstance(node, ast.Yield | ast.YieldFrom | ast.Nonlocal | ast.ImportFrom):
-            return False
-        if isinstance(node, ast.Name) and node.id == "super":
+        if type(node) in IMMOVABLE or isinstance(node, ast.Name) and node.id == "super":
             return False
     return True
 

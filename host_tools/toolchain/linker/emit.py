@@ -5,7 +5,7 @@ import ast
 from host_tools.toolchain.linker.passes.mangle import Names
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 
 def write(program: Program, names: Names) -> dict[str, str]:
@@ -47,7 +47,7 @@ def _imports(program: Program, names: Names, number: int, body: list[ast.stmt]) 
     return made
 
 
-class _Renamer(ast.NodeTransformer):
+class _Renamer(Transformer):
     def __init__(self, program: Program, names: Names) -> None:
         self._program = program
         self._names = names

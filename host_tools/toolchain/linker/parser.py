@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 _COMPARES = {ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Is: operator.is_}
 
@@ -51,7 +51,7 @@ def value(node: ast.expr | None) -> object:
     return node.value
 
 
-class _Stripper(ast.NodeTransformer):
+class _Stripper(Transformer):
     def __init__(self, known: Mapping[str, object]) -> None:
         self._known = known
 

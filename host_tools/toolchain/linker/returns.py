@@ -5,7 +5,7 @@ import copy
 from collections.abc import Callable, Iterator, Sequence
 
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 Emit = Callable[[ast.expr | None], list[ast.stmt]]
 
@@ -119,7 +119,7 @@ def _leave(body: list[ast.stmt], emit: Emit) -> bool:
     return True
 
 
-class Quiet(ast.NodeTransformer):
+class Quiet(Transformer):
     """Lets a function return nothing."""
 
     def visit_Return(self, node: ast.Return) -> list[ast.stmt]:

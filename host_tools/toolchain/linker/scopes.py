@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from host_tools.toolchain.linker.parser import LinkError
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 MODULE = ""  # in place of one of its names
 
@@ -61,7 +61,7 @@ class Scope:
     wanted: dict[str, dict[str, str]] = field(default_factory=dict)  # module -> {name: local name}
 
 
-class Binder(ast.NodeTransformer):
+class Binder(Transformer):
     """Binds the names of one module. imported: modules of the program that it wants when it is
     loaded, in order. aliases: its globals that are other modules' -> "module:name"."""
 
@@ -323,7 +323,7 @@ def _mark(module: str) -> ast.stmt:
     return mark
 
 
-class _Importer(ast.NodeTransformer):
+class _Importer(Transformer):
     """Puts imports where they are marked: what isn't always loaded is loaded no earlier than that.
 
     imports: by their modules. done: those that were marked.

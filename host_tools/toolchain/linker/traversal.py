@@ -2,6 +2,7 @@
 
 import ast
 from collections.abc import Iterator
+from typing import Any
 
 # Fields that hold no nodes, or (ctx) none that tells anything
 PLAIN = {"arg", "asname", "attr", "ctx", "id", "kind", "level", "module", "name", "type_comment"}
@@ -45,3 +46,31 @@ def walk(node: ast.AST) -> Iterator[ast.AST]:
         if fields := _fields[type(node)]:
             _add_children(node, fields, found)
         yield node
+
+
+class Transformer(ast.NodeTransformer):
+    """An `ast.NodeTransformer` that skips the fields without nodes, and Load, Store and Del."""
+
+    def visit_Constant(self, node: ast.Constant) -> Any:
+        return node
+
+    def generic_visit(self, node: ast.AST) -> ast.AST:
+        for field in _fields[type(node)]:
+            old = getattr(node, field, None)
+            if old.__class__ is list:
+                old[:] = self._visit_all(old)
+            elif isinstance(old, ast.AST):
+                setattr(node, field, self.visit(old))
+        return node
+
+    def _visit_all(self, values: list[Any]) -> list[Any]:
+        """A visit removes a node by returning None, and replaces it by several with a list."""
+        visited = []
+        for value in values:
+            if not isinstance(value, ast.AST):
+                visited.append(value)
+            elif isinstance(new := self.visit(value), ast.AST):
+                visited.append(new)
+            elif new is not None:
+                visited.extend(new)
+        return visited

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from host_tools.toolchain.linker.parser import constant
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 SHORT = 10  # characters: MicroPython keeps such texts like names (MICROPY_ALLOC_PARSE_INTERN...)
 IDENTITY = 10  # uses that stand for an `is`: what is compared so has to stay one object
@@ -132,7 +132,7 @@ def _is_constant(node: ast.expr) -> bool:
     return isinstance(node, ast.Constant) and isinstance(node.value, int | str | bytes | None)
 
 
-class _Folder(ast.NodeTransformer):
+class _Folder(Transformer):
     def __init__(self, program: Program, values: dict[str, ast.expr]) -> None:
         self._program = program
         self._values = values

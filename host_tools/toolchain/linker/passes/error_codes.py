@@ -10,7 +10,7 @@ from collections.abc import Container, Sequence
 
 from host_tools.toolchain.linker.passes.mangle import exceptions, is_exception
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 SHORTEST = 20  # characters; a number takes half of that
 CONVERSION = re.compile(r"%[-#0 +]*\d*(?:\.\d+)?[a-zA-Z]")
@@ -46,7 +46,7 @@ def read(text: str, texts: Sequence[str]) -> str:
     return TOLD.sub(told, text)
 
 
-class _Taker(ast.NodeTransformer):
+class _Taker(Transformer):
     def __init__(self, program: Program) -> None:
         self.texts: list[str] = []
         self._program = program

@@ -9,7 +9,7 @@ from collections.abc import Container, Iterator, Mapping
 
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 BELOW = ".%s__%s"  # what a method of that layer is called if the class above has one of its name
 
@@ -85,7 +85,7 @@ def _defined(statement: ast.stmt) -> Iterator[str]:
         yield from (target.id for target in statement.targets if isinstance(target, ast.Name))
 
 
-class _Super(ast.NodeTransformer):
+class _Super(Transformer):
     """Has `super().name` ask for the method below by its name there, if that layer has one.
 
     has: what it has. found: methods that were asked for.

@@ -16,7 +16,7 @@ from host_tools.toolchain.linker.passes.slots import replace, variables
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.returns import Emit, bodies
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 INNER = "w%d__"  # variables of comprehensions in what was put somewhere
 MAX_LAZY_SIZE = 90  # by `_size`, of a function that is loaded on demand: about 240 bytes
@@ -272,7 +272,7 @@ def _is_stored(node: ast.AST) -> bool:
     return isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store | ast.Del)
 
 
-class Replacer(ast.NodeTransformer):
+class Replacer(Transformer):
     """Gives variables other names, or what they stand for."""
 
     def __init__(self, new: dict[str, ast.expr | str]) -> None:

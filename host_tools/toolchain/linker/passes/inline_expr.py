@@ -11,7 +11,7 @@ from collections.abc import Container
 from host_tools.toolchain.linker.candidates import Candidate, candidates, given, is_fixed, name_of
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Transformer, walk
 
 FUNCTION_BYTES = 52  # of heap: the object, its place in a class, and what its code begins with
 
@@ -99,7 +99,7 @@ def _bytes(node: ast.AST) -> int:
     return total
 
 
-class _Putter(ast.NodeTransformer):
+class _Putter(Transformer):
     def __init__(self, program: Program, found: dict[str, Candidate]) -> None:
         self._program = program
         self._found = found
@@ -117,7 +117,7 @@ class _Putter(ast.NodeTransformer):
         return _put(returned.value, given(candidate, node) or [])
 
 
-class _Given(ast.NodeTransformer):
+class _Given(Transformer):
     def __init__(self, values: dict[str, ast.expr]) -> None:
         self._values = values
 

@@ -14,6 +14,7 @@ from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import children, walk
 
 APART = "@"  # between such a name and its family
+Definition = Function | ast.ClassDef
 
 
 def tell_apart(program: Program, kept: set[str]) -> None:
@@ -75,7 +76,7 @@ def _members(node: ast.ClassDef) -> Iterator[ast.AST]:
         while waiting:
             inner = waiting.pop()
             if (
-                isinstance(inner, Function | ast.ClassDef)
+                isinstance(inner, Definition)
                 and inner.name.startswith(".")
                 or isinstance(inner, ast.Name)
                 and inner.id.startswith(".")
@@ -116,7 +117,7 @@ def _all(tree: ast.AST) -> Iterator[str]:
             yield node.attr
         elif isinstance(node, ast.Name) and node.id.startswith("."):
             yield node.id[1:]
-        elif isinstance(node, Function | ast.ClassDef) and node.name.startswith("."):
+        elif isinstance(node, Definition) and node.name.startswith("."):
             yield node.name[1:]
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             yield node.value  # it may be asked for by `getattr`
