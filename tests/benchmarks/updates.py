@@ -22,7 +22,7 @@ def measure() -> dict[str, float]:
     figures: dict[str, float] = {}
     before = folders.work
     with tempfile.TemporaryDirectory(prefix="raft-updates-") as folder:
-        house = Greenhouse(Path(folder), 3, {})
+        house = Greenhouse(Path(folder), 3, {}, is_measured=True)
         try:
             house.change(app=settings_of(APP))
             figures |= _update(house, "app")

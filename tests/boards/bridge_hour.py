@@ -75,7 +75,8 @@ class Broker:
 
 class Hour(Greenhouse):
     def __init__(self, folder, options):
-        super().__init__(folder, 3, {}, SCARCE_HEAP if options.scarce else HEAP, options.app)
+        heap = SCARCE_HEAP if options.scarce else HEAP
+        super().__init__(folder, 3, {}, heap, options.app, is_measured=True)
         self.more_keys = options.more_keys
         if options.off:
             self.boards.pop(options.off - 1).power_off()

@@ -23,7 +23,10 @@ CLIENTS = 4
 
 
 class Greenhouse:
-    """Boards that run, each in a wall. more: files of somebody's on each. heap: of each."""
+    """Boards that run, each in a wall.
+
+    more: files of somebody's on each. heap: of each. is_measured: see `World`.
+    """
 
     def __init__(
         self,
@@ -34,8 +37,9 @@ class Greenhouse:
         app: str = "shared_settings",
         program: Path = IN_WORLD,
         kind: str = deployed.KIND,
+        is_measured: bool = False,
     ) -> None:
-        self.world = World(7)
+        self.world = World(7, is_measured)
         self.world.program = program
         self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), kind_name=kind)
         self.boards = [

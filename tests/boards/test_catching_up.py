@@ -20,7 +20,7 @@ AFTERWARDS = 200  # writes
 def test_by_entries_or_by_a_snapshot(tmp_path, monkeypatch, missed, snapshots) -> None:
     monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
     (tmp_path / "apps").symlink_to(PROGRAMS / "apps")
-    house = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, "everything")
+    house = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, "everything", is_measured=True)
     symbols = plan.built(deployed.config(house.described, 1)).symbols
     boards = [Watched(board, symbols) for board in house.boards]
     found = []

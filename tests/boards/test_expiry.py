@@ -34,7 +34,7 @@ node.run()
 def house(tmp_path, monkeypatch, request):
     monkeypatch.setattr(folders, "work", tmp_path)
     running.write(tmp_path, PRESENCE)
-    made = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, request.param)
+    made = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, request.param, is_measured=True)
     yield made
     made.end()
     callers.give_back()

@@ -23,7 +23,8 @@ def value(number):
 
 class Fragmented(Greenhouse):
     def __init__(self, folder):
-        super().__init__(folder, 3, {}, SCARCE_HEAP, program=IN_WORLD.with_name("fragmented.py"))
+        program = IN_WORLD.with_name("fragmented.py")
+        super().__init__(folder, 3, {}, SCARCE_HEAP, program=program, is_measured=True)
         symbols, checker = plan.built(deployed.config(self.described, 1)).symbols, Checker()
         self.watched = {board.id: Watched(board, symbols, checker) for board in self.boards}
         self.values = {}

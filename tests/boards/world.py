@@ -55,11 +55,13 @@ PATIENCE_S = 60.0  # for a board that computes
 class World:
     """air: whose `counts` tell what has become of datagrams. names: of hosts, as their name server
     knows them; None: there are none, and no board moves while it runs. program: what stands
-    for the hardware of boards that don't move."""
+    for the hardware of boards that don't move. is_measured: boards collect garbage four times a
+    second, to tell how much of the heap is in use. Their heaps grow as a board's do either way."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, is_measured: bool = True) -> None:
         need_32_bits()
         self.seed = seed
+        self.is_measured = is_measured
         self.timeline = Timeline()
         self.dice = Dice(seed * 65536 + 100)  # of the air
         self.air = Network(self.timeline, self.dice.draw)
@@ -203,6 +205,8 @@ class Board:
         self._link.settimeout(PATIENCE_S)
         own = environment(CHIP, f"24:0a:c4:00:00:{self.id:02x}", self.host, reason)
         own["WORLD_CHANCE"] = f"{self.world.seed} {self.id} {self._lives}"
+        if not self.world.is_measured:
+            own["BOARD_UNMEASURED"] = "1"
         program = self.world.program if self.world.names is None else MOVES
         with link, open(self.log, "ab") as log:
             self._process = subprocess.Popen(
@@ -367,4 +371,6 @@ class Board:
 
     @property
     def memory(self) -> Memory:
-        return Memory.of(self.flash)
+        """Without `lives` and `most` where they aren't measured: they would be out of date."""
+        told = Memory.of(self.flash)
+        return told if self.world.is_measured else told._replace(lives=None, most=None)

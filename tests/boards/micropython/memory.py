@@ -30,6 +30,8 @@ AREA_EXTRA = 2048  # that an area has beside an allocation which is larger than 
 NAMES_TABLE = 2272
 LOOK_MS = 250  # between two collections to find out what lives, unless the heap is full
 FINAL_LOOK_MS = 1000  # the same, once it can't grow any more
+# Those collections take a third of the interpreter's time, and a real board doesn't have them.
+IS_MEASURED = not os.getenv("BOARD_UNMEASURED")
 
 
 class Memory:
@@ -58,9 +60,10 @@ class Memory:
         """Let the heap grow if what lives has outgrown it."""
         if self._has_surplus:
             self._take_surplus()
-        is_final = self._is_scarce and self.heap > FIRST
+        # A collection always finds room in a heap that has taken a part of the PSRAM.
+        is_final = self._is_scarce and self.heap > FIRST or self.heap >= PSRAM_LEAST
         pause_ms = FINAL_LOOK_MS if is_final else LOOK_MS
-        is_due = time.ticks_diff(time.ticks_ms(), self._looked) >= pause_ms
+        is_due = IS_MEASURED and time.ticks_diff(time.ticks_ms(), self._looked) >= pause_ms
         if is_due or not is_final and self.used() + ROOM > self.heap:
             self._measure()
 
