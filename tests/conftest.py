@@ -78,9 +78,9 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> LoadSco
 
 @pytest.hookimpl(optionalhook=True, wrapper=True)
 def pytest_xdist_auto_num_workers() -> Generator[None, int, int]:
-    """Half as many again as there are cores: for a third of its time, a test waits."""
+    """Twice as many as there are cores: many tests wait for processes, ports or timeouts."""
     cores = yield
-    return cores + (cores + 1) // 2
+    return 2 * cores
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
