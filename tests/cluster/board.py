@@ -8,14 +8,9 @@ from raft.wire.handshake import Greeter
 from raft.wire.messages import APPEND_REPLY, Message
 from raft.wire.udp import MAX_SEARCHES, Endpoint
 from tests.cluster.clients import PEERS
-from tests.cluster.invariants import (
-    EagerCompaction,
-    Life,
-    Violation,
-    WatchedLog,
-    WatchedMachine,
-    WatchedStore,
-)
+from tests.cluster.invariants import Violation
+from tests.cluster.life import Life
+from tests.cluster.watched import EagerCompaction, WatchedLog, WatchedMachine, WatchedStore
 from tests.firmware.storage.model import Install, Model, Write
 from tests.support.dice import small
 from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash

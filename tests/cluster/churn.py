@@ -19,8 +19,9 @@ from raft.storage.compaction import Compaction
 from tests.cluster.board import US, Board
 from tests.cluster.chance import Chance
 from tests.cluster.clients import CLIENTS, PEERS, Client
-from tests.cluster.invariants import EagerCompaction, configurations
+from tests.cluster.life import configurations
 from tests.cluster.simulator import HEAL_MS, Plan, World, is_sound
+from tests.cluster.watched import EagerCompaction
 from tests.firmware.storage.model import Model
 from tests.support.dice import Dice
 from tests.support.flash import RamFlash

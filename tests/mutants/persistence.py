@@ -16,8 +16,8 @@ from raft.wire.messages import (
     Message,
 )
 from tests.cluster.board import US
-from tests.cluster.invariants import WatchedStore
 from tests.cluster.simulator import Plan, World
+from tests.cluster.watched import WatchedStore
 from tests.firmware.storage.model import Write
 from tests.mutants.mutant import Mutant
 

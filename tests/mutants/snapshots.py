@@ -7,7 +7,7 @@ from raft.consensus.leader import Leading
 from raft.fsm.sessions import CLOCK_BYTES, Sessions
 from raft.storage.ring import Snapshot
 from raft.wire.messages import APPEND_REPLY, SNAPSHOT_REPLY, Message
-from tests.cluster.invariants import EagerCompaction, WatchedLog, WatchedStore
+from tests.cluster.watched import EagerCompaction, WatchedLog, WatchedStore
 from tests.mutants.mutant import Mutant
 
 
