@@ -94,14 +94,16 @@ def _has_children() -> bool:
 
 
 def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> bytes:
-    stops: list[object] = []
+    received: list[int] = []
     for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM):
         if signal.getsignal(number) != signal.SIG_IGN:  # the command inherits that, as from nohup
-            signal.signal(number, lambda number, frame: stops.append(number))
+            signal.signal(number, lambda number, frame: received.append(number))
     adopt_orphans()
     os.set_inheritable(parent, False)
     if clock() >= term_at:
         return REPORT.pack(0, True, 0)
+    if received:
+        return REPORT.pack(-received[0], False, 0)
     try:
         ignored_by_python = signal.SIGPIPE, signal.SIGXFSZ
         child = os.posix_spawnp(command[0], command, os.environ, setsigdef=ignored_by_python)
@@ -110,7 +112,8 @@ def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> by
     os.setsid()  # what stops or kills the parent's group must not reach the guard
 
     status, is_overdue, is_interrupted, notice_at = None, False, False, clock() + NOTICE_S
-    while not stops and not is_overdue:
+    # Until `setsid`, Ctrl-C and Ctrl-\ reached the guard too. They are meant for the command.
+    while signal.SIGHUP not in received and signal.SIGTERM not in received and not is_overdue:
         if select.select([parent], [], [], POLL_S)[0]:
             if not (data := os.read(parent, DEADLINES.size)):
                 break

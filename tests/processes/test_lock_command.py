@@ -90,7 +90,7 @@ def start(words):
 
         def start(script, *options):
             # Without a terminal, and with SIGINT even if the tests run in the background
-            plain = "setsid", "env", "--default-signal=INT"
+            plain = "setsid", "env", "--default-signal=INT,QUIT"
             process = Process([*plain, *words, *options, "--", "sh", "-c", script])
             stack.callback(process.end, signal.SIGKILL)
             return process
@@ -274,6 +274,19 @@ def test_the_command_has_the_terminal_and_its_keys(words, client, name):
 
         assert process.wait(PATIENCE_S) == -signal.SIGINT
     assert client.get(name) == b"1"
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGQUIT])
+def test_a_key_that_also_reaches_the_guard_is_left_to_the_command(start, client, name, number):
+    # The guard leaves the terminal's process group only after the command has started.
+    holder = start("echo $PPID $$; exec sleep 600", *SHORT_TTL)
+    guard, command = printed_ids(holder)
+
+    os.kill(guard, number)
+    before = client.get(name)
+    until(lambda: client.get(name) != before)
+
+    assert client.get(name).startswith(b"1 ") and running([command])
 
 
 def test_it_takes_turns_with_an_app(tmp_path):
