@@ -46,7 +46,7 @@ test: $(VENV)/dev  ## test every part in a few minutes, or the tests named (ARGS
 	$(run_tests)
 
 test-all: TIER := all
-test-all: $(VENV)/dev  ## run all tests, under CPython and every MicroPython, in under an hour
+test-all: $(VENV)/dev  ## run all tests, under CPython and every MicroPython (slow)
 	$(run_tests)
 
 test-oldest: $(VENV)/oldest  ## test what uses other packages with the oldest that pyproject.toml allows
