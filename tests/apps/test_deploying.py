@@ -77,13 +77,22 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     )  # where the radio still works
 
 
+# The thread doesn't print: its text could land inside the line of an event, which is then lost.
 THREAD = """
-import time
+import asyncio, time
+
+in_thread = []
 
 def wait_for_ever():
+    in_thread.append("waits")
     while True:
-        print("app: waits")
         time.sleep(0.5)
+
+@node.task
+async def report():
+    while not in_thread:
+        await asyncio.sleep(0.1)
+    print("app:", in_thread[0])
 
 @node.task
 async def wait():
@@ -96,7 +105,7 @@ def test_blocking_is_warned_of_and_a_board_with_a_thread_can_be_deployed_again(d
     write(desk, THREAD)
     (warning,) = desk.done("deploy")["warnings"]
     assert "task wait has blocked the node" in warning and "node.in_thread" in warning
-    assert last_said(desk) == "waits"
+    desk.board.until_printed("app: waits")
 
     write(desk, 'print("app: next")\n')
     desk.done("deploy")
