@@ -364,7 +364,8 @@ def _greet(
             heard = heard[-MOST_HEARD:] + new
             *lines, half = (half + new).split(b"\n")
             for line in lines:
-                event = log_parser.parse(line.decode(errors="replace").rstrip("\r"))
+                text = line.decode(errors="replace").rstrip("\r")
+                event = log_parser.parse(log_parser.split_line(text)[-1])
                 if event and event.what == "board":
                     return event, heard
             may_start = may_start and all(map(_is_start, lines))

@@ -87,7 +87,8 @@ class LogParser:
         self._changed = at
         *lines, self._half = (self._half + data).split(b"\n")
         for line in lines:
-            yield from self._take(line.rstrip(b"\r"), at)
+            for part in split_line(line.rstrip(b"\r").decode(errors="surrogateescape")):
+                yield from self._take(part.encode(errors="surrogateescape"), at)
         while len(self._half) > MAX_LINE:
             line, self._half = self._half[:MAX_LINE], self._half[MAX_LINE:]
             yield from self._take(line, at)
@@ -189,3 +190,14 @@ def parse(line: str) -> Event | None:
         return None
     facts = dict(fact.split("=", 1) for fact in match[4].split())
     return Event(int(match[1]), int(match[2]), match[3], facts)
+
+
+def split_line(line: str) -> list[str]:
+    """Separate an event or a traceback's heading from the unfinished line in front of it.
+
+    An app that calls `print(".", end="")` would otherwise hide what the node prints next.
+    """
+    start = max(line.rfind(mark) for mark in ("[raft] n", "Traceback (", "Task exception"))
+    if start > 0 and (LINE.match(line[start:]) or TRACEBACK[0].fullmatch(line[start:])):
+        return [line[:start], line[start:]]
+    return [line]

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from host_tools.compat import Process
 from host_tools.config.cluster import Cluster
+from host_tools.device.log_parser import split_line
 from host_tools.folders import PACKAGE
 
 PROJECT = PACKAGE.parent
@@ -100,4 +101,5 @@ class Processes:
     def _read(self, node: int, process: Process) -> None:
         assert process.stdout
         for line in process.stdout:
-            self._on_line(node, line.rstrip(os.linesep))
+            for part in split_line(line.rstrip(os.linesep)):
+                self._on_line(node, part)

@@ -6,7 +6,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
-from host_tools.device.log_parser import ROUTINE_EVENTS, parse
+from host_tools.device.log_parser import ROUTINE_EVENTS, parse, split_line
 from host_tools.simulation import Board, Simulation, pins
 from host_tools.simulation.boot import Boot
 from host_tools.testing import findings
@@ -63,7 +63,7 @@ class Observer:
         self._journal = journal
         self._on_line = on_line
         for board in simulation.boards.values():
-            board.on_line, board.on_error = self._read_line, self._read_error
+            board.on_line, board.on_error = self._read_output, self._read_error
             board.on_program = self._watch_program
 
     def report(self, finding: Finding) -> None:
@@ -98,6 +98,10 @@ class Observer:
                     yield Entry(ms, id, f"drives pin {pin} to {level}")
 
     # What boards print and raise
+
+    def _read_output(self, board: Board, line: str, ms: int) -> None:
+        for part in split_line(line):
+            self._read_line(board, part, ms)
 
     def _read_line(self, board: Board, line: str, ms: int) -> None:
         self._on_line(board.id, line)

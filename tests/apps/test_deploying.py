@@ -11,6 +11,7 @@ import pytest
 
 from host_tools import folders
 from host_tools.config.boards import BOARD_FILE
+from host_tools.device import detect
 from host_tools.ops.deploy.outcome import Heap
 from tests.apps import running
 from tests.apps.running import NODE, SHOWING
@@ -75,6 +76,27 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     assert (
         "more than the board can take from its radio" in Heap(-1, 0).failure
     )  # where the radio still works
+
+
+DOTS = """
+import asyncio
+
+@node.task
+async def show_progress():
+    while True:
+        print(".", end="")
+        await asyncio.sleep(0.05)
+"""
+
+
+def test_an_app_that_prints_without_ending_its_line_is_deployed(desk):
+    write(desk, DOTS)
+
+    done = desk.done("deploy")
+
+    assert done["heap_free"] and not done["warnings"]
+    assert ".[raft] " in desk.board.text
+    assert detect.ask(str(desk.board.port)).runs == "leader"
 
 
 # The thread doesn't print: its text could land inside the line of an event, which is then lost.

@@ -98,6 +98,22 @@ def test_a_task_that_blocks_is_found_by_its_reset(tmp_path, body):
     assert finding.type == "reset" and "watchdog" in finding.message
 
 
+def test_an_unfinished_line_does_not_hide_an_event(tmp_path):
+    app = """
+    @node.task
+    async def show_progress():
+        while True:
+            print(".", end="")
+            await asyncio.sleep(0.02)
+    """
+    projects.make(tmp_path, app)
+
+    with Project(tmp_path) as project, pytest.raises(AssertionError) as caught:
+        project.wait_for(lambda: False, seconds=8)
+
+    assert "becomes the leader" in str(caught.value) and "[raft]" not in str(caught.value)
+
+
 def test_a_pin_has_its_level_of_now_while_a_task_sleeps_with_it(tmp_path):
     app = """
     @node.task

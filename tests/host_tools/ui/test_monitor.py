@@ -103,6 +103,21 @@ def test_half_a_line_is_shown_when_nothing_follows() -> None:
     assert (item.kind, item.text) == ("line", ">>> ")
 
 
+def test_an_unfinished_line_does_not_hide_an_event_or_a_traceback():
+    items = fed(b"caf\xc3..", text_of(LEADER), b"..", text_of(*TRACEBACK))
+
+    assert kinds(items) == ["line", "event", "line", "traceback"]
+    assert [item.raw for item in items[:3]] == [b"caf\xc3..", LEADER.encode(), b".."]
+    assert items[3].text.split("\n") == TRACEBACK
+
+
+@pytest.mark.parametrize("line", [f"got '{LEADER}' back", f"got {TRACEBACK[0]} no more"])
+def test_a_line_that_quotes_an_event_or_a_traceback_stays_whole(line):
+    (item,) = fed(text_of(line))
+
+    assert (item.kind, item.text) == ("line", line)
+
+
 def test_a_line_without_an_end_is_cut() -> None:
     items = fed(b"x" * (2 * MAX_LINE + 1), quiet=False)
 
