@@ -102,7 +102,7 @@ def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> by
     os.set_inheritable(parent, False)
     if clock() >= term_at:
         return REPORT.pack(0, True, 0)
-    if received:
+    if received:  # the command doesn't exist yet, so it would miss the signal
         return REPORT.pack(-received[0], False, 0)
     try:
         ignored_by_python = signal.SIGPIPE, signal.SIGXFSZ

@@ -371,6 +371,6 @@ class Board:
 
     @property
     def memory(self) -> Memory:
-        """Without `lives` and `most` where they aren't measured: they would be out of date."""
+        """The heap's figures. `lives` and `most` are None unless the world measures them."""
         told = Memory.of(self.flash)
         return told if self.world.is_measured else told._replace(lives=None, most=None)
