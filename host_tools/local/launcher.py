@@ -74,6 +74,8 @@ def become_node(
     if member.is_client and not app:
         app = app_file(cluster, member)
     config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
+    if app and not imitates_board(cluster, member, hardware):
+        config["desk"]["computer"] = True
     address = _listens_at(member)
     if address != LOOPBACK:
         config.setdefault("desk", {})["address"] = address
@@ -94,6 +96,19 @@ def become_node(
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
     compat.become([*command, str(RUN), str(state), str(lock), *command], state)
+
+
+def imitates_board(cluster: Cluster, member: Member, hardware: Path | None) -> bool:
+    """Whether the process stands in for a board. If not, this computer itself is the member.
+
+    Fake devices alone don't decide it: a real member may need them to import the boards' app.
+    """
+    is_local = all(
+        not node.mac and (node.host in (AUTO, "localhost") or node.host.startswith("127."))
+        for node in cluster.nodes.values()
+    )
+    has_fakes = hardware is not None or (cluster.path.parent / FOLDER).is_dir()
+    return member.is_client or is_local and has_fakes
 
 
 def app_file(cluster: Cluster, member: Member) -> Path | None:

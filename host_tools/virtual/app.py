@@ -31,8 +31,10 @@ def main() -> None:
     else:
         from host_tools.virtual import dialect
 
-        dialect.install([folder, folder + "/lib"], desk.chip.defer)
-        dialect.give_apps([folder, hardware], "time", desk.chip.board_time)
+        dialect.install([folder, folder + "/lib"], desk.chip.schedule)
+        if not desk.chip.is_computer:
+            dialect.explain_missing_modules()
+            dialect.give_apps([folder, hardware], "time", desk.chip.board_time)
         desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")

@@ -11,7 +11,7 @@ import os
 import sys
 import time
 
-from host_tools.virtual import config, system
+from host_tools.virtual import computer, config, system
 from host_tools.virtual.hardware import modules
 from host_tools.virtual.hardware.chip import Chip
 from host_tools.virtual.hardware.circuit import Circuit
@@ -33,10 +33,11 @@ chip: "DeskChip" = None  # type: ignore[assignment] # until `install`
 
 
 class DeskChip(Chip):
-    """board_time: the module `time` as the app gets it."""
+    """board_time: the module `time` as the app gets it. is_computer: see computer.py."""
 
-    def __init__(self, circuit: Circuit, rtc) -> None:
+    def __init__(self, circuit: Circuit, rtc, is_computer: bool) -> None:
         super().__init__(circuit)
+        self.is_computer = is_computer
         self.board_time = None
         self._rtc = rtc
         self._thread = _thread.get_ident()
@@ -62,6 +63,13 @@ class DeskChip(Chip):
             self.poll()
             if self.now() >= end:
                 return None
+
+    def schedule(self, function, argument) -> None:
+        """As `micropython.schedule`. A computer defers the call only within a callback."""
+        if self.is_computer and not self.is_in_callback:
+            function(argument)
+        else:
+            self.defer(function, argument)
 
     def print_exception(self, error: BaseException) -> None:
         interpreter.print_exception(error)
@@ -121,8 +129,8 @@ def install(settings: dict) -> None:
     import machine  # type: ignore[import-not-found]
 
     circuit = Circuit(settings["id"])
-    chip = DeskChip(circuit, machine.RTC())
-    power_on: list = [-chip.real_time(), {}, 0]
+    chip = DeskChip(circuit, machine.RTC(), settings["desk"].get("computer", False))
+    power_on: list = [0 if chip.is_computer else -chip.real_time(), {}, 0]
     circuit.clock_s, circuit.outputs, wake_reason = json.loads(os.getenv(_KEPT) or "0") or power_on
     reset = machine.reset
 
@@ -146,6 +154,9 @@ def install(settings: dict) -> None:
     found["machine"].update(reset=restart, soft_reset=restart, deepsleep=deepsleep)
     _update(machine, found.pop("machine"))
     _update(esp32, found.pop("esp32"))
+    if chip.is_computer:
+        found["time"] = {"mktime": computer.mktime}
+        found["ntptime"]["time"] = computer.network_time
     chip.board_time = _new_module("time", found.pop("time"))
     for name in found:
         sys.modules[name] = _new_module(name, found[name])
@@ -154,6 +165,11 @@ def install(settings: dict) -> None:
 
 def begin(folder: str):
     """The app is about to start. Returns its module `time`. folder: the project's `desk/`."""
+    if chip.is_computer:
+        computer.prefer_real_drivers()
+        if not computer.IS_MICROPYTHON:  # no copy, which `tzset` and patches wouldn't reach
+            _update(time, {"mktime": computer.mktime})
+            chip.board_time = time  # type: ignore[assignment]
     board_time = chip.board_time
     own = dir(board_time)
     _update(board_time, {name: getattr(time, name) for name in dir(time) if name not in own})
@@ -180,6 +196,8 @@ def _end_at_signals() -> None:
 
 
 def _sleeping(unit_ms: float):
+    if chip.is_computer:
+        return lambda duration: computer.sleep(chip, duration * unit_ms)
     return lambda duration: chip.sleep(duration * unit_ms)
 
 

@@ -58,6 +58,10 @@ class _Missing:
             raise modules.missing_module(name)
 
 
+def explain_missing_modules() -> None:
+    sys.meta_path.append(_Missing)
+
+
 def give_apps(folders, name: str, module) -> None:
     """Code from those folders gets that module; CPython's library keeps its own."""
     plain = builtins.__import__
@@ -82,7 +86,6 @@ def install(folders, schedule) -> None:
     sys.path[:] = path
     sys.modules.update({"u" + name: sys.modules[name] for name in ALIASED})
     _prefer_own_modules(folders)
-    sys.meta_path.append(_Missing)
     _add_micropython(schedule)
     _add_ticks()
     _keep_one_loop()

@@ -7,7 +7,7 @@ processes out of it. What follows is how to start the interpreter again: `machin
 In that, `desk` may name a folder of programs in the place of the shipped apps (`apps`), the
 address where the node listens (`address`), those where it looks for boards (`broadcast`), and
 habits of a real board (`habits.py`). With `main`, the app's file, the node gets a board's
-peripherals (`desk.py`).
+peripherals (`desk.py`); with `computer` too, the app keeps this machine's clock (`computer.py`).
 """
 
 import os

@@ -53,6 +53,9 @@ def node(
 
     Runs in the foreground, and prints its events to stdout, one per line. SIGTERM and Ctrl-C stop
     it; a leader transfers leadership first. Acknowledged writes survive even SIGKILL.
+
+    The app gets this computer's clock. It gets a board's clock on a client board, and on a node of
+    a local cluster that has --hardware or a folder desk/.
     """
     described = cluster.load(cluster_file)
     try:
