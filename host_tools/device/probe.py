@@ -14,7 +14,7 @@ from typing import Self
 import serial
 
 from host_tools import text
-from host_tools.device import app_failures, detect, log_parser, ports
+from host_tools.device import app_failures, detect, healing, log_parser, ports
 from host_tools.device.detect import ANSWER_S, AT_REPL, Asked
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
@@ -75,7 +75,8 @@ class Probed:
     it was asked. gone_back: the mark of a version that has failed there. crashes: in a row, when
     it came to its REPL. restarts, failures: since its power came, how often the node has failed,
     and tasks beside it. app_troubles: (what, remedy) if its app resets or blocks it. link: see
-    `text.link`. last_failure: task and error, if it was asked over the network.
+    `text.link`. last_failure: task and error, if it was asked over the network. idf_free, idf_min:
+    free bytes of ESP-IDF's heap, now and at their lowest. healed: why it has restarted itself.
     """
 
     asked: Asked
@@ -98,6 +99,9 @@ class Probed:
     app_troubles: tuple[tuple[str, str], ...] = ()
     link: str = ""
     last_failure: str = ""
+    idf_free: int | None = None
+    idf_min: int | None = None
+    healed: str = ""
 
 
 def examine(found: Sequence[Asked], report: Report) -> list[Probed]:
@@ -210,6 +214,8 @@ class _Line:
             restarts=facts.get("restarts", 0), failures=facts.get("failures", 0),
             clock=self._clock(), links=self._links,
             app_troubles=tuple(app_failures.troubles(facts)), link=text.link(facts),
+            idf_free=facts.get("idf_free"), idf_min=facts.get("idf_min"),
+            healed=healing.restart_cause(facts),
         )  # fmt: skip
 
     def _clock(self) -> Clock:

@@ -6,9 +6,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
-from host_tools.device import app_failures
+from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
 from host_tools.ops.deploy.cable import OLDEST
@@ -19,9 +20,12 @@ from host_tools.text import failed
 
 ERROR, WARNING = "error", "warning"
 SEVERITIES = (ERROR, WARNING)
+NOTE = "note"  # worth knowing, though the cluster is healthy
 
 WEAK_DBM = -75  # below it, Wi-Fi falls back to slow rates, and sends much of it again
 LOW_HEAP_BYTES = 4 * 1024  # a long command and its answer take more than two for a moment
+LOW_IDF_BYTES = 10_000  # with about 9 KB of ESP-IDF's heap left, the radio sends nothing
+LOW_IDF_MIN_BYTES = 2_000  # too little to receive one more frame
 CLOCK_TOLERANCE = 0.05  # crystals are a thousand times better; a wrong one is off by a half
 MOST_LOST = 0.05  # of the probes; a heartbeat may get lost, two in a row should not
 ERASE_MS = 45  # a sector's, as a rule (firmware/ESP32.md); everything stands still meanwhile
@@ -45,7 +49,7 @@ JOIN_REMEDIES = {
 
 @dataclass(frozen=True)
 class Finding:
-    """severity: ERROR or WARNING. where: a board, a pair of nodes, or the cluster."""
+    """severity: ERROR, WARNING or NOTE. where: a board, a pair of nodes, or the cluster."""
 
     severity: str
     where: str
@@ -78,12 +82,13 @@ def findings(
     described: Cluster | None,
     marks: Mapping[int, str],
     statuses: Mapping[int, Mapping[str, Any]] | None = None,
+    remote: Sequence[Probed] = (),
 ) -> list[Finding]:
     """All that is wrong, the worst first.
 
     described: None where there is no cluster.toml; boards that aren't in it are left alone.
     marks: by nodes that run, what a deployment of now would be marked with (deploying.mark).
-    statuses: of the nodes that answer over the network.
+    statuses: of the nodes that answer over the network. remote: other boards that do (`as_told`).
     """
     ours = [board for board in boards if described is None or member_of(board, described)]
     found = [*_ports(silent), *_doubles(boards), *_versions(ours)]
@@ -96,6 +101,8 @@ def findings(
             found += _not_running(board)
         if member:
             found += _not_as_described(board, member, marks)
+    for board in (*ours, *remote):
+        found += _radio_memory(board)
     link = described.link if described else WIFI
     clients = [board for board in ours if _is_client(board, described)]
     ours = [board for board in ours if board not in clients]
@@ -110,16 +117,39 @@ def findings(
     return sorted(found, key=lambda finding: SEVERITIES.index(finding.severity))
 
 
+def notes(boards: Sequence[Probed], described: Cluster | None) -> list[Finding]:
+    """Known faults, and trouble that is over. These don't change the exit status."""
+    ours = [board for board in boards if described is None or member_of(board, described)]
+    faults = known_faults.among((_name(b), b.asked.micropython, b.asked.chip) for b in ours)
+    noted = [Finding(NOTE, where, fault.what, fault.remedy) for fault, where in faults.items()]
+    for board in ours:
+        if board.healed:
+            noted.append(Finding(NOTE, _name(board), *healing.restart(board.healed)))
+        if board.idf_min is not None and board.idf_min < LOW_IDF_MIN_BYTES:
+            what = (
+                f"ESP-IDF's heap was down to {board.idf_min:,} bytes since the start, so the radio "
+                "has probably dropped datagrams in a burst"
+            )
+            remedy = (
+                "they are sent again; if requests are slow or the leader changes often, send fewer "
+                "requests at once, or use a board with PSRAM"
+            )
+            noted.append(Finding(NOTE, _name(board), what, remedy))
+    return noted
+
+
 def as_told(member: Member, status: Mapping[str, Any], folder: Path) -> Probed:
     """A board without a cable, by its status. folder: where cluster.toml is."""
     role, version = status["role"], str(status["interpreter"]).rpartition(" ")[2]
-    asked = Asked(NETWORK, "", member.mac, version, member.id, role, status.get("deployed", ""))
+    chip = load_kind(member.board).chip if member.board else ""
+    asked = Asked(NETWORK, chip, member.mac, version, member.id, role, status.get("deployed", ""))
     return Probed(
         asked, role, rssi=status.get("rssi") or None, heap=status.get("heap_free"),
         term=status.get("term"), leader=status["leader"], gone_back=status.get("gone_back", ""),
         restarts=status.get("restarts", 0), failures=status.get("failures", 0),
         app_troubles=tuple(app_failures.troubles(status)),
-        last_failure=last_failure(status, folder),
+        last_failure=last_failure(status, folder), healed=healing.restart_cause(status),
+        idf_free=status.get("idf_free"), idf_min=status.get("idf_min"),
     )  # fmt: skip
 
 
@@ -256,6 +286,16 @@ def _board(board: Probed) -> Iterator[Finding]:
     yield from _clock(board)
 
 
+def _radio_memory(board: Probed) -> Iterator[Finding]:
+    if board.idf_free is not None and board.idf_free < LOW_IDF_BYTES:
+        what = (
+            f"{board.idf_free:,} bytes of ESP-IDF's heap are free, and below {LOW_IDF_BYTES:,} the "
+            "radio may stop sending"
+        )
+        remedy = f"reset the board; if that repeats, {healing.MEMORY_REMEDY}"
+        yield Finding(WARNING, _name(board), what, remedy)
+
+
 def _clock(board: Probed) -> Iterator[Finding]:
     clock = board.clock
     if clock is None:
@@ -327,7 +367,7 @@ def _versions(boards: Sequence[Probed]) -> Iterator[Finding]:
             versions[board.asked.micropython].append(_name(board))
     if len(versions) > 1:
         parts = [f"{version} on {', '.join(names)}" for version, names in sorted(versions.items())]
-        remedy = "flash the newest onto all with `raftctl up`"
+        remedy = known_faults.USE_DEFAULT
         yield Finding(WARNING, "boards", f"MicroPython {'; '.join(parts)}", remedy)
 
 
@@ -344,6 +384,7 @@ def _starved(boards: Sequence[Probed], statuses: Mapping[int, Mapping[str, Any]]
     found = {node for node, status in statuses.items() if status.get("overfull")}
     for board in boards:
         is_low = board.heap is not None and board.heap < LOW_HEAP_BYTES
+        is_low |= board.idf_free is not None and board.idf_free < LOW_IDF_BYTES
         has_restarted = board.clock is not None and board.clock.board < 0
         if board.asked.node is not None and (is_low or has_restarted):
             found.add(board.asked.node)

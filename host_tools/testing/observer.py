@@ -6,6 +6,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
+from host_tools.device import healing
 from host_tools.device.log_parser import ROUTINE_EVENTS, parse, split_line
 from host_tools.simulation import Board, Simulation, pins
 from host_tools.simulation.boot import Boot
@@ -21,6 +22,7 @@ RESET_CAUSES = {
     "watchdog": "its watchdog: a task has blocked for too long",
     "panic": "machine.reset()",
     "crash": "an exception in its node",
+    **{cause: f"itself: {what}" for cause, (what, _) in healing.CAUSES.items()},
 }
 
 Function = Callable[..., Awaitable[object]]
@@ -113,6 +115,8 @@ class Observer:
         elif event.what not in ROUTINE_EVENTS:
             self._journal.add(ms, board.id, line.split(" ", 3)[3])
         if event and event.what == "restarted" and ms > board.stalled_at + STALL_EXCUSES_MS:
+            if event.facts["after"] in healing.LINK_CAUSES:
+                return  # a fault of the network, not of the app
             cause = RESET_CAUSES.get(event.facts["after"], event.facts["after"])
             message = f"board {board.id} was reset by {cause}"
             self.report(Finding(RESET, f"reset by {cause}", message, ms, self._journal.before(ms)))

@@ -19,7 +19,7 @@ from rich.text import Text
 
 from host_tools import compat
 from host_tools.client.status import leader_of
-from host_tools.device import app_failures, ports
+from host_tools.device import app_failures, healing, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.raftlib import ROLES
@@ -156,10 +156,9 @@ class Glance:
         }
 
     def troubles(self) -> list[str]:
-        """A sentence for each app that resets or blocks its board."""
-        return app_failures.sentences(
-            {row.node: row.facts for row in self.rows() if row.node and not row.is_gone}
-        )
+        """A sentence for each app that resets or blocks its board, and for each self-restart."""
+        facts = {row.node: row.facts for row in self.rows() if row.node and not row.is_gone}
+        return app_failures.sentences(facts) + healing.sentences(facts)
 
     def _restart(self, row: tables.Row) -> None:
         row.restarts += 1
@@ -182,7 +181,8 @@ class Glance:
         elif item.what in ROLES:
             row.role = item.what
             row.facts["leader"] = item.node if item.what == "leader" else 0
-        row.facts.update(item.facts)
+        if item.what != "heal":  # its `cause` isn't that of the last reset
+            row.facts.update(item.facts)
 
 
 class Lines:
@@ -322,6 +322,8 @@ def marked(item: Item, line: str) -> str:
     """What is no event stands behind a bar; what the monitor says names the port."""
     if item.kind == "port":
         return f"{tables.short(item.port)} {line}"
+    if words := healing.explain(item.what, item.facts):
+        return f"{line} ({words})"
     return line if item.kind in ("event", "reset") else f"| {line}"
 
 

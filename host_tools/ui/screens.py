@@ -22,7 +22,7 @@ STYLES = {
     **dict.fromkeys(("leader", "trusted"), "green"),
     **dict.fromkeys(("precandidate", "candidate", "learner"), "yellow"),
     **dict.fromkeys(("alarm", "crash", "damage", "flash_fault", "reset", "restarted"), "red"),
-    **dict.fromkeys(("blocked", "failure", "handover"), "yellow"),
+    **dict.fromkeys(("blocked", "failure", "handover", "heal"), "yellow"),
     "blamed": "red",
     **dict.fromkeys(("out", "swapped", "wiped"), "red"),
     "killed": "bold red",  # said by the demo

@@ -2,9 +2,10 @@
 
 import dataclasses
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 import click
 from rich.console import Console
@@ -31,13 +32,15 @@ from host_tools.ops import capacity, client_boards, hardware_report
 from host_tools.ops import doctor as judging
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair
+from host_tools.ops.doctor import ERROR, NOTE, WARNING, Finding, Pair
 from host_tools.text import UNTOLD, size
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
 
-STYLES = {ERROR: "bold red", WARNING: "yellow"}
+STYLES = {ERROR: "bold red", WARNING: "yellow", NOTE: "cyan"}
 NOTHING_WRONG = "Nothing is wrong."
+
+Statuses = Mapping[int, Mapping[str, Any] | None]  # None: the board is silent
 
 
 @click.command()
@@ -57,7 +60,8 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
 
     --report prints the results as Markdown, without names, addresses, networks or keys.
 
-    The exit status is 1 if something is wrong.
+    The exit status is 1 if something is wrong. Notes, such as the known faults of a MicroPython
+    version, don't change it.
     """
     described = _described(cluster_file)
     console = tables.console()
@@ -73,24 +77,28 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
             report("comparing what was deployed")
             marks, unknown = _marks(described, examined)
             statuses = capacity.statuses(described, described.nodes) if described else {}
-            unknown += _absent_clients(described, examined) if described else []
+            clients = client_boards.statuses(described) if described else {}
+            unknown += _absent_clients(described, examined, clients) if described else []
+            remote = _remote(described, examined, {**statuses, **clients}) if described else []
     except (PortError, DeployError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     silent = [board for board in found if isinstance(board, Silent)]
-    findings = [*judging.findings(examined, silent, described, marks, statuses), *unknown]
+    findings = [*judging.findings(examined, silent, described, marks, statuses, remote), *unknown]
+    notes = judging.notes([*examined, *remote], described)
     pairs = [] if described and described.link == ESPNOW else judging.pairs(examined)
     if as_json:
         shown: dict[str, Sequence[Probed | Pair | Finding]] = {
             "boards": examined,
             "pairs": pairs,
             "findings": findings,
+            "notes": notes,
         }
         click.echo(json.dumps({key: [dataclasses.asdict(v) for v in shown[key]] for key in shown}))
     elif is_report:
         for line in hardware_report.report(examined, described, findings):
             click.echo(line)
     else:
-        _show(console, examined, pairs, findings)
+        _show(console, examined, pairs, [*findings, *notes])
     if findings:
         raise SystemExit(NEGATIVE)
 
@@ -108,16 +116,23 @@ def _described(file: Path) -> Cluster | None:
 
 def _over_the_network(described: Cluster) -> list[Probed]:
     told = {**capacity.statuses(described, described.nodes), **client_boards.statuses(described)}
+    return _remote(described, [], told)
+
+
+def _remote(described: Cluster, examined: Sequence[Probed], told: Statuses) -> list[Probed]:
+    """The boards that have sent a status, and weren't examined already."""
+    here = {board.asked.mac for board in examined}
     return [
         judging.as_told(member, status, described.path.parent)
         for member in described.everyone.values()
-        if member.mac and (status := told.get(member.id))
+        if member.mac and member.mac not in here and (status := told.get(member.id))
     ]
 
 
-def _absent_clients(described: Cluster, examined: Sequence[Probed]) -> list[Finding]:
+def _absent_clients(
+    described: Cluster, examined: Sequence[Probed], told: Statuses
+) -> list[Finding]:
     here = {board.asked.mac for board in examined}
-    told = client_boards.statuses(described)
     return [
         Finding(
             ERROR, client.title, f"its board, {client.mac}, isn't plugged in here, and is silent",
@@ -178,7 +193,7 @@ def _show(
     for finding in findings:
         severity = f"{finding.severity:8}", STYLES[finding.severity]
         console.print(Text.assemble(severity, finding.line), soft_wrap=True)
-    if not findings:
+    if all(finding.severity == NOTE for finding in findings):
         click.echo(NOTHING_WRONG)
 
 

@@ -10,7 +10,7 @@ from host_tools.cli import completion
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option
 from host_tools.config import boards, cluster
 from host_tools.config.boards import Board
-from host_tools.device import downloads, heaps
+from host_tools.device import downloads, heaps, known_faults
 from host_tools.device.downloads import DownloadError
 from host_tools.device.flashing import FlashError
 
@@ -20,7 +20,7 @@ from host_tools.device.flashing import FlashError
 @cluster_option
 @click.option(
     "--version",
-    default="stable",
+    default=known_faults.DEFAULT_VERSION,
     show_default=True,
     metavar="VERSION",
     help="MicroPython version, such as 1.26.1, stable or preview.",

@@ -12,7 +12,7 @@ from host_tools.cli.commands.values import connected
 from host_tools.cli.options import NOT_COMMITTED, Failure, cluster_option, json_option
 from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
-from host_tools.device import app_failures, detect, ports
+from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
 from host_tools.ops import client_boards
 from host_tools.ops.findings import (
@@ -82,12 +82,12 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         if clients:
             tables.console().print(tables.client_table(cluster, clients))
         heard = {client: facts for client, facts in clients.items() if facts}
-        for of_clients in (failures, versions, app_failures.sentences):
+        for of_clients in (failures, versions, app_failures.sentences, healing.sentences):
             for sentence in of_clients(heard):
                 click.echo(sentence)
         for sentences in (
             doubts, silences, strangers, failures, refusals,
-            key_changes, versions, shortages, overflows, app_failures.sentences,
+            key_changes, versions, shortages, overflows, app_failures.sentences, healing.sentences,
         ):  # fmt: skip
             for sentence in sentences(statuses):
                 click.echo(sentence)

@@ -18,9 +18,9 @@ from host_tools.cli.options import (
     json_option,
     ports_option,
 )
-from host_tools.config import cluster
+from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
-from host_tools.device import detect, ports, usb
+from host_tools.device import detect, known_faults, ports, usb
 from host_tools.device.detect import Asked, Silent
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
@@ -171,6 +171,10 @@ def _roll_out(
     for job in jobs:
         for note in job.notes:
             click.echo(f"warning: {job.member.title}: {note}", err=True)
+    if firmwares is not None:
+        faults = known_faults.among((job.member.title, job.micropython, _chip(job)) for job in jobs)
+        for fault, where in faults.items():
+            click.echo(f"note: {where}: {fault.what}: {fault.remedy}", err=True)
     if as_json:
         click.echo(json.dumps([_as_object(job) for job in jobs]))
     else:
@@ -189,13 +193,13 @@ def _all_boards(
 ) -> list[int]:
     """Their ids, without the clients that sleep out of reach: each may take long to wake."""
     plugged_in = {board.mac for board in found if isinstance(board, Asked)}
-    boards = [member for member in described.everyone.values() if member.mac]
-    asleep = [member.id for member in boards if member.sleeps and member.mac not in plugged_in]
+    members = [member for member in described.everyone.values() if member.mac]
+    asleep = [member.id for member in members if member.sleeps and member.mac not in plugged_in]
     if asleep:
         ids = " ".join(map(str, asleep))
         how = "plug them in" if is_flashing else f"`raftctl deploy {ids}` waits until they wake"
         click.echo(f"warning: clients that sleep are left out: {how}", err=True)
-    return sorted(member.id for member in boards if member.id not in asleep)
+    return sorted(member.id for member in members if member.id not in asleep)
 
 
 def _check(nodes: Sequence[int], described: Cluster) -> None:
@@ -211,6 +215,13 @@ def _check(nodes: Sequence[int], described: Cluster) -> None:
             "plug them in and write another one with `raftctl init`",
             NOT_POSSIBLE,
         )
+
+
+def _chip(job: Job) -> str:
+    """Empty if the board wasn't found."""
+    if job.asked:
+        return job.asked.chip
+    return boards.load(job.member.board).chip if job.reached and job.config else ""
 
 
 def _port(job: Job) -> str:
@@ -263,6 +274,7 @@ def _as_object(job: Job) -> dict[str, Any]:
         "room_kb": job.room_kb,
         "heap_free": job.heap and job.heap.free,
         "warnings": job.notes,
+        "known_faults": [fault.what for fault in known_faults.of(job.micropython, _chip(job))],
         "written": job.written,
         "removed": job.removed,
         "was_up": job.was_up,

@@ -8,6 +8,7 @@ from typing import Any
 
 from host_tools import text
 from host_tools.config.cluster import Cluster
+from host_tools.device import healing
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.raftlib import ROLES
@@ -125,6 +126,8 @@ class Boards:
             self._on_state(node, {name: facts[name] for name in ("role", "term", "leader")})
             if link := text.link(facts):
                 self._on_state(node, {"link": link})
+        elif words := healing.explain(item.what, facts):
+            self._on_line(node, words)
         elif item.what in WORDS:
             self._on_line(node, WORDS[item.what].format_map(facts))
         elif item.kind != "event" and "noise" not in facts:

@@ -186,16 +186,16 @@ def test_firmware_that_has_changed_since_is_refused_until_it_is_got_again(
 def test_the_boards_of_the_cluster_are_meant_unless_others_are_named(
     folder: Path, site: Path, tmp_path: Path
 ) -> None:
-    put(site, "ESP32_GENERIC-vstable.bin", image(ESP32))
-    put(site, "ESP32_GENERIC_C3-vstable.bin", image(C3))
+    put(site, "ESP32_GENERIC-v1.28.0.bin", image(ESP32))
+    put(site, "ESP32_GENERIC_C3-v1.28.0.bin", image(C3))
     file = cluster_of(tmp_path / "cluster.toml", [C3.name, ESP32.name, C3.name])
 
     result = get("--cluster", str(file), "--json")
 
     assert result.exit_code == 0, result.output
     assert [(got["board"], Path(got["file"]).name) for got in json.loads(result.stdout)] == [
-        (ESP32.name, "ESP32_GENERIC-vstable.bin"),
-        (C3.name, "ESP32_GENERIC_C3-vstable.bin"),
+        (ESP32.name, "ESP32_GENERIC-v1.28.0.bin"),
+        (C3.name, "ESP32_GENERIC_C3-v1.28.0.bin"),
     ]
 
 

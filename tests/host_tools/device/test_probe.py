@@ -94,6 +94,14 @@ def test_a_board_tells_how_it_is_and_what_it_has_measured(tmp_path: Path) -> Non
     assert board.links == (Link(1, 2, 20, 0, 6, 31), Link(1, 3, 20, 20))
 
 
+def test_a_board_reports_the_radios_heap_and_a_self_restart(tmp_path: Path) -> None:
+    node, more = Node(), " cause=deaf idf_free=9000 idf_min=0"
+
+    board = examined(tmp_path, lambda key: [line + more for line in node.answer(key)])
+
+    assert (board.idf_free, board.idf_min, board.healed) == (9000, 0, "deaf")
+
+
 @pytest.mark.parametrize("rate", [1.0, 0.5, 1.5])
 def test_the_clock_of_a_board_is_compared_with_the_hosts(tmp_path: Path, rate: float) -> None:
     clock = examined(tmp_path, Node(rate).answer).clock

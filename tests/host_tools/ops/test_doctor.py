@@ -1,6 +1,7 @@
 """What `raftctl doctor` finds wrong, given what was measured."""
 
 import dataclasses
+import json
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -13,14 +14,15 @@ from host_tools.cli.commands import doctor as command
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.config.cluster import Cluster, Member, on_desk
 from host_tools.config.secrets_file import Wifi
-from host_tools.device import app_failures, detect
+from host_tools.device import app_failures, detect, ports
 from host_tools.device.crash_record import NO_ENDS, Ends
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, Asked, Silent
 from host_tools.device.probe import Clock, Link, Probed
-from host_tools.ops import capacity
+from host_tools.ops import capacity, client_boards
 from host_tools.ops.deploy import plan
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair, findings, pairs, timing
 from tests.support.clusters import give_key
+from tests.support.projects import CLIENT
 
 VERSION, MARK = "1.26.1", "0123abcd"
 NODES = (1, 2, 3)
@@ -459,3 +461,38 @@ def test_a_cluster_of_this_machine_says_nothing_of_boards(folder: Path) -> None:
 
     assert done.exit_code == 0
     assert "cluster of this machine" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "changes, status, start",
+    [
+        ({"idf_free": 10_000, "idf_min": 2_000}, 0, "Nothing is wrong."),
+        ({"idf_free": 9_999}, NEGATIVE, "warning node 2: 9,999 bytes of ESP-IDF's heap"),
+        ({"idf_free": 30_000, "idf_min": 0}, 0, "note    node 2: ESP-IDF's heap was down to 0"),
+        ({"healed": "clock"}, 0, "note    node 2: it has restarted itself because its clock"),
+        ({"chip": "esp32s3"}, 0, "note    node 2: up to MicroPython 1.26, an S3's USB"),
+    ],
+)
+def test_notes_do_not_fail_a_healthy_cluster(folder, monkeypatch, changes, status, start):
+    monkeypatch.setattr(command, "examine", lambda found, report: with_second(**changes))
+
+    done = run()
+
+    assert done.exit_code == status
+    assert done.stdout.split("\n\n")[-1].startswith(start)
+
+
+@pytest.mark.parametrize("options", [(), ("--port", "any")])
+def test_a_client_without_a_cable_is_judged_by_its_status(folder, monkeypatch, options):
+    (folder / "apps").mkdir()
+    (folder / "apps" / "mine.py").touch()
+    (folder / "cluster.toml").write_text(described().to_toml() + CLIENT)
+    status = {"role": "client", "interpreter": "micropython 1.25.0", "leader": 1}
+    status |= {"idf_free": 0, "idf_min": 0, "cause": "deaf"}
+    monkeypatch.setattr(ports, "found", list)
+    monkeypatch.setattr(client_boards, "statuses", lambda described: {21: status})
+
+    shown = json.loads(CliRunner().invoke(main, ["doctor", "--json", *options]).stdout)
+
+    assert [f["where"] for f in shown["findings"] if "ESP-IDF" in f["what"]] == ["client 21"]
+    assert [note["where"] for note in shown["notes"]] == ["client 21"] * 3

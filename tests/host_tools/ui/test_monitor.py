@@ -404,6 +404,33 @@ def test_a_task_that_is_left_out_is_named_for_as_long_as_the_board_says_so():
     assert not glance.troubles()
 
 
+@pytest.mark.parametrize("cause", ["deaf", "no_join", "espnow", "radio_memory", "clock"])
+def test_a_self_restart_is_explained_without_blaming_the_app(cause: str) -> None:
+    glance, out = Glance(), StringIO()
+    items = fed(
+        text_of(f"[raft] n2 0000001 restarted after={cause} crashes=0"),
+        text_of(f"{STAT} cause={cause}"),
+    )
+
+    Lines(["a"], out).show(items)
+    for item in items:
+        glance.take(item)
+
+    for text in (out.getvalue(), "".join(glance.troubles())):
+        assert "it has restarted itself because" in text and "app" not in text.split()
+
+
+def test_joining_again_is_explained_and_not_taken_for_a_restart() -> None:
+    glance, out = Glance(), StringIO()
+    (item,) = fed(text_of("[raft] n2 0000001 heal action=rejoin cause=deaf"))
+
+    Lines(["a"], out).show([item])
+    glance.take(item)
+
+    assert "cause=deaf (it joins the Wi-Fi again because" in out.getvalue()
+    assert not glance.troubles()
+
+
 # The command itself
 
 

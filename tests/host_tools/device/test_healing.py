@@ -1,0 +1,29 @@
+"""What `raftctl status` shows of the radio's heap, and of a board that has restarted itself."""
+
+import json
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+from click.testing import CliRunner
+
+from host_tools.cli import main
+from host_tools.cli.commands import status as command
+from host_tools.config.cluster import on_desk
+from raft.server.status import status
+from tests.support.largest import largest
+
+
+def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkeypatch):
+    fields = {"idf_free": 30_000, "idf_min": 0, "cause": "deaf"}
+    node = largest()
+    node.facts = [fields]
+    client = SimpleNamespace(
+        cluster=on_desk(tmp_path / "cluster.toml", 1), statuses=lambda: {1: status(node)}
+    )
+    monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext(client))
+
+    shown = json.loads(CliRunner().invoke(main, ["status", "--json"]).stdout)
+    text = CliRunner().invoke(main, ["status"]).stdout
+
+    assert fields.items() <= shown["nodes"]["1"].items()
+    assert "node 1: it has restarted itself because its Wi-Fi was connected but" in text
