@@ -17,11 +17,11 @@ def save_commits(node):
     """Save the commit index when it has changed. A generator: advance it once a second."""
     core = node.core
     saved = core.commit
+    nvs = NVS(NAMESPACE)  # only once: MicroPython never closes a handle
     while True:
         if saved != core.commit:
             saved = core.commit
             try:
-                nvs = NVS(NAMESPACE)
                 record = struct.pack(
                     COMMIT_RECORD, node.store.identity, saved, core.log.term(saved)
                 )

@@ -13,7 +13,13 @@ from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.flash import Flash
-from host_tools.simulation.hardware import BEGIN_S, DEEPSLEEP_RESET, HARD_RESET, PWRON_RESET
+from host_tools.simulation.hardware import (
+    BEGIN_S,
+    DEEPSLEEP_RESET,
+    HARD_RESET,
+    NO_JOIN,
+    PWRON_RESET,
+)
 from host_tools.simulation.loop import Halt
 from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
@@ -227,13 +233,20 @@ class Board:
     def regain_link(self) -> None:
         self._unlinked_until = 0
 
+    def break_radio(self, fault: str) -> None:
+        """fault: one of hardware.RADIO_FAULTS. With all but NO_JOIN, it still seems connected."""
+        if self.boot:
+            self.boot.radio_faults.add(fault)
+            self.boot.has_link &= fault != NO_JOIN
+
     # What the network and the boot ask
 
     def is_in_range(self) -> bool:
         return self.timeline.now >= self._unlinked_until
 
     def is_deaf(self) -> bool:
-        return not (self.boot and self.boot.has_link)
+        boot = self.boot
+        return not boot or not boot.has_link or bool(boot.radio_faults) or boot.idf_free <= 0
 
     def is_saving(self) -> bool:
         return bool(self.boot and self.boot.is_saving)

@@ -39,6 +39,7 @@ class Boot:
     joined the network. watchdog_at: when the watchdog bites, if it isn't fed. chip, peripherals:
     see virtual/hardware/. is_in_thread: a function runs that the board would run in another thread.
     is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
+    idf_free: bytes of ESP-IDF's heap. radio_faults: some of hardware.RADIO_FAULTS.
     """
 
     def __init__(self, board: Board, cause: int) -> None:
@@ -47,6 +48,8 @@ class Boot:
         self.node: Any = None
         self.sockets: list[Socket] = []
         self.is_saving = self.has_link = False
+        self.idf_free = hardware.IDF_BYTES
+        self.radio_faults: set[str] = set()
         self.watchdog_at: int | None = None
         self.is_in_thread = False
         self.is_interruptible = True
@@ -100,6 +103,13 @@ class Boot:
     def press_ctrl_c(self) -> None:
         if self.is_interruptible:
             raise KeyboardInterrupt
+
+    def stop_clock(self) -> None:
+        """From now on its ticks are 0, no sleep of a task ends, and the watchdog is off."""
+        self.loop.is_clock_stopped, self.watchdog_at = True, None
+        # What `_wait` in raft/interpreter.py does under MicroPython
+        hooks = getattr(self.importer.modules.get("raft.interpreter"), "on_stopped_clock", [])
+        self.loop.call_soon(lambda: hooks and hooks[-1]())
 
     def can_stop(self) -> bool:
         """Whether its firmware runs, and knows how to end its jobs before a reset."""

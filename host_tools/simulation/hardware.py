@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from host_tools.simulation.flash import Partition
 from host_tools.simulation.loop import Halt, Running
-from host_tools.simulation.system import HEAP_BYTES, module
+from host_tools.simulation.system import module
 from host_tools.virtual.hardware.chip import Alarm, Chip
 from host_tools.virtual.hardware.circuit import NotImitated
+from host_tools.virtual.wear import NVS_HANDLE_BYTES
 
 if TYPE_CHECKING:
     from host_tools.simulation.boot import Boot
@@ -20,9 +21,12 @@ if TYPE_CHECKING:
 PWRON_RESET, HARD_RESET, WDT_RESET, DEEPSLEEP_RESET = 1, 2, 3, 4
 NOT_FOUND = -0x1102  # as `esp32.NVS` raises it
 JOIN_MS = 300
+IDF_BYTES = 24_000  # free in ESP-IDF's heap, beside a node with a loan
 FOR_EVER_MS = 1 << 60
 BEGIN_S = 820_540_800  # 2026-01-01, from 2000 on: the date at which a simulation begins
 IDLE, CONNECTING, GOT_IP, NO_AP_FOUND = 1000, 1001, 1010, 201
+# Faults of a radio. The first two end when it joins again, and the others only with a reset.
+DEAF, NO_ADDRESS, WEDGED, NO_JOIN = RADIO_FAULTS = "deaf", "no_address", "wedged", "no_join"
 
 
 class BootChip(Chip):
@@ -66,6 +70,9 @@ class BootChip(Chip):
     def drive(self, pin: int, level: int | None) -> None:
         self.check()
         self._boot.board.pins.drive(pin, level, self.now())
+
+    def stop_clock(self) -> None:
+        self._boot.stop_clock()
 
     def on_alarm(self, alarm: Alarm) -> None:
         self._boot.board.timeline.at(alarm.due, self._expire, alarm, alarm.due)
@@ -122,6 +129,8 @@ class Watchdog:
     def feed(self) -> None:
         boot = self._boot
         boot.check()
+        if boot.loop.is_clock_stopped:
+            return
         boot.watchdog_at = boot.loop.now() + self._timeout_ms
         boot.board.timeline.at(boot.watchdog_at, self._bite, boot.watchdog_at)
 
@@ -140,31 +149,37 @@ def _esp32(boot: Boot) -> ModuleType:
     def find(type: int, label: str) -> list[Partition]:
         return [Partition(boot.board.flash, stall)] if label == "raft" else []
 
+    def heap_info(capabilities: int) -> list[tuple[int, int, int, int]]:
+        free = max(0, boot.idf_free)
+        return [(IDF_BYTES, free, free, free)]
+
     return module(
         "esp32", Partition=SimpleNamespace(TYPE_DATA=1, find=find), NVS=partial(Nvs, boot),
-        HEAP_DATA=4, idf_heap_info=lambda capabilities: [(HEAP_BYTES,) * 4],
+        HEAP_DATA=4, idf_heap_info=heap_info,
         **boot.peripherals["esp32"],
     )  # fmt: skip
 
 
 class Nvs:
-    """Changes last once they are committed."""
+    """Changes last once they are committed. Each object takes some of the radio's memory."""
 
     def __init__(self, boot: Boot, namespace: str) -> None:
         self._boot = boot
         self._namespace = namespace
-        self._values = dict(boot.board.nvs.get(namespace, {}))
+        self._changes: dict[str, Any] = {}
+        boot.idf_free -= NVS_HANDLE_BYTES
 
     def set_i32(self, key: str, value: int) -> None:
-        self._values[key] = value
+        self._changes[key] = value
 
     def set_blob(self, key: str, value: bytes) -> None:
-        self._values[key] = bytes(value)
+        self._changes[key] = bytes(value)
 
     def get_i32(self, key: str) -> Any:
-        if key not in self._values:
+        values = self._values()
+        if key not in values:
             raise OSError(NOT_FOUND, "ESP_ERR_NVS_NOT_FOUND")
-        return self._values[key]
+        return values[key]
 
     def get_blob(self, key: str, buffer: bytearray) -> int:
         value = self.get_i32(key)
@@ -173,7 +188,10 @@ class Nvs:
 
     def commit(self) -> None:
         self._boot.check()
-        self._boot.board.nvs[self._namespace] = dict(self._values)
+        self._boot.board.nvs[self._namespace], self._changes = self._values(), {}
+
+    def _values(self) -> dict[str, Any]:
+        return self._boot.board.nvs.get(self._namespace, {}) | self._changes
 
 
 def _network(boot: Boot) -> ModuleType:
@@ -216,6 +234,7 @@ class Station:
         self._attempts += 1
         self._status = IDLE
         self._boot.has_link = False
+        self._boot.radio_faults -= {DEAF, NO_ADDRESS}
 
     def isconnected(self) -> bool:
         return self._boot.has_link
@@ -226,9 +245,11 @@ class Station:
         return NO_AP_FOUND if self._status == GOT_IP and not self.isconnected() else self._status
 
     def ifconfig(self) -> tuple[str, str, str, str]:
-        return self._boot.board.host, "255.255.255.0", "10.0.0.254", "10.0.0.254"
+        host = "0.0.0.0" if NO_ADDRESS in self._boot.radio_faults else self._boot.board.host
+        return host, "255.255.255.0", "10.0.0.254", "10.0.0.254"
 
     def _join(self, attempt: int) -> None:
         if attempt == self._attempts:
-            self._boot.has_link = self._boot.board.is_in_range()
+            can_join = NO_JOIN not in self._boot.radio_faults
+            self._boot.has_link = can_join and self._boot.board.is_in_range()
             self._status = GOT_IP if self._boot.has_link else NO_AP_FOUND

@@ -43,7 +43,7 @@ class Loop:
     busy_until: code takes no time by itself, but `stall` moves this ahead of the timeline. The code
     then runs at that later time, and no other callback does before it. is_running_code: whether
     callbacks run at all. on_error: gets what a callback or a forgotten task has raised.
-    after_step: called after each callback.
+    after_step: called after each callback. is_clock_stopped: no delay ends any more.
     """
 
     def __init__(self, timeline: Timeline, on_error: Callable[[BaseException], None]) -> None:
@@ -51,6 +51,7 @@ class Loop:
         self.tick_ms = 1
         self.busy_until = 0
         self.is_running_code = True
+        self.is_clock_stopped = False
         self.after_step: Callable[[], None] | None = None
         self._timeline = timeline
         self._on_error = on_error
@@ -86,7 +87,7 @@ class Loop:
         handle = Handle(callback, arguments, context)
         if delay < math.inf:
             due = self.now() + max(1, math.ceil(delay * 1000 / self.rate - 1e-6))
-            self._timeline.at(due + (self._began - due) % self.tick_ms, self._fire, handle)
+            self._timeline.at(due + (self._began - due) % self.tick_ms, self._expire, handle)
         return handle
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
@@ -158,6 +159,10 @@ class Loop:
                 del self._tasks[task]
                 if not task.done():
                     _unwind(task.get_coro())
+
+    def _expire(self, handle: Handle) -> None:
+        if not self.is_clock_stopped:
+            self._fire(handle)
 
     def _fire(self, handle: Handle) -> None:
         if handle.callback and not self._is_closed:

@@ -180,7 +180,7 @@ def _time(boot: Boot) -> ModuleType:
         reads, read_at = reads + 1 if now == read_at else 0, now  # type: ignore[assignment]
         if reads >= FREE_READS:
             boot.block(1)
-        return (first_ms + int(now * 1000 + 1e-6)) % period
+        return 0 if loop.is_clock_stopped else (first_ms + int(now * 1000 + 1e-6)) % period
 
     def sleep(seconds: float) -> None:
         boot.sleep(math.ceil(seconds * 1000 / loop.rate))

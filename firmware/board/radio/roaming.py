@@ -6,8 +6,6 @@ authenticated like all frames between nodes, and travel only by ESP-NOW.
 
 import struct
 
-from esp32 import NVS
-
 from board.radio.channels import (
     GO,
     HAND_OVER,
@@ -20,7 +18,7 @@ from board.radio.channels import (
     SECOND,
     Channels,
 )
-from board.record import CHANNEL_KEY, NAMESPACE
+from board.record import CHANNEL_KEY
 from raft.interpreter import sleep_ms
 from raft.refusals import Refused
 from raft.wire.messages import CHANNEL, HEADER_BYTES, MARK
@@ -77,7 +75,7 @@ class Roaming:
             self._request(channels.request())
             if self._saved != channels.home:
                 self._saved = channels.home
-                _save(channels.home)
+                _save(self._link.nvs, channels.home)
         self._calm = self._calm + 1 if is_led and channels.state == JOINED else 0
         return self._calm > CALM
 
@@ -137,10 +135,9 @@ class Roaming:
             self._send(peer, what, channel)
 
 
-def _save(channel: int) -> None:
+def _save(nvs, channel: int) -> None:
     """For the next start. NVS writes nothing if it has that value already."""
     try:
-        nvs = NVS(NAMESPACE)
         nvs.set_i32(CHANNEL_KEY, channel)
         nvs.commit()
     except OSError:

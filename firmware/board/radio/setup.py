@@ -16,8 +16,10 @@ def second_link(node, settings, wifi):
     if "offline" in settings["board"]:
         wifi.stay(channel)
     elif MAY_JOIN:
+        # Only once: MicroPython never closes a handle.
+        nvs = link.nvs = NVS(NAMESPACE)  # type: ignore[attr-defined]
         try:
-            channel = NVS(NAMESPACE).get_i32(CHANNEL_KEY)
+            channel = nvs.get_i32(CHANNEL_KEY)
         except OSError:
             pass  # it has never had a leader
         link.home = wifi.facts["channel"] = channel

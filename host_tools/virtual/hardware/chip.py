@@ -62,6 +62,7 @@ class Chip:
         self.open_drains: set = set()
         self.handlers: dict = {}  # by pin: (trigger, handler, its argument)
         self.wake_levels: dict = {}  # by pin: the level that ends a deep sleep
+        self.timer_starts = 0  # see wear.py
         self._deferred = 0
 
     def now(self) -> int:
@@ -88,6 +89,9 @@ class Chip:
 
     def check(self) -> None:
         """Called before each effect: raises if this run is over."""
+
+    def stop_clock(self) -> None:
+        """A timer was started once too often. Only virtual time can imitate that."""
 
     def on_alarm(self, alarm: Alarm) -> None:
         """The alarm has a new `due`."""

@@ -3,6 +3,7 @@
 import time
 
 from host_tools.virtual.hardware.chip import Alarm, Chip, Peripheral
+from host_tools.virtual.wear import TIMER_STARTS
 
 EPOCH_S = 946_684_800  # an ESP32 counts from 2000, the computer from 1970
 ETIMEDOUT = 116
@@ -26,6 +27,10 @@ class Timer(Peripheral):
         self.chip.check()
         ms = 1000 / freq if freq else period * 1000 / tick_hz
         Alarm(self.chip, self._key, max(1, round(ms / self.chip.rate)), bool(mode), callback, self)
+        if self._key in (0, 2):
+            self.chip.timer_starts += 1
+            if self.chip.timer_starts == TIMER_STARTS:
+                self.chip.stop_clock()
 
     def deinit(self) -> None:
         self.chip.alarms.pop(self._key, None)
