@@ -146,8 +146,9 @@ class Service:
         self.told = (node.now, client[1]) + recent
 
     def rest(self):
-        """Unload the code of the status when nobody polls any more: an import takes 300 reads."""
+        """Free what clients have left. The status code stays a while: an import takes 300 reads."""
         if SMALL_HEAP:
+            self._gate.forget_idle(self.node.now)
             told = self.told
             if told[1:] and ticks_diff(self.node.now, told[0]) > POLLED_MS:
                 self.told = (0,)

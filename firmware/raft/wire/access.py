@@ -49,6 +49,7 @@ EVERYBODY = 0  # a request to all who hear it, which is answered with STALE
 MAX_OWN_CHANNELS = MAX_CHANNELS // 4  # of them, of one credential but the owner's
 REQUESTS_PER_S = 100  # of one credential but the owner's, and as many at once
 STRANGERS_PER_S = 500  # requests by channels that a node doesn't know that it looks into
+IDLE_MS = 60000  # at least, until an unused channel of the owner is forgotten
 
 TRAILER = "<HB8sII"
 TRAILER_BYTES = 19 + TAG_BYTES
@@ -138,6 +139,7 @@ class Gate:
     """
 
     most = MAX_CHANNELS
+    _swept_at = _swept_clock = 0  # ticks, and `_clock`, at the last sweep of `forget_idle`
 
     def __init__(self, node, keys, draw, buf):
         self.challenge = nonce(draw)
@@ -264,6 +266,18 @@ class Gate:
         self.channels = {}
         self._credentials = {}
         self.challenge = nonce(self._draw)
+
+    def forget_idle(self, now: int) -> None:
+        """Forget the owner's unused channels: each run of raftctl leaves one behind.
+
+        Other credentials keep theirs. To forget one changes the challenge, which a client board
+        has saved for the end of its sleep.
+        """
+        if not 0 <= ticks_diff(now, self._swept_at) < IDLE_MS:
+            for name in list(self.channels):
+                if name[1] == OWNER and self.channels[name].used <= self._swept_clock:
+                    self._forget_one((name,))
+            self._swept_at, self._swept_clock = now, self._clock
 
     def _forget_one(self, names):
         """Of these channels the one that is unused longest; nothing that came by it may again."""

@@ -161,6 +161,21 @@ def test_what_a_forgotten_channel_has_sent_is_never_let_in_again() -> None:
     assert is_let_in(at, asked(first)) and not any([is_let_in(at, frame) for frame in old])
 
 
+def test_the_owners_idle_channels_are_forgotten_and_their_datagrams_stay_out():
+    at = gate()
+    gone, busy, sleeper = met(at), met(at), met(at, 1)
+    old = asked(gone)
+    assert is_let_in(at, old) and is_let_in(at, asked(sleeper))
+
+    for now, kept in (access.IDLE_MS, 3), (2 * access.IDLE_MS - 1, 3), (2 * access.IDLE_MS, 2):
+        assert is_let_in(at, asked(busy))
+        at.forget_idle(now)
+        assert len(at.channels) == kept
+
+    assert not is_let_in(at, old)
+    assert is_let_in(at, asked(busy)) and is_let_in(at, asked(sleeper))
+
+
 def test_who_was_forgotten_is_the_one_that_was_silent_longest() -> None:
     at = gate()
     clients = [met(at, number) for number in range(MAX_CHANNELS)]
