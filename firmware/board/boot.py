@@ -11,7 +11,6 @@ from board import safe_mode
 from board.safe_mode import Lives
 from board.versions import BACK, NEW
 from raft.interpreter import (
-    HAS_PSRAM,
     IS_CLIENT,
     LEAST_GARBAGE,
     WAKES_LATE,
@@ -135,15 +134,10 @@ def radio(folder):
     if "deployed" in settings:
         # Before the node is loaded: the host needs the mark to decode its tracebacks.
         events("start", deployed=settings["deployed"])
-    if isinstance(settings.get("heap_loan"), int):
-        from board.heap_loan import borrow
+    if WAKES_LATE:  # on a board
+        from board.heap_loan import size_heap
 
-        wifi.anchor = borrow(settings)  # type: ignore[attr-defined]
-        unload("board", "heap_loan")
-    elif HAS_PSRAM and WAKES_LATE:  # on a board
-        from board.heap_loan import widen
-
-        wifi.anchor = widen()  # type: ignore[attr-defined]
+        wifi.anchor = size_heap(settings, events)  # type: ignore[attr-defined]
         unload("board", "heap_loan")
     return wifi
 

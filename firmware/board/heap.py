@@ -15,10 +15,10 @@ OVERDUE_BYTES = 16384  # of garbage: MicroPython has collected by itself meanwhi
 TURN_BYTES = 80  # of the event loop
 
 
-def collections(node, facts, wifi):
+def collections(node, facts, health):
     """A generator for `Node.idle`. facts: where it counts them, and keeps the longest (ms).
 
-    wifi: None if there is none.
+    health: the board's health.Health; None without a radio.
     """
     counted = left = 0
     while True:
@@ -40,5 +40,5 @@ def collections(node, facts, wifi):
                 node.make_room(SHORT_BYTES)
             facts["gc"] += 1
             facts["gc_ms"] = max(facts["gc_ms"], ticks_diff(ticks_ms(), begun))
-            if wifi and free < 0:
-                wifi.check_memory()
+            if health and free < 0:
+                health.check_memory()

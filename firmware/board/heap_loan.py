@@ -9,38 +9,60 @@ buffers drops more datagrams in a burst, which costs less than a heap that runs 
 import gc
 
 import esp32
+import machine
 
-from raft.interpreter import GROWN_BYTES, enlarge_heap
+from raft.interpreter import GROWN_BYTES, HAS_PSRAM, enlarge_heap
+from raft.limits import RADIO_BYTES
 
-RADIO_BYTES = 10000  # of ESP-IDF's largest block: with less, the radio sends nothing
-SPARE_BYTES = 2000  # more, unless a thread's stack is kept, which is free most of the time
+SPARE_BYTES = 2000  # beyond RADIO_BYTES, unless a thread's stack is kept, which is mostly free
 AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
 HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
-def borrow(settings: dict) -> list | None:
+def size_heap(settings: dict, events) -> list | None:
     """Let the heap grow by `heap_loan` bytes more than it would, or by what the radio can spare.
 
-    Returns an object in the new area, or None if nothing was borrowed. The caller must keep that
-    object, because MicroPython gives back an area that is empty.
+    Returns an object in the new area, or None if there is none. The caller must keep that object,
+    because MicroPython gives back an area that is empty.
     """
+    if HAS_PSRAM:
+        return _widen()
+    wanted = settings.get("heap_loan")
+    wanted = wanted if isinstance(wanted, int) else 0
     gc.collect()
     largest = _largest()
     heap = gc.mem_alloc() + gc.mem_free() - largest
     # An area also holds the collector's tables: a 43rd of it.
     kept = RADIO_BYTES + max(settings.get("thread_stack", 0), SPARE_BYTES)
-    loan = min(settings["heap_loan"], (largest - kept) * 42 // 43 - heap)
-    if loan <= 0 or heap > GROWN_BYTES * 3 // 4:  # it has grown already, for a large boot.py
-        return None
-    anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)
+    loan = min(wanted, (largest - kept) * 42 // 43 - heap)
+    if loan < wanted and machine.reset_cause() == machine.SOFT_RESET:
+        _reset(events)
+    anchor = None
+    if loan > 0 and heap <= GROWN_BYTES * 3 // 4:  # else it has grown already, for a large boot.py
+        anchor = _add_area((heap + loan) * 43 // 42 - AREA_EXTRA_BYTES)
     if anchor:
         enlarge_heap(loan)
+    elif wanted:
+        events("no_loan", bytes=wanted)
     return anchor
 
 
-def widen() -> list | None:
-    """Give the heap a quarter of the PSRAM. Returns the same as `borrow`.
+def _reset(events) -> None:
+    """A soft reset keeps the allocations of the radio and of lwIP, and they split the block that
+    the heap grows into. Only a hard reset frees them."""
+    from board import halt, versions
+
+    folder, state, other, mark = versions.now()
+    if state == versions.TRIED:  # this start must not count as its trial
+        versions.note(folder, versions.NEW, other, mark)
+    events("heal", cause="soft_reset", action="restart")
+    halt.end_well()
+    machine.reset()
+
+
+def _widen() -> list | None:
+    """Give the heap a quarter of the PSRAM. Returns the same as `size_heap`.
 
     That heap starts as small as any other, and grows only when a collection frees too little. It
     would be full, and be collected in the middle of a write, long before an idle moment comes.

@@ -13,6 +13,7 @@ RECORD_BYTES = 70  # what follows is the app's (firmware/board/app_rtc.py)
 
 # The first character of a mark says whether the board can run the app without that task.
 SUPERVISED, OWN = "+", "-"
+SELF_RESTART = 1  # in its place: a count and a cause follow (self_restart.py)
 
 # In NVS: the identity of the flash log, a commit index, and the term of that entry (checkpoint.py)
 NAMESPACE, COMMIT_KEY, COMMIT_RECORD = "raft", "commit", "<III"

@@ -14,7 +14,7 @@ import time
 
 import machine
 
-from board.record import HAS_APP, RECORD_BYTES, RUNNING
+from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART
 from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
 from raft.limits import SHORT_BYTES
 
@@ -29,8 +29,8 @@ RESTART_S = 1  # a pause before a reset, so that a crash at start can be read an
 _FORMAT = "<4sHBBIIII"
 _MAGIC = b"raft"
 END, _LIFE, _FAILURES = 6, 12, 20  # offsets
-CAUSES = (None, "crash", "watchdog", "panic", "brown_out", "crash")
-_CRASH, _WATCHDOG, _PANIC, _BROWN_OUT, _MEMORY = 1, 2, 3, 4, 5
+CAUSES = (None, "crash", "watchdog", "panic", "brown_out", "crash", "clock")
+_CRASH, _WATCHDOG, _PANIC, _BROWN_OUT, _MEMORY, _CLOCK = 1, 2, 3, 4, 5, 6
 WELL = 255  # somebody has stopped the node: whatever resets the board then is no failure of it
 UPDATING = 254  # the same, and the next life is one without the program
 RETRY = 253  # the board resets itself to try again what has failed: the counts are kept
@@ -53,10 +53,12 @@ class Lives:
     if it is the first one of a version (board/ota/trial.py). is_updating: the program is left out
     in this life, so that a new version has room. record: a copy of the RTC's memory. running: the
     mark of the app's task that is running. starved: the mark of the task to blame if the heap runs
-    out.
+    out. self_restarts: how often in a row the board has restarted itself, last for the cause that
+    the fact `healed` names (self_restart.py).
     """
 
     starved = b""
+    self_restarts = 0
     checkpoint = None  # a generator that takes a step with this (checkpoint.py)
 
     def __init__(self):
@@ -78,6 +80,13 @@ class Lives:
         self.crashes = min(crashes + bool(end), 0xFFFF)
         restarts += bool(end)
         self.facts = {"restarts": restarts, "failures": failures}
+        if is_retry and record[RUNNING] == SELF_RESTART:
+            self.self_restarts = record[RUNNING + 1]
+            self.facts["healed"] = found[RUNNING + 2 : RECORD_BYTES].rstrip(b"\0").decode()
+        if end == _CLOCK:
+            self.facts["healed"] = self.cause
+            if self.crashes < CRASHES:  # only if it repeats is the app's timer the likely cause
+                record[HAS_APP] = 0
         is_quick = self.crashes >= CRASHES and max(before, last) < WITHIN_MS // 2
         self.is_loop = bool(end) and is_quick and not record[HAS_APP]
         if end and record[HAS_APP]:
@@ -121,6 +130,13 @@ class Lives:
             else:
                 self.record[END] = _CRASH
         self.note_running(self.starved if is_starved else b"")
+
+    def reset_for_clock(self) -> None:
+        """The ticks stand still, so no sleep would end: reset at once."""
+        # A version on trial is followed by the one before, which may not know this cause.
+        self.record[END] = _CRASH if self.trial else _CLOCK
+        self.note_running(b"")
+        machine.reset()
 
     def task_failed(self):
         """A task beside the node has failed: how often that was, since power came."""

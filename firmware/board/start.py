@@ -13,6 +13,7 @@ import gc
 
 from board import boot
 from board.checkpoint import save_commits
+from board.health import Health
 from board.heap import collections
 from board.record import FAILURE_FILE
 from board.tasks import Tasks
@@ -22,6 +23,7 @@ from raft.interpreter import (
     WAKES_LATE,
     collect_early,
     free_heap,
+    on_stopped_clock,
     sleep_ms,
     unload,
 )
@@ -76,8 +78,10 @@ class Board:
     def _try_to_live(self, folder):
         lives = self._lives
         try:
-            if lives.cause:
-                self._events("restarted", after=lives.cause, crashes=lives.crashes)
+            on_stopped_clock.append(lives.reset_for_clock)
+            cause = lives.facts.get("healed", lives.cause)
+            if cause:
+                self._events("restarted", after=cause, crashes=lives.crashes)
             if not is_halted(self._around, self._events):
                 self._run(folder)
         except KeyboardInterrupt:
@@ -120,6 +124,9 @@ class Board:
             if self.failure or isinstance(e, MemoryError):
                 raise  # it is the node that has failed; or the heap has taken what the radio needs
             self._tasks.failed("app", e)
+            from board.app.relaunch import schedule
+
+            schedule(self._tasks, self._wifi, self._events)
 
     def run_node(self, node, serve, begin):
         self.has_node = True
@@ -171,7 +178,8 @@ class Board:
             parts.append(self._watchdog)
         tasks.start("beat", tasks.beat)
         # What a board hasn't got, it doesn't load.
-        wifi, led, console = self._wifi, None, None
+        wifi = self._wifi
+        led = console = link = health = None
         if MAY_JOIN:  # no `and` here: the linker only drops a plain `if`
             if wifi:
                 tasks.start("wifi", wifi.run)
@@ -195,8 +203,12 @@ class Board:
             if "espnow" in board:
                 from board.radio.setup import second_link
 
-                parts.append(second_link(node, settings, wifi))
+                link = second_link(node, settings, wifi)
+                parts.append(link)
                 unload("board.radio", "setup")
+        if wifi:
+            health = Health(tasks, node, wifi, link)
+            parts.append(health)
         # An app's tasks expect the network if there is one: wait for the first attempt to join.
         # On trial a task's failure would roll the version back, so there it waits for success.
         while wifi and not wifi.has_joined and (trial or not wifi.reason):
@@ -213,7 +225,7 @@ class Board:
             collect_early(CLIENT_GARBAGE)
         elif WAKES_LATE and free_heap() is not None:  # on a board
             node.facts.append({"gc": 0, "gc_ms": 0})
-            node.idle = collections(node, node.facts[-1], wifi)
+            node.idle = collections(node, node.facts[-1], health)
             node.compaction.most_entries = REPLAYED_ENTRIES
             if node.store.last - node.store.snapshot.index > BACKLOG:
                 from board.replay import Replay
@@ -231,9 +243,6 @@ class Board:
             self._lives.checkpoint = save_commits(node)
             node.facts.append(wifi.facts)
             wifi.on_address = node.greeter.look
-            wifi.others = len(settings["nodes"]) - 1
-            if wifi.others:
-                parts.append(wifi)
         if begin:
             begin(tasks)
         settings.clear()

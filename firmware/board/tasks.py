@@ -52,8 +52,13 @@ class Tasks:
 
     def drop(self, task):
         """Stop one of them for good."""
-        self._running.remove(task)
+        self.discard(task)
         task.stop()
+
+    def discard(self, task) -> None:
+        """Forget one that has ended, or each that an app starts would take heap for good."""
+        if task in self._running:
+            self._running.remove(task)
 
     async def stop(self):
         """Stop all of them, and let them put away what they have."""
@@ -121,7 +126,8 @@ class Task:
     async def _run(self, tasks, name, function, args):
         while not self._is_stopped:
             try:
-                return await function(*args)
+                await function(*args)
+                return tasks.discard(self)
             except asyncio.CancelledError as e:
                 # Of another task that it has waited for, or of somebody's making: not its end.
                 if self._is_stopped or is_cancelled(self._task):

@@ -30,6 +30,8 @@ IS_CLIENT = False
 MAY_LEASE = True
 WAKES_LATE = sys.platform == "esp32"
 
+on_stopped_clock: list = []  # a board's functions that reset it; the last one is called
+
 if sys.implementation.name == "micropython":
     from asyncio import core as _core
 
@@ -98,6 +100,9 @@ if sys.implementation.name == "micropython":
     def _wait(ms):
         """An ESP32's `poll` raises EIO, which would end the event loop, while waiting datagrams
         have all of the radio's memory. Reading them frees it."""
+        # After some 255 calls of `Timer.init` the ticks stay at 0, and this wait would never end.
+        if not ticks_ms() and not time.ticks_us() and on_stopped_clock:
+            on_stopped_clock[-1]()
         try:
             type(_core._io_queue).wait_io_event(_core._io_queue, ms)
         except OSError:

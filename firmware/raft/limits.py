@@ -55,6 +55,9 @@ SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a status, or a watch
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
 REVIEW_BYTES = 9000  # for server/capacity.py with publisher.py, or board/radio/roaming.py
+HEAL_BYTES = 7000  # for board/heal.py
 SPARE_BYTES = 7000  # that channels beyond MIN_CHANNELS never take
 CHANNEL_BYTES = 144  # for each of those
 UPDATE_BYTES = 18000  # for an update over the network; else the board restarts without its app
+
+RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing

@@ -10,6 +10,7 @@ DEEDS = {
     "memory": "has used up the heap",
     "panic": "was running when ESP-IDF panicked, or has reset the board",
     "brown_out": "was running when the supply voltage fell",
+    "clock": "has probably stopped the clock, by starting a timer some 255 times",
 }
 OTHER_DEED = "was running when the node failed"
 THREAD = "run calls that block with `await node.in_thread(function, ...)`, and let loops await"
@@ -17,6 +18,7 @@ REMEDIES = {
     "watchdog": THREAD,
     "memory": "reduce the app's memory use, and `raftctl deploy`",
     "brown_out": "give the board a better power supply",
+    "clock": "call `Timer.init` once and let the timer run, or use `asyncio.sleep`",
 }
 OTHER_REMEDY = "see why with `raftctl logs`"
 

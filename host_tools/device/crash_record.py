@@ -11,7 +11,7 @@ HEAD = struct.Struct("<4sHBB")
 MAGIC = b"raft"
 CRASHES = 3  # in a row, and soon after each other, are safe mode
 SAGGED = "brown_out"
-CAUSES = ("", "crash", "watchdog", "panic", SAGGED, "memory")
+CAUSES = ("", "crash", "watchdog", "panic", SAGGED, "memory", "clock")
 WORDS = {
     "": "its node has failed",
     "crash": "its node has failed",
@@ -19,6 +19,7 @@ WORDS = {
     "panic": "ESP-IDF has panicked, or the app has reset the board,",
     SAGGED: "its supply voltage has fallen",
     "memory": "its heap has run out",
+    "clock": "its clock has stopped",
 }
 
 

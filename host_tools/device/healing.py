@@ -17,6 +17,8 @@ CAUSES = {
     ),
     "espnow": ("ESP-NOW could no longer send", "check the board's signal and power supply"),
     "radio_memory": ("ESP-IDF's heap, which the radio needs, was nearly empty", MEMORY_REMEDY),
+    "app": ("its app had ended with an error", "see the traceback with `raftctl logs`"),
+    "soft_reset": ("a soft reset had left too little memory in one piece", "press RESET instead"),
     "clock": (
         "its clock stood still",
         "start any timer once and let it run, since the 255th `Timer.init` stops the clock of "
@@ -33,7 +35,7 @@ ACTIONS = {
 
 def restart_cause(fields: Mapping[str, Any]) -> str:
     """Why the board restarted itself, by a status or a `stat` or `board` event; else empty."""
-    cause = str(fields.get("cause"))
+    cause = str(fields.get("healed"))
     return cause if cause in CAUSES else ""
 
 

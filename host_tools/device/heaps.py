@@ -28,14 +28,14 @@ MEASURE = """
 def measure():
     import esp32, gc, network, sys
     try:
-        network.WLAN(network.STA_IF)
+        was_on = network.WLAN(network.STA_IF).active()
     except OSError:
-        pass
+        was_on = False
     gc.collect()
     total = gc.mem_alloc() + gc.mem_free()
     parts = esp32.idf_heap_info(esp32.HEAP_DATA)
     largest, free = max(p[2] for p in parts), sum(p[1] for p in parts)
-    print(repr((total, largest, free, sys.implementation._machine)))
+    print(repr((total, largest, free, was_on, sys.implementation._machine)))
 measure()
 """
 
@@ -58,11 +58,15 @@ class Measured:
 
 def measure(repl: Repl) -> Measured:
     """Raises ReplError."""
-    total, largest, free, machine = repl.value(MEASURE)
+    total, largest, free, was_on, machine = repl.value(MEASURE)
     if total >= PSRAM_BYTES:
         return Measured(total, firmware_image.variant(machine.encode()))
-    # `gc.mem_free` includes ESP-IDF's largest free block.
-    return Measured(reach(total - largest, largest, free))
+    heap = total - largest  # `gc.mem_free` includes ESP-IDF's largest free block
+    if was_on:
+        # The radio's buffers split that block now. The node's start then resets the board
+        # (firmware/board/heap_loan.py), after which the heap can double at least once.
+        largest = max(largest, min(free, int(round(heap, -3) * AREA_SHARE)))
+    return Measured(reach(heap, largest, free))
 
 
 def reach(heap: int, largest: int, free: int) -> int:

@@ -115,8 +115,8 @@ class Observer:
         elif event.what not in ROUTINE_EVENTS:
             self._journal.add(ms, board.id, line.split(" ", 3)[3])
         if event and event.what == "restarted" and ms > board.stalled_at + STALL_EXCUSES_MS:
-            if event.facts["after"] in healing.LINK_CAUSES:
-                return  # a fault of the network, not of the app
+            if event.facts["after"] in (*healing.LINK_CAUSES, "app"):
+                return  # a fault of the network, or an exception that is a finding already
             cause = RESET_CAUSES.get(event.facts["after"], event.facts["after"])
             message = f"board {board.id} was reset by {cause}"
             self.report(Finding(RESET, f"reset by {cause}", message, ms, self._journal.before(ms)))

@@ -36,6 +36,9 @@ RESERVE = (
 )
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
 ROUNDING = 1023  # by which a loan in whole KB may leave less than the full reserve
+# Of the reserve, a node gives this up before it takes more than the usual loan, or less room for
+# keys. It then keeps fewer channels of clients (firmware/board/heap.py).
+YIELDED = 9 * limits.CHANNEL_BYTES
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
@@ -104,7 +107,7 @@ class Budget:
         """
         beyond = max(0, self.heap - HEAP) + self.in_flash
         most = min(USUAL_ROOM_KB + beyond // 2048, limits.STATE_KB)
-        own = max(OWN_RESERVE, RESERVE - self.usual_loan)
+        own = max(OWN_RESERVE, RESERVE - self.usual_loan) - YIELDED
         left = self.free - self.roaming - own
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
 
@@ -122,6 +125,8 @@ class Budget:
     def loan(self) -> int:
         """By which the heap is made larger, at the cost of the radio's buffers."""
         lacking = max(0, self.full_reserve + 1024 * self.room_kb - self.free)
+        if lacking > self.usual_loan:
+            lacking = max(self.usual_loan, lacking - YIELDED)
         return min(lacking - lacking % 1024, self.max_loan)
 
     @property
@@ -130,13 +135,13 @@ class Budget:
 
     @property
     def is_tight(self) -> bool:
-        """Whether the full reserve needs more than the usual loan."""
-        return self.free + self.usual_loan - 1024 * self.room_kb < self.full_reserve
+        """Whether the reserve needs more than the usual loan."""
+        return self.free + self.usual_loan - 1024 * self.room_kb < self.full_reserve - YIELDED
 
     @property
     def missing(self) -> int:
         """0 if it fits."""
-        least = RESERVE - ROUNDING if self.max_loan else LEAST_RESERVE
+        least = RESERVE - ROUNDING - YIELDED if self.max_loan else LEAST_RESERVE
         return max(0, least + self.roaming + self.counting - self.reserve)
 
     def config(self) -> dict[str, int]:

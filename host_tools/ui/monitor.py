@@ -181,7 +181,7 @@ class Glance:
         elif item.what in ROLES:
             row.role = item.what
             row.facts["leader"] = item.node if item.what == "leader" else 0
-        if item.what != "heal":  # its `cause` isn't that of the last reset
+        if item.what != "heal":  # its `cause` isn't that of a blamed task
             row.facts.update(item.facts)
 
 

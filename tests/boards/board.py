@@ -64,7 +64,8 @@ class Memory(NamedTuple):
     """In bytes (micropython/memory.py).
 
     heap: of Python. left: in one piece beside it, for the radio. lives: in use in the heap, and
-    most: at any time. all: that the interpreter really has for the heap.
+    most: at any time. all: that the interpreter really has for the heap. The rest are counts
+    (micropython/wear.py).
     """
 
     heap: int
@@ -72,6 +73,10 @@ class Memory(NamedTuple):
     lives: int
     most: int
     all: int = 0
+    nvs_handles: int = 0
+    timer_starts: int = 0
+    sockets: int = 0
+    espnow_peers: int = 0
 
     @classmethod
     def of(cls, flash: Path) -> "Memory":

@@ -38,7 +38,12 @@ CALM_MS = 5000
 
 
 class Site:
-    """Boards, and the access points in their range. lost: per mille of all frames."""
+    """Boards, and the access points in their range. lost: per mille of all frames.
+
+    expected: texts of those problems that a test causes on purpose.
+    """
+
+    expected = ()
 
     def __init__(self, folder, seed=1, nodes=3, link=BOTH, lost=LOST, app="ledger"):
         self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), link)
@@ -77,7 +82,8 @@ class Site:
         if not board.log.exists():
             return
         watched.look()
-        assert not watched.problems, (watched.problems, watched.last_words())
+        problems = [one for one in watched.problems if one not in self.expected]
+        assert not problems, (problems, watched.last_words())
         with board.log.open("rb") as log:
             log.seek(self._read[board.id])
             lines = log.read().rpartition(b"\n")[0]

@@ -43,7 +43,7 @@ class RadioBoard(Board):
             station.disconnect()
         elif number == TUNE:
             is_done = station.tune(most)
-        flags = bool(station.point), station.is_joining, not is_done
+        flags = bool(station.point), station.is_joining, not is_done, station.is_jammed
         state = station.channel + sum(flag << bit for bit, flag in enumerate(flags, 4))
         self._reply(station.reason.to_bytes(4, "little"), state)
 

@@ -28,7 +28,8 @@ class Station:
     """in_range: the access points that it hears, the strongest first.
 
     channel: that it is on. point: the access point that it believes to have joined. reason: of the
-    last failure.
+    last failure. is_jammed: ESP-NOW can't send until a reset. is_deaf: UDP doesn't pass until it
+    joins again.
     """
 
     def __init__(self, timeline, in_range, dice):
@@ -41,12 +42,13 @@ class Station:
     def reset(self):
         """Its board starts."""
         self.channel = 1
+        self.is_jammed = False
         self._end(0)
 
     def _end(self, reason):
         self._turn += 1
         self.point = None
-        self.is_scanning = self.is_joining = False
+        self.is_scanning = self.is_joining = self.is_deaf = False
         self.reason = reason
 
     def _after(self, ms, step, *arguments):
@@ -89,6 +91,9 @@ class Station:
         if self.is_joining or self.point:
             self._end(LEFT)
 
+    def lose_link(self):
+        self._end(BEACON_TIMEOUT)
+
     def tune(self, channel):
         """Whether it was free to."""
         if self.is_joining or self.point:
@@ -98,7 +103,7 @@ class Station:
 
     @property
     def is_online(self):
-        return self.point is not None and self._hears(self.point)
+        return self.point is not None and self._hears(self.point) and not self.is_deaf
 
     def reaches(self, other, dice):
         """Whether a frame of ESP-NOW gets there."""

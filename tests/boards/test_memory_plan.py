@@ -35,7 +35,7 @@ def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_
 
 def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
     plans = [budget.Budget(89_000, {"app": size}) for size in range(0, 30_000, 500)]
-    least = budget.RESERVE - budget.ROUNDING
+    least = budget.RESERVE - budget.ROUNDING - budget.YIELDED
 
     assert plans[0].loan == 0 and "heap_loan" not in plans[0].config()
     assert max(plan.loan for plan in plans) == budget.MAX_LOAN and plans[-1].missing

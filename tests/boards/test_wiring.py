@@ -74,6 +74,20 @@ def test_boards_that_leave_the_bus_go_from_blank_to_a_leader(bus: Bus, tmp_path:
         assert one.product == other.product == TINY_USB
 
 
+def test_a_deploy_follows_a_board_that_leaves_the_bus_to_get_its_heap_back(bus, tmp_path):
+    with WiredBoard(bus, S3, NATIVE) as board:
+        desk = Desk(tmp_path, [board])
+        desk.init()
+        bring_up(desk)
+        port = board.port
+        desk.file.write_text(desk.file.read_text().replace("[cluster]", "[cluster]\nroom_kb = 7"))
+
+        (row,) = json.loads(desk.told("deploy", "--json"))
+
+        assert board.events("heal")[-1].facts["cause"] == "soft_reset"
+        assert row["port"] == str(board.port) != str(port) and row["heap_free"]
+
+
 def test_boards_without_auto_reset_go_from_blank_to_a_leader(bus: Bus, tmp_path: Path) -> None:
     """Each had BOOT and RESET pressed once; on native USB, only the watchdog undoes that."""
     with WiredBoard(bus, C3, NO_LINES) as one, WiredBoard(bus, C3, NATIVE) as other:

@@ -154,6 +154,12 @@ class WiredBoard(Board):
             self._come_back_as(TINY_USB)
         return super()._run_application(reason, is_interrupted)
 
+    def _print(self, data: bytes) -> None:
+        """`machine.reset()` ends TinyUSB, and the board returns at another port."""
+        super()._print(data)
+        if self.product == TINY_USB and boot.reset_line(self.chip, boot.SOFTWARE).encode() in data:
+            self._come_back_as(TINY_USB)
+
     def _download(self) -> None:
         self._print(boot.reset_line(self.chip, boot.POWER_ON, is_boot_held=True).encode())
         self.loader.reset()

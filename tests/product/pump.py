@@ -13,7 +13,9 @@ from types import SimpleNamespace
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import CLIENT_BOARD_PORT, CLIENT_PORT, PORT
 from host_tools.folders import FIRMWARE
+from host_tools.raftlib import limits
 from host_tools.simulation import Simulation
+from host_tools.simulation.hardware import DEAF, NO_ADDRESS
 from host_tools.virtual.habits import HABITS
 from tests.product.mutants import PUMP_MUTANTS, edited
 from tests.product.observers import RELAY, relay_overlap, relay_periods
@@ -25,11 +27,14 @@ DEEDS = (
     "pauses", "sleeps", "hangs", "loops", "raises", "nests", "swallows", "leaves_a_task", "resets",
     "crashes", "goes_to_sleep",
 )  # fmt: skip
-FAULTS = "cut_power", "reset", "isolate", "lose_link", "stall", "interrupt", "deploy", "update"
+FAULTS = (
+    "cut_power", "reset", "isolate", "lose_link", "stall", "interrupt", "deploy", "update",
+    "deafen", "starve_radio", "stop_clock",
+)  # fmt: skip
 STORM_S = 40
 FAULT_MS = 500, 15000  # that a fault lasts, and between two
 BOOT_MS = 300, 2800  # with the imports of main.py, less than outputs.RESTART_MS
-HEAL_S = 400  # an app that has reset its board may be left out for five minutes
+HEAL_S = 660  # the fourth node restarts after eight minutes if its radio has no memory
 
 
 class Pump:
@@ -84,6 +89,18 @@ class Pump:
 
     def lose_link(self, board, ms):
         board.lose_link(ms)
+
+    def deafen(self, board, ms):
+        """This fault and the next two last until the board heals itself."""
+        board.break_radio(self._random.choice((DEAF, NO_ADDRESS)))
+
+    def starve_radio(self, board, ms):
+        if board.boot:
+            board.boot.idf_free = self._random.choice((0, 9000))
+
+    def stop_clock(self, board, ms):
+        if board.node:
+            board.boot.loop.call_soon(board.boot.stop_clock)
 
     def stall(self, board, ms):
         board.stall(ms)
@@ -172,6 +189,11 @@ def _failure(pump, calm_at):
             return overlap
         board = pump.holder()
         is_running = board and board.node and board.boot.loop.busy_until < simulation.now
-        if is_running and simulation.now > calm_at + FAULT_MS[1]:
+        is_healing = any(one.boot and not _has_sound_radio(one.boot) for one in pump.boards)
+        if is_running and not is_healing and simulation.now > calm_at + FAULT_MS[1]:
             return ""
-    return f"at {simulation.now} ms: no board pumps, {HEAL_S} s after the last fault"
+    return f"at {simulation.now} ms: no board pumps, or one hasn't healed, after {HEAL_S} s"
+
+
+def _has_sound_radio(boot):
+    return not boot.radio_faults and boot.idf_free >= limits.RADIO_BYTES

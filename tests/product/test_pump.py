@@ -1,71 +1,14 @@
 """Exactly one board drives the pump: guarded outputs, and how jobs end."""
 
-import textwrap
-from contextlib import contextmanager
-
 import pytest
 
 from host_tools.simulation import Simulation
 from tests.product.mutants import PUMP_MUTANTS, edited
 from tests.product.observers import RELAY, relay_overlap, relay_periods
 from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster, simulate
+from tests.product.scenes import STEADY, running, said, settled_holder, until
 
 SEARCHED = 100  # seeds
-HEAD = """
-import asyncio, time
-import machine, probe
-from raft import Node
-from raft.lock import LockLost
-
-node = Node.from_config()
-safe = node.settings["safe"]
-relay = node.output(26, lock="pump", safe=safe)
-"""
-STEADY = """
-@node.exclusive("pump")
-async def pump(number):
-    try:
-        relay.value(not safe)
-        await asyncio.sleep(3600)
-    finally:
-        print("finally", node.id)
-"""
-
-
-@contextmanager
-def running(folder, program, nodes=3, has_client=False, safe=0):
-    (folder / "apps").mkdir()
-    app = folder / "apps" / "pump.py"
-    app.write_text(HEAD + textwrap.dedent(program) + "\nnode.run()\n")
-    with Simulation(cluster(nodes, has_client, safe=safe), 1) as simulation:
-        pump = Pump(simulation, safe, app=app)
-        for board in pump.boards:
-            board.habits = {"flash", "wakeups", "wrap"}
-        pump.start()
-        yield pump
-        assert not relay_overlap(pump.boards, safe, simulation.now)
-
-
-def until(pump, condition, seconds=30):
-    assert pump.simulation.run(seconds, condition), "\n".join(pump.lines)
-    return condition()
-
-
-def said(pump, text):
-    return [line for line in pump.lines if text in line]
-
-
-def settled_holder(pump, leads=None):
-    """The board that pumps, once all others wait for the lock. leads: make it leader, or not."""
-    holder = until(pump, pump.holder)
-    pump.simulation.run(3)
-    if leads is not None:
-        wanted = next(board for board in pump.boards if (board is holder) == leads)
-        if not wanted.node.core.leading:
-            with pump.simulation.computer().client() as client:
-                client.transfer(wanted.id)
-        pump.simulation.run(1)
-    return holder
 
 
 def ms_until_successor(pump, holder):
@@ -90,6 +33,13 @@ def test_without_the_guard_two_relays_are_closed():
 
 @pytest.mark.parametrize("mutant", [None, *PUMP_MUTANTS])
 def test_each_part_of_the_guard_is_needed_when_a_board_hangs_and_its_app_fails_afterwards(mutant):
+    # The margin depends on where in the cluster's second the last renewal fell.
+    overlaps = (overlap_after_a_hang(mutant, 2.5 * renewals) for renewals in range(4))
+
+    assert any(overlaps) == bool(mutant)
+
+
+def overlap_after_a_hang(mutant, delay_s):
     with Simulation(cluster(), 1) as simulation:
         pump = Pump(simulation, 0)
         for board in pump.boards:
@@ -101,11 +51,10 @@ def test_each_part_of_the_guard_is_needed_when_a_board_hangs_and_its_app_fails_a
             simulation.run(10)
         holder = settled_holder(pump, leads=False)  # an election would delay its successor
         holder.files.locate("/apps/pump.py").write_text("raise OSError")
-
+        simulation.run(delay_s)
         holder.stall(60_000)
         simulation.run(20)
-
-        assert bool(relay_overlap(pump.boards, 0, simulation.now)) == bool(mutant)
+        return relay_overlap(pump.boards, 0, simulation.now)
 
 
 STOPS = {

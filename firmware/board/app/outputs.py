@@ -13,7 +13,7 @@ So that even the third is in time, a guarded lock counts as lost SPARE_MS before
 import machine
 
 from board.watchdog import START_MS, Watchdog
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.lock import Lock, LockLost
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
@@ -24,6 +24,9 @@ MIN_TTL_S = 10  # with less, a lock would be lost whenever an election delays it
 TIMERS = 2, 1, 0  # the first that the chip has; apps tend to take the lowest
 UNWATCHED_MS = 3600 * 1000  # the watchdog's timeout where the configuration has none
 LEAST_MS = 50  # of the watchdog's timeout
+# Callbacks of the timer at one tick, after which the clock has stopped. MicroPython queues up to
+# eight while a call blocks, and then runs them at once.
+STOPPED_CALLS = 10
 
 
 class Output:
@@ -120,6 +123,9 @@ class Guard:
         self._allowed_ms = START_MS  # from the time of `_fed` on
         self._fed = ticks_ms()
         self._outputs: list = []
+        self._tick: int | None = None  # at the timer's last callback; None until it runs
+        self._calls = 0  # of the timer, at that tick
+        on_stopped_clock.append(self._reset_for_clock)
         for number in TIMERS:
             try:
                 self._timer = machine.Timer(number)
@@ -153,19 +159,13 @@ class Guard:
             if output.key == lock.key:
                 output.rest()
                 output.lock = lock
-        if not self.tasks.is_stopped:
-            self._timer.init(period=TIMER_MS, callback=self.enforce)
 
     def detach(self, lock) -> None:
         """It is about to be given back."""
-        other = None
         for output in self._outputs:
             if output.lock is lock:
                 output.rest()
                 output.lock = None
-            other = other or output.lock
-        if not other:
-            self._timer.deinit()
         self.enforce()
 
     def step(self) -> None:
@@ -177,11 +177,31 @@ class Guard:
             self._allowed_ms = allowed_ms
         if node:
             node.has_ticked = False
+        if node and self._tick is None:
+            # Only once: on MicroPython 1.26 to 1.28 the 255th call stops the clock.
+            self._tick = self._fed
+            self._timer.init(period=TIMER_MS, callback=self._on_timer)
             # No more outputs are made, and the board's own watchdog is replaced: free that code.
             Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None
         self.enforce()
 
-    def enforce(self, timer=None) -> None:
+    def _on_timer(self, timer) -> None:
+        now = ticks_ms()
+        self._calls = self._calls + 1 if now == self._tick else 0
+        self._tick = now
+        if self._calls >= STOPPED_CALLS:
+            self._reset_for_clock()
+        for output in self._outputs:
+            if output.lock:
+                return self.enforce()
+
+    def _reset_for_clock(self) -> None:
+        """Without a clock no lock would ever seem lost, and the watchdog stops along with it."""
+        for output in self._outputs:
+            output.rest()
+        self.tasks.lives.reset_for_clock()
+
+    def enforce(self) -> None:
         """Switch off what has lost its lock, and let the watchdog bite in time for the others.
 
         The timer calls this in the middle of any task, so it must not touch asyncio.

@@ -17,7 +17,7 @@ WELL_S = 300
 EXPIRY_S = 3600  # a follower never runs a leader-only task: its strikes expire instead
 LOOK_MS = 250
 
-CAUSES = ("", "crash", "watchdog", "panic", "brown_out", "memory")  # in the order of safe_mode.py
+CAUSES = ("", "crash", "watchdog", "panic", "brown_out", "memory", "clock")  # as in safe_mode.py
 FACTS = ("blamed", "cause", "left_out", "retry_s")
 
 # On the LED: a long flash for a task, a longer one for the app, and then blinks for the cause
@@ -54,7 +54,10 @@ def pause_s(strikes: int, rank: int) -> int:
 
 
 class Probation:
-    """A part of the board's beat. is_trying: whether the suspect runs."""
+    """A part of the board's beat. is_trying: whether the suspect runs.
+
+    is_app_out: whether the whole app is left out in this life.
+    """
 
     NAME = "probation"
     EVERY = 8  # steps: a second
@@ -69,7 +72,7 @@ class Probation:
         self._cause = CAUSES[record[WHY]]
         self._left_s = pause
         self._seconds = self._led_s = self._well_s = 0
-        self._is_app_out = bool(pause and not self._mark)
+        self.is_app_out = bool(pause and not self._mark)
         self._is_leader_only = self._has_handed_over = False
         self.is_trying = not pause and not self._mark
         lives.facts.update({"blamed": self._name, "cause": self._cause})
@@ -115,11 +118,11 @@ class Probation:
         if self._left_s:
             self._left_s -= 1
             self._show()
-            is_needed = self._is_app_out or self._is_leader_only
+            is_needed = self.is_app_out or self._is_leader_only
             if is_needed and self._led_s >= RECOVERY_S and not self._has_handed_over:
                 self._has_handed_over = True  # once: the others may be no better off
                 self._hand_over(node)
-        elif self._is_app_out:
+        elif self.is_app_out:
             if not self._is_updating() and not (self._led_s and self._hand_over(node)):
                 self._restart()
         elif self._well_s >= WELL_S or self._seconds >= EXPIRY_S:
@@ -131,8 +134,8 @@ class Probation:
     def _show(self) -> None:
         facts = self._tasks.lives.facts
         pattern = None
-        if self._left_s or self._is_app_out:
-            left_out = "app" if self._is_app_out else "task"
+        if self._left_s or self.is_app_out:
+            left_out = "app" if self.is_app_out else "task"
             facts.update({"left_out": left_out, "retry_s": self._left_s})
             pattern = FLASHES[left_out] | BLINKS.get(self._cause, OTHER_BLINKS), COLOUR
         else:

@@ -20,19 +20,22 @@ MAX_PEERS = 20  # of ESP-IDF; others get broadcasts
 MAX_PENDING = 20  # frames that the driver holds; with 32, `send` would block for up to 2 s
 LOST_MS = 3000  # without a send callback, which is longer than a scan: then none will come
 MAX_SENDERS = 16  # in MicroPython's `peers_table`
+NO_MEM = -0x3067  # ESP_ERR_ESPNOW_NO_MEM, which `send` raises after those 2 s
 FIXED = 2  # `is_fixed` among the flags of a dict (py/obj.h)
 
 
 class EspNow:
     """socket: can be polled. sender: the MAC of the frame that was read last.
 
-    is_muted: nothing is sent.
+    is_muted: nothing is sent. jams: how often the driver has had no buffer since it last sent a
+    frame. After the first it is reopened, and after others nothing is sent until heal.py does that.
     """
 
     def __init__(self) -> None:
         self.socket = _espnow.ESPNowBase()
         self.sender = b""
         self.is_muted = False
+        self.jams = 0
         self._read: list = [b"", bytearray(_espnow.MAX_DATA_LEN)]
         self._pieces: list[bytes] = []  # of one datagram at a time
         self._joining = b""  # the MAC that they are from
@@ -40,16 +43,19 @@ class EspNow:
 
     def reopen(self) -> None:
         self._peers: list[bytes] = []
-        self._done = self._lost = 0  # counts of send callbacks
+        self._is_jammed = False
         self._moved = ticks_ms()  # when the last one came, or none was due
         self.socket.active(False)
         self.socket.config(rxbuf=RING_BYTES)
         self.socket.active(True)
+        self._done, self._lost = self.socket.stats()[1], 0  # counts of send callbacks
 
     def pending(self) -> int:
         """How many frames have yet to be sent. ESP-IDF may lose the callback that says so."""
         counts, now = self.socket.stats(), ticks_ms()
         open_count = counts[0] - counts[1]
+        if counts[1] != self._done:
+            self.jams, self._is_jammed = 0, False
         if counts[1] != self._done or open_count <= self._lost:
             self._done, self._moved, self._lost = counts[1], now, min(self._lost, open_count)
         elif ticks_diff(now, self._moved) > LOST_MS:
@@ -58,7 +64,8 @@ class EspNow:
 
     def send(self, data, address, mac=EVERYBODY) -> None:
         """As `Endpoint.send`, but to a MAC. A datagram that can't be sent at once is lost."""
-        if self.is_muted or self.pending() + len(data) // PIECE_BYTES >= MAX_PENDING:
+        is_full = self.pending() + len(data) // PIECE_BYTES >= MAX_PENDING
+        if is_full or self.is_muted or self._is_jammed:
             return
         if mac not in self._peers and len(self._peers) >= MAX_PEERS - 1:
             mac = EVERYBODY
@@ -70,8 +77,12 @@ class EspNow:
             for at in range(PIECE_BYTES, len(data), PIECE_BYTES - 1):
                 piece = bytes((at // (PIECE_BYTES - 1),)) + data[at : at + PIECE_BYTES - 1]
                 self.socket.send(mac, piece, False)
-        except OSError:
-            pass
+        except OSError as e:
+            if e.args[0] == NO_MEM:
+                self._is_jammed = True
+                self.jams += 1
+                if self.jams == 1:
+                    self.reopen()
 
     def read_into(self, buf, macs) -> int:
         """Read one frame; the length of the datagram in `buf` if that completes one, else 0.

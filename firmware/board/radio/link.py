@@ -37,6 +37,7 @@ class Link(Endpoint):
 
     macs: of the peers, by id. indirect: the peers that UDP isn't known to reach. roaming: a
     roaming.Roaming, which takes 3 KB of heap and so exists only while the network is in doubt.
+    nvs: the handle by which that saves the channel (setup.py).
     """
 
     NAME = "link"
@@ -147,6 +148,17 @@ class Link(Endpoint):
         if MAY_JOIN:
             self._watch_network(core)
         self.greeter.step(STEP_MS)
+
+    def lacks_udp(self) -> bool:
+        """Whether the board has a network, but reaches no peer there (board/health.py)."""
+        node = self._node
+        if not self._wifi.ssid:
+            return False
+        if len(self.indirect) >= len(node.others()):
+            return True
+        if node.core.leader in self.indirect:
+            node.greeter.look()  # the other peers' replies show which of the two is deaf
+        return False
 
     def _watch_network(self, core) -> None:
         wlan = self._wifi.wlan

@@ -3,7 +3,6 @@
 How an ESP32 behaves: MicroPython's ports/esp32/network_wlan.c.
 """
 
-import esp32
 import network
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
@@ -16,25 +15,21 @@ RETRY_MS = 500  # a pause, doubled from one attempt to the next (retry.py)
 WEAK_DBM = -70
 WEAK_MS = 60000  # until it first looks for a better access point: those of a mesh start slowly
 
-RADIO_BYTES = 10000  # in one piece: an ESP32 with less sends nothing
-
 NO_AP_FOUND, CONNECTING = 201, 1001  # statuses
 
 
 class Wifi:
     """Keeps the board on the network `ssid`. Nobody ever waits for it but who wants to.
 
-    is_up: whether the link is there, and was stable. has_joined: whether it ever was there. ip: the
-    board's address, as last seen; on_address: called when that is another one, if it isn't None.
-    reason: of the last failure, while the link isn't there. facts: `rssi`, as last seen (dBm).
-    events: all of the board's, so that they have one time. wlan: the station. node, others: the
-    board's, once there is one, and how many others there are. pause(ms): is awaited before each
+    is_up: whether the link is there, and was stable; clearing it makes the board join again.
+    has_joined: whether it ever was there. ip: the board's address, as last seen; on_address: called
+    when that is another one, if it isn't None. reason: of the last failure, while the link isn't
+    there. facts: `rssi`, as last seen (dBm). events: all of the board's, so that they have one
+    time. wlan: the station. node: the board's, once there is one. pause(ms): is awaited before each
     attempt but the first. tx_dbm: the configured transmit power, or 0. bssid: the access point for
     the next attempt, or None for any.
     """
 
-    NAME = "peers"
-    EVERY = 80  # steps: ten seconds on the network without a word from another node
     bssid = None
     scan_pause_ms = 0  # see strongest.py
 
@@ -50,9 +45,6 @@ class Wifi:
         self._password = password
         self._hostname = hostname
         self.node = None
-        self.others = 0
-        self._heard = 0
-        self._is_told = False
         self.events = events
         self.pause = sleep_ms
         self.wlan = network.WLAN(network.STA_IF)
@@ -111,7 +103,7 @@ class Wifi:
                 self.reason = ""
                 self._look_at_address()
                 self.events("wifi_up", ip=self.ip, **self.facts)
-                while wlan.isconnected():
+                while self.is_up and wlan.isconnected():
                     self._look()
                     self._look_at_address()
                     if self.facts["rssi"] < WEAK_DBM:
@@ -169,27 +161,3 @@ class Wifi:
         except OSError:
             return False
         return True
-
-    def step(self):
-        """Say `alone` whenever the link is there, and none of the other nodes is heard.
-
-        That is what client isolation looks like: an access point that lets its stations talk to
-        the world, and not to each other. Or the radio has no memory left.
-        """
-        node, before = self.node, self._heard
-        heard = self._heard = node.endpoint.received - node.dropped
-        if heard != before or not self.is_up:
-            self._is_told = False
-        elif not self._is_told:
-            self._is_told = True
-            self.events("alone", heard=0, of=self.others, **self.facts)
-            self.check_memory()
-
-    def check_memory(self):
-        """End the node if Python's heap has taken what the radio needs: it never gives it back."""
-        left = max([block[2] for block in esp32.idf_heap_info(esp32.HEAP_DATA)])
-        if left < RADIO_BYTES:
-            self.node.failed("wifi", MemoryError(
-                "Wi-Fi has %d bytes left, too few to send: the app or the store is too "
-                "large for this board (state_kb)" % left
-            ))  # fmt: skip

@@ -11,11 +11,11 @@ from raft.wire.udp import host_of
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
-# MEMBERS tells `silent` too, and `stat` events have the eight from `gc` on.
+# MEMBERS tells `silent` too, and `stat` events have the eleven from `gc` on.
 SPARABLE = (
     "hosts", "silent", "long_values",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
-    "last_failure",
+    "healed", "idf_min", "idf_free", "last_failure",
 )  # fmt: skip
 
 

@@ -150,6 +150,7 @@ class Endpoint:
             found = self.socket.recvfrom(MAX_DATAGRAM)
         except OSError:
             return None
+        self.received += 1
         if not found[0]:
             self._reopen()
         return found

@@ -2,14 +2,14 @@
 
 import time
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
 import serial
 
 from host_tools.config.cluster import is_address
-from host_tools.device import app_failures, ports
+from host_tools.device import app_failures, ports, usb
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
 from host_tools.ops.deploy.outcome import DeployError, Heap
@@ -26,7 +26,7 @@ WATCH_MS = 5000  # of a node's life, in which its program may fail yet
 # What fails beside a node, and is no part of a program (firmware/board/)
 OF_BOARD = (
     "beat", "console", "espnow", "led", "link", "links", "lives", "peers",
-    "log", "probation", "watchdog", "wifi",
+    "log", "probation", "relaunch", "watchdog", "wifi",
 )  # fmt: skip
 
 
@@ -50,15 +50,57 @@ def until_up(
 
     config: `raft-node.json`. known: the symbols of what runs there. Raises ReplError, DeployError.
     """
-    parser, start = LogParser(port), _Start(port, config, is_led)
+    start = _Start(port, config, is_led)
     end = time.monotonic() + UP_S
-    while time.monotonic() < end and start.failed_joins < TRIES:
-        for item in map(known.read, _heard(port, line, parser)):
-            if start.take(item):
-                return replace(start.told(), heap=_heap(port, line, parser))
-            if start.is_anew and start.lives <= LIVES:
-                end = time.monotonic() + UP_S
+    with closing(_Console(port, line)) as console:
+        while time.monotonic() < end and start.failed_joins < TRIES:
+            for item in map(known.read, console.read()):
+                if start.take(item):
+                    return replace(start.told(), heap=_heap(console))
+                if start.is_anew and start.lives <= LIVES:
+                    end = time.monotonic() + UP_S
     return start.unfinished()
+
+
+class _Console:
+    """A board's serial line. It follows a board whose native USB port vanishes at a hard reset."""
+
+    def __init__(self, port: str, line: serial.Serial) -> None:
+        self._port = port
+        self._line = self._callers_line = line
+        self._parser = LogParser(port)
+
+    def read(self) -> list[Item]:
+        """Raises ReplError."""
+        try:
+            data = ports.read(self._line, READ_S)
+        except OSError as e:
+            if not (usb.is_native(self._port) and self._reopen()):
+                raise ReplError(
+                    f"{self._port} has gone away: plug the board in, and deploy again"
+                ) from e
+            return []
+        now = time.time()
+        return list(self._parser.feed(data, now) if data else self._parser.rest(now))
+
+    def request_state(self) -> None:
+        """The node replies with a `board` event (firmware/board/serial/console.py)."""
+        self._line.write(b"\r")
+
+    def close(self) -> None:
+        if self._line is not self._callers_line:
+            ports.close(self._line)
+
+    def _reopen(self) -> bool:
+        ports.close(self._line)
+        end = time.monotonic() + usb.RETURN_S
+        while time.monotonic() < end:
+            time.sleep(READ_S)
+            with suppress(ports.PortError, OSError):
+                self._line = ports.open_port(usb.current(self._port))
+                self.request_state()  # in place of the events that were missed
+                return True
+        return False
 
 
 class _Start:
@@ -112,6 +154,17 @@ class _Start:
             self._notes.append(
                 f"the app's {file} has replaced the board's, which is kept as {kept}"
             )
+        elif what == "heal" and facts["cause"] == "soft_reset":
+            self.lives -= 1  # the app hasn't run yet
+        elif what == "no_loan":
+            self._notes.append(
+                f"its heap is {facts['bytes']:,} bytes smaller than planned: remove from the "
+                "board's boot.py whatever takes much memory or joins a network"
+            )
+        elif what == "board":
+            self._opened_ms = item.ms
+            if facts["role"] != "joining":
+                self._ip, self._joined_ms = str(facts.get("ip", "")), item.ms
         elif what == "wifi_up":
             self._ip = str(facts["ip"])
             self._check_address()
@@ -182,24 +235,13 @@ class _Start:
             )
 
 
-def _heap(port: str, line: serial.Serial, parser: LogParser) -> Heap | None:
-    """Ask the node (firmware/board/serial/console.py)."""
+def _heap(console: _Console) -> Heap | None:
+    """None if the node doesn't report it: the figure is no part of the deployment."""
     end = time.monotonic() + ANSWER_S
-    with suppress(
-        OSError, ReplError, KeyError, ValueError
-    ):  # the figure is no part of the deployment
-        line.write(b"\r")
+    with suppress(OSError, ReplError, KeyError, ValueError):
+        console.request_state()
         while time.monotonic() < end:
-            for item in _heard(port, line, parser):
+            for item in console.read():
                 if item.what == "board":
                     return Heap(int(item.facts["heap"]), int(item.facts["room"]))
     return None
-
-
-def _heard(port: str, line: serial.Serial, parser: LogParser) -> list[Item]:
-    try:
-        data = ports.read(line, READ_S)
-    except OSError as e:
-        raise ReplError(f"{port} has gone away: plug the board in, and deploy again") from e
-    now = time.time()
-    return list(parser.feed(data, now) if data else parser.rest(now))

@@ -81,7 +81,7 @@ def deploy(
             raise
         report("starting the node", None)
         known = built(config).symbols
-        started = boot_check.until_up(port, repl.restart(), config, known, is_led)
+        started = boot_check.until_up(repl.port, repl.restart(), config, known, is_led)
     heap = started.heap
     failure = started.failure or ("" if force or heap is None else heap.failure)
     if not failure:

@@ -23,7 +23,7 @@ from host_tools.config import boards, cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
 from host_tools.config.tomlfile import FileError
-from host_tools.device import detect, flashing
+from host_tools.device import detect, flashing, usb
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
@@ -227,6 +227,7 @@ class Rollout:
                 job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,
                 self._force, refit,
             )  # fmt: skip
+            job.port = usb.current(job.port)
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
         job.address, job.heap, job.notes = done.address, done.heap, done.notes
         self._note_address(job.member, done.address)

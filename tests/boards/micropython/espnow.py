@@ -13,7 +13,7 @@ import time
 import uctypes
 
 from host_tools.virtual.stubs import network
-from tests.boards.micropython import sockets
+from tests.boards.micropython import sockets, wear
 
 MAX_DATA_LEN = 250
 PORT = 7300
@@ -23,11 +23,13 @@ MAX_PEERS = 20
 TX_BUFFERS = 32
 FRAME_US, BYTE_US = 700, 8  # on the air, at 1 Mbit/s
 NOT_INIT, ARG, FULL, NOT_FOUND, EXIST = -0x3065, -0x3066, -0x3068, -0x3069, -0x306B
+NO_MEM, NO_MEM_MS = -0x3067, 2000
 UNREACHABLE = 118  # EHOSTUNREACH of an ESP32
 FIXED = 2  # `is_fixed` among the flags of a dict (py/obj.h)
 RECEIVE_BYTES = 1 << 15  # for Linux
 
 port = PORT
+is_jammed = False  # the driver has no buffers to send with (on_air.py)
 frame = memoryview(bytearray(HEAD_BYTES + MAX_DATA_LEN + 1))
 plain_sendto = sockets.Datagrams.sendto
 
@@ -90,6 +92,7 @@ class ESPNowBase(io.IOBase):
         if len(self._peers) == MAX_PEERS:
             raise OSError(FULL, "ESP_ERR_ESPNOW_FULL")
         self._peers.append(mac)
+        wear.counts[wear.PEERS] = len(self._peers)
 
     def stats(self):
         while self._leaving and time.ticks_diff(time.ticks_ms(), self._leaving[0]) >= 0:
@@ -104,6 +107,9 @@ class ESPNowBase(io.IOBase):
             raise OSError(ARG, "ESP_ERR_ESPNOW_ARG")
         if mac not in self._peers:
             raise OSError(NOT_FOUND, "ESP_ERR_ESPNOW_NOT_FOUND")
+        if is_jammed:
+            time.sleep_ms(NO_MEM_MS)
+            raise OSError(NO_MEM, "ESP_ERR_ESPNOW_NO_MEM")
         self.stats()
         assert len(self._leaving) < TX_BUFFERS, "that would block for up to 2 s"
         self._sent += 1

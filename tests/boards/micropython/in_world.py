@@ -23,7 +23,7 @@ sys.path[:] = [PROJECT, ".frozen"]
 
 import ffi  # type: ignore[import-not-found]  # noqa: E402
 
-from tests.boards.micropython import virtual_time  # noqa: E402
+from tests.boards.micropython import virtual_time, wear  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 
 # As in tests/boards/world.py
@@ -239,7 +239,8 @@ sys.modules["os"] = Module(os, urandom=urandom)  # type: ignore[assignment]
 sys.modules["time"] = Module(  # type: ignore[assignment]
     time,
     time=lambda: world.now / 1000,
-    ticks_ms=lambda: world.now,
+    ticks_ms=lambda: 0 if wear.is_clock_stopped() else world.now,
+    ticks_us=lambda: 0 if wear.is_clock_stopped() else time.ticks_us(),
     ticks_diff=time.ticks_diff,
     sleep=lambda s: world.sleep(s * 1000),
     sleep_ms=world.sleep,

@@ -10,6 +10,8 @@ import gc
 import os
 import time
 
+from tests.boards.micropython import wear
+
 FIRST = int(os.getenv("BOARD_FIRST_HEAP") or 56000)  # 64,000 on real chips other than the ESP32
 AREA_SHARE = 43, 42  # what an area takes for the bytes of heap that it gives, tables included
 OWN = 4400  # in use at the prompt of a board that has just been switched on
@@ -19,6 +21,9 @@ RADIO_WANTS = 38 * 1024  # when it is made
 # channel state information that 1.29 switches on
 RADIO_TAKES = (19 + 10) * 1024
 RADIO_LEAST = 10000  # left in that piece: with less it sends nothing
+# The most in one piece after a soft reset, if the radio was on (seen on 1.28)
+SPLIT_LARGEST = 59392
+IS_SPLIT = os.getenv("RAFT_DESK_WIFI") not in (None, "", "0")
 ROOM = 1280  # the largest request that a node makes again and again
 PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose heap grows into that
 # At most, beyond a heap that has grown once (SCARCE_HEAP). What the board doesn't borrow of it
@@ -103,18 +108,29 @@ class Memory:
             self._measure(True)  # firmware/board/heap_loan.py asks before and after its allocation
         return self.left
 
+    def info(self):
+        """As `esp32.idf_heap_info`."""
+        free = self.left_now()
+        return [(LARGEST, free, self._largest(), free)]
+
+    def _largest(self):
+        return min(self.left, SPLIT_LARGEST) if IS_SPLIT and self._all < PSRAM_LEAST else self.left
+
     def used(self):
         """Bytes that the program has, garbage included."""
         return gc.mem_alloc() - self._base
 
     def free(self):
         """As `gc.mem_free` on a board, which counts the largest piece beside the heap too."""
-        return gc.mem_free() if self._all >= PSRAM_LEAST else self.heap - self.used() + self.left
+        if self._all >= PSRAM_LEAST:
+            return gc.mem_free()
+        return self.heap - self.used() + self._largest()
 
     def _tell(self):
         self._file.seek(0)
         told = self.heap, self.left + self.lent, self.lives, self.most, self._all
-        self._file.write("%8d %8d %8d %8d %8d\n" % told)
+        self._file.write("%8d %8d %8d %8d %8d" % told)
+        self._file.write(" %8d %8d %8d %8d\n" % tuple(wear.counts))
         self._file.flush()
 
     def make_radio(self):

@@ -33,6 +33,7 @@ def ask(what, channel=0):
     Station._asked = state & 32
     Station._reason = reason
     Station._address = in_world.address if Station._has_joined else ""
+    espnow.is_jammed = state & 128
     return not state & 64
 
 

@@ -33,7 +33,7 @@ sys.path[:] = [PROJECT, ".frozen"]
 from host_tools.virtual import loopback, system  # noqa: E402
 from host_tools.virtual.stubs import esp32, machine, network  # noqa: E402
 from host_tools.virtual.stubs.esp32 import Partition  # noqa: E402
-from tests.boards.micropython import romfs, sockets  # noqa: E402
+from tests.boards.micropython import romfs, sockets, wear  # noqa: E402
 from tests.boards.micropython.memory import Memory  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 
@@ -272,7 +272,7 @@ def become_board():
     sys.modules["esp32"] = Module(  # type: ignore[assignment]
         esp32,
         Partition=Partitions(Partition, BOOT=0, RUNNING=1),
-        idf_heap_info=lambda _: [(sockets.memory.left_now(),) * 4],
+        idf_heap_info=lambda _: sockets.memory.info(),
     )
     if os.getenv("BOARD_ESPNOW"):
         espnow.port = int(os.getenv("BOARD_ESPNOW"))
@@ -607,6 +607,7 @@ def main():
         file = open(sys.argv[1] + ".memory", "w")  # noqa: SIM115
     mount()
     become_board()
+    wear.install(esp32, machine, sockets)
     have_memory(file)
     is_raw = reason == SOFT_RAW
     if reason != INTERRUPTED and run_file("boot.py") and not is_raw:

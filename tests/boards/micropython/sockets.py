@@ -14,6 +14,7 @@ from socket import socket as RealSocket
 
 from host_tools.virtual.loopback import ADDRESSES
 from host_tools.virtual.stubs import network
+from tests.boards.micropython import wear
 
 AF_INET = 2
 SOCK_STREAM = 1
@@ -84,6 +85,7 @@ class Datagrams(io.IOBase):
         self._needs_router = needs_router
         self._inner = RealSocket(AF_INET, SOCK_DGRAM)
         self._inner.setsockopt(SOL_SOCKET, SO_RCVBUF, MAILBOX)
+        wear.counts[wear.SOCKETS] += 1
 
     def ioctl(self, request, arg):
         return self.fileno() if request == GET_FILE_NUMBER else -1
@@ -135,3 +137,4 @@ class Datagrams(io.IOBase):
 
     def close(self):
         self._inner.close()
+        wear.counts[wear.SOCKETS] -= 1

@@ -11,11 +11,10 @@ PORTABLE = True
 LINKED = False  # it changes board.tasks' PAUSE_MS
 
 machine = stand_in("machine")
-esp32 = stand_in("esp32")
+stand_in("esp32")
 stand_in("network")
 
 from board import failure, safe_mode, tasks, watchdog  # noqa: E402
-from board.radio import wifi  # noqa: E402
 from board.serial import usb  # noqa: E402
 from raft import program  # noqa: E402
 
@@ -225,11 +224,8 @@ class Dog:
 
 class Node:
     has_ticked = False
-    dropped = 0
 
     def __init__(self) -> None:
-        self.endpoint = self
-        self.received = 0
         self.about = {}
         self.errors: list = []  # type: ignore[type-arg]
 
@@ -283,55 +279,6 @@ def test_lines_that_nobody_reads_hold_up_a_node_once_a_minute() -> None:
         assert len(lines) == 12
     finally:
         usb.ticks_ms = before
-
-
-def network_of(node, told):  # type: ignore[no-untyped-def]
-    """A node's network, which has four other nodes."""
-    joined = wifi.Wifi("home", "", "raft-1", told)
-    joined.facts = {"rssi": -60}
-    joined.is_up = True
-    joined.node = node
-    joined.others = 4
-    return joined
-
-
-def test_a_board_that_hears_nobody_says_so_once() -> None:
-    told, node = Told(), Node()
-    alone = "alone", {"heard": 0, "of": 4, "rssi": -60}
-    link = network_of(node, told)
-
-    for _ in range(3):
-        link.step()
-    assert told.events == [alone]
-    # what isn't of the cluster is no company, and without the link there can't be any
-    node.received += 1
-    node.dropped += 1
-    link.is_up = False
-    link.step()
-    assert told.events == [alone]
-    node.received += 1
-    link.is_up = True
-    link.step()
-    link.step()
-    assert told.events == [alone, alone]
-    assert node.errors == []
-
-
-def test_a_node_ends_when_the_radio_has_lost_its_memory() -> None:
-    node = Node()
-    link = network_of(node, Told())
-    before = esp32.idf_heap_info
-    esp32.idf_heap_info = lambda _: [(40000, 9000, 8000, 8000), (6000, 5000, 5000, 5000)]
-    try:
-        node.received += 1
-        link.step()
-        assert node.errors == []  # whatever it has, it is heard
-        link.step()
-    finally:
-        esp32.idf_heap_info = before
-
-    (error,) = node.errors
-    assert isinstance(error, MemoryError) and "8000 bytes" in str(error)
 
 
 def test_what_fails_of_a_boards_duties_keeps_none_of_the_others_waiting() -> None:

@@ -14,7 +14,7 @@ from tests.support.largest import largest
 
 
 def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkeypatch):
-    fields = {"idf_free": 30_000, "idf_min": 0, "cause": "deaf"}
+    fields = {"idf_free": 30_000, "idf_min": 0, "healed": "deaf"}
     node = largest()
     node.facts = [fields]
     client = SimpleNamespace(

@@ -95,7 +95,7 @@ def test_a_board_tells_how_it_is_and_what_it_has_measured(tmp_path: Path) -> Non
 
 
 def test_a_board_reports_the_radios_heap_and_a_self_restart(tmp_path: Path) -> None:
-    node, more = Node(), " cause=deaf idf_free=9000 idf_min=0"
+    node, more = Node(), " healed=deaf idf_free=9000 idf_min=0"
 
     board = examined(tmp_path, lambda key: [line + more for line in node.answer(key)])
 

@@ -488,7 +488,7 @@ def test_a_client_without_a_cable_is_judged_by_its_status(folder, monkeypatch, o
     (folder / "apps" / "mine.py").touch()
     (folder / "cluster.toml").write_text(described().to_toml() + CLIENT)
     status = {"role": "client", "interpreter": "micropython 1.25.0", "leader": 1}
-    status |= {"idf_free": 0, "idf_min": 0, "cause": "deaf"}
+    status |= {"idf_free": 0, "idf_min": 0, "healed": "deaf"}
     monkeypatch.setattr(ports, "found", list)
     monkeypatch.setattr(client_boards, "statuses", lambda described: {21: status})
 

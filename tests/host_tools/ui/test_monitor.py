@@ -409,7 +409,7 @@ def test_a_self_restart_is_explained_without_blaming_the_app(cause: str) -> None
     glance, out = Glance(), StringIO()
     items = fed(
         text_of(f"[raft] n2 0000001 restarted after={cause} crashes=0"),
-        text_of(f"{STAT} cause={cause}"),
+        text_of(f"{STAT} healed={cause}"),
     )
 
     Lines(["a"], out).show(items)

@@ -1,0 +1,62 @@
+"""When a board says that it is alone, and when it blames Python's heap for a deaf radio."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from tests.support.board_folder import stand_in
+
+stand_in("esp32")
+
+from board import health  # noqa: E402
+
+ALONE = "alone", {"heard": 0, "of": 4, "rssi": -60}
+REGIONS = [(40000, 9000, 8000, 700), (6000, 5000, 5000, 4000)]
+
+
+@pytest.fixture
+def part(monkeypatch):
+    monkeypatch.setattr(health, "esp32", SimpleNamespace(idf_heap_info=lambda _: REGIONS))
+    node = SimpleNamespace(
+        endpoint=SimpleNamespace(received=0), dropped=0, others=lambda: [2, 3, 4, 5],
+        said=[], events=lambda what, **facts: node.said.append((what, facts)),
+        errors=[], failed=lambda name, error: node.errors.append(error),
+    )  # fmt: skip
+    wifi = SimpleNamespace(is_up=True, ip="10.0.0.1", facts={"rssi": -60})
+    return health.Health(SimpleNamespace(lives=SimpleNamespace(facts={})), node, wifi, None)
+
+
+def test_the_status_has_the_sums_of_all_regions(part):
+    assert part.tasks.lives.facts == {"idf_free": 14000, "idf_min": 4700}
+
+
+def test_a_board_that_hears_nobody_says_so_once(part):
+    node = part.node
+    for _ in range(3):
+        node.endpoint.received += 1
+        node.dropped += 1  # what isn't of the cluster doesn't count
+        part.step()
+    part.wifi.is_up = False
+    part.step()
+    assert node.said == [ALONE]
+
+    node.endpoint.received += 1
+    part.wifi.is_up = True
+    part.step()
+    part.step()
+    assert node.said == [ALONE, ALONE] and not node.errors
+
+
+@pytest.mark.parametrize("grown_by", [0, 20000])
+def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monkeypatch, grown_by):
+    monkeypatch.setattr(health, "WAKES_LATE", True)
+    monkeypatch.setattr(health, "free_heap", lambda: 15000)
+    monkeypatch.setattr(health, "gc", SimpleNamespace(mem_free=lambda: 15000 + 8000 + grown_by))
+    part.node.endpoint.received += 1
+    part.step()
+    assert not part.node.errors, "whatever it has, it still hears its peers"
+
+    part.step()
+
+    assert [type(error) for error in part.node.errors] == [MemoryError] * bool(grown_by)
+    assert all("8000 bytes" in str(error) for error in part.node.errors)
