@@ -60,4 +60,5 @@ PARTS = (
         "every shipped app lives for hours in a heap that can't grow, with a full store",
         "tests.boards.hours",
     ),
+    Part("ageing", "nothing on a board grows with what it repeats", "tests.boards.ageing"),
 )

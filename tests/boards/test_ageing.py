@@ -1,0 +1,42 @@
+"""The short form of ageing.py, and the faults that it has to find."""
+
+import shutil
+
+import pytest
+
+from host_tools.config.model import WIFI
+from host_tools.raftlib import FIRMWARE
+from host_tools.toolchain import building, cache, linked_firmware
+from tests.boards.ageing import APPS, ROUND, aged
+
+# By the resource that then grows: a file, a text in it, and its replacement
+FAULTS = {
+    "nvs_handles": ("board/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
+    "timer_starts": (
+        "board/app/outputs.py",
+        '"""The lock was taken."""',
+        "self._timer.init(period=TIMER_MS, callback=self._on_timer)",
+    ),
+    "heap_used": ("board/tasks.py", "return tasks.discard(self)", "return"),
+}
+
+
+@pytest.mark.parametrize("link", APPS)
+def test_nothing_grows_with_the_cycles(tmp_path, link):
+    assert aged(tmp_path, link, 3 * ROUND).problems() == []
+
+
+def test_each_leak_is_found_when_it_is_put_back(tmp_path, monkeypatch, request):
+    firmware = shutil.copytree(FIRMWARE, tmp_path / "firmware")
+    for path, right, wrong in FAULTS.values():
+        text = (firmware / path).read_text("utf-8")
+        assert right in text
+        (firmware / path).write_text(text.replace(right, wrong), "utf-8")
+    monkeypatch.setattr(linked_firmware, "FIRMWARE", firmware)
+    monkeypatch.setattr(cache, "_linked", linked_firmware.build)
+    building.forget()
+    request.addfinalizer(building.forget)
+
+    problems = aged(tmp_path, WIFI, ROUND).problems()
+
+    assert {problem.split()[0] for problem in problems} >= FAULTS.keys()
