@@ -26,6 +26,8 @@ QUICK_TESTS = (
     "tests/product/test_product.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_job_that_blocks",
+    "tests/product/test_self_healing.py::test_a_board_that_only_seems_connected",
+    "tests/product/test_self_healing.py::test_a_clock_that",
     "tests/host_tools/simulation/",
     "tests/host_tools/testing/test_simulate.py::test_the_starter_passes",
     "tests/host_tools/virtual/test_hardware.py",

@@ -47,7 +47,12 @@ class EspNow:
         self._moved = ticks_ms()  # when the last one came, or none was due
         self.socket.active(False)
         self.socket.config(rxbuf=RING_BYTES)
-        self.socket.active(True)
+        try:
+            self.socket.active(True)
+        except (MemoryError, OSError):
+            self.jams, self._is_jammed = 2, True  # so that heal.py takes over
+            self.socket.active(False)  # it may be active without a ring, at which `poll` panics
+            raise
         self._done, self._lost = self.socket.stats()[1], 0  # counts of send callbacks
 
     def pending(self) -> int:

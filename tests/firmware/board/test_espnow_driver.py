@@ -76,3 +76,19 @@ def test_lost_send_callbacks_stop_counting_and_late_ones_do_no_harm(espnow):
     assert radio.pending() == 0
     radio.send(b"frame", None)
     assert radio.pending() == 1
+
+
+def test_a_driver_that_gets_no_memory_for_its_ring_is_closed_and_counts_as_jammed(espnow):
+    radio, calls = espnow.EspNow(), []
+
+    def active(on):
+        calls.append(on)
+        if on:
+            raise MemoryError
+
+    radio.socket.active = active
+    with pytest.raises(MemoryError):
+        radio.reopen()
+    radio.send(b"frame", None)
+
+    assert calls == [False, True, False] and radio.jams > 1 and not radio.socket.sent
