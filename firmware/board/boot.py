@@ -7,6 +7,8 @@ needs (firmware/README.md).
 import gc
 import json
 
+import machine
+
 from board import safe_mode
 from board.safe_mode import Lives
 from board.versions import BACK, NEW
@@ -28,6 +30,7 @@ if IS_CLIENT:
 PARTS = ("raft.node",)
 CLIENT_PARTS = ("raft.remote.driver",)
 USES_TLS = False  # the linker knows better: a client board without PSRAM whose app uses TLS
+MAY_SET_CLOCK = True  # likewise, by the key `cpu_mhz` of the configuration's `board`
 CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
 
 
@@ -125,6 +128,9 @@ def radio(folder):
         ssid, password, node = network["ssid"], network["password"], settings["id"]
     except (KeyError, TypeError):
         return None
+    if MAY_SET_CLOCK:  # no `and` here: the linker only drops a plain `if`
+        if "cpu_mhz" in settings.get("board", {}):
+            machine.freq(settings["board"]["cpu_mhz"] * 1000000)
     from board.radio.wifi import Wifi
 
     events = Events(node, writer(settings))
@@ -137,7 +143,7 @@ def radio(folder):
     if WAKES_LATE:  # on a board
         from board.heap_loan import size_heap
 
-        wifi.anchor = size_heap(settings, events)  # type: ignore[attr-defined]
+        wifi.anchor = size_heap(settings, wifi)  # type: ignore[attr-defined]
         unload("board", "heap_loan")
     return wifi
 

@@ -91,9 +91,11 @@ class Health:
 
     def check_memory(self) -> None:
         """End the node if Python's heap has taken what the radio needs: it never gives it back."""
-        left = self._measure()
+        largest = self._measure()
+        left = self.tasks.lives.facts["idf_free"]
         # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
-        if WAKES_LATE and left < RADIO_BYTES and gc.mem_free() - left - free_heap() > GROWTH_BYTES:
+        has_grown = WAKES_LATE and gc.mem_free() - largest - free_heap() > GROWTH_BYTES
+        if has_grown and left < RADIO_BYTES:
             self.node.failed("wifi", MemoryError(
                 "Wi-Fi has %d bytes left, too few to send: the app or the store is too "
                 "large for this board (room_kb)" % left

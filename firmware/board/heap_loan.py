@@ -15,26 +15,46 @@ from raft.interpreter import GROWN_BYTES, HAS_PSRAM, enlarge_heap
 from raft.limits import RADIO_BYTES
 
 SPARE_BYTES = 2000  # beyond RADIO_BYTES, unless a thread's stack is kept, which is mostly free
+LARGE_BYTES = 8192  # of a block that counts for the radio: joining fills the smaller ones
+RELEASED_REGION_BYTES = 62536  # which ESP-IDF's heap has where Bluetooth's memory was released
 AREA_EXTRA_BYTES = 2048  # that MicroPython adds to the allocation
 HALVINGS = 24
 ANCHOR_ITEMS = 8  # MicroPython takes an area for empty if only its first 16 bytes are in use
 
 
-def size_heap(settings: dict, events) -> list | None:
-    """Let the heap grow by `heap_loan` bytes more than it would, or by what the radio can spare.
+def size_heap(settings: dict, wifi) -> list | None:
+    """Add the plan's gain and loan to the heap, as far as the radio can spare them.
 
     Returns an object in the new area, or None if there is none. The caller must keep that object,
     because MicroPython gives back an area that is empty.
     """
     if HAS_PSRAM:
         return _widen()
-    wanted = settings.get("heap_loan")
-    wanted = wanted if isinstance(wanted, int) else 0
+    wanted, gain = _bytes(settings, "heap_loan"), _bytes(settings, "heap_gain")
+    if RELEASED_REGION_BYTES in [region[0] for region in esp32.idf_heap_info(esp32.HEAP_DATA)]:
+        from board.no_bluetooth import refuse_bluetooth
+
+        refuse_bluetooth()
+        wifi.facts["released"] = 1
+        wanted += gain
+    elif gain:  # it was flashed with a stock image after its deployment
+        wifi.events("no_loan", bytes=gain)
+    kept = RADIO_BYTES + max(_bytes(settings, "thread_stack"), SPARE_BYTES)
+    return _borrow(wanted, kept, wifi.events)
+
+
+def _bytes(settings: dict, key: str) -> int:
+    """The configuration hasn't been checked yet."""
+    return settings[key] if isinstance(settings.get(key), int) else 0
+
+
+def _borrow(wanted: int, kept: int, events) -> list | None:
+    """kept: the bytes that the radio needs, in the largest block or in other large ones."""
     gc.collect()
-    largest = _largest()
+    *others, largest = sorted([region[2] for region in esp32.idf_heap_info(esp32.HEAP_DATA)])
+    kept = max(0, kept - sum([size for size in others if size >= LARGE_BYTES]))
     heap = gc.mem_alloc() + gc.mem_free() - largest
     # An area also holds the collector's tables: a 43rd of it.
-    kept = RADIO_BYTES + max(settings.get("thread_stack", 0), SPARE_BYTES)
     loan = min(wanted, (largest - kept) * 42 // 43 - heap)
     if loan < wanted and machine.reset_cause() == machine.SOFT_RESET:
         _reset(events)

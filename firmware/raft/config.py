@@ -11,6 +11,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - room_kb: RAM that the app leaves for it, as estimated by `raftctl deploy`. Default: 8.
 - flash_kb: without PSRAM, room for long values besides, in steps of 8. Default: 0.
 - heap_loan: without PSRAM, bytes that the heap borrows from the radio. Default: 0.
+- heap_gain: bytes more, on a board whose memory for Bluetooth is released. Default: 0.
 - thread_stack: bytes that this loan must leave the radio for a thread. Default: 0.
 - watch_kb: RAM for the recent changes that watches read. Default: 4; without PSRAM, 1.
 - report_ms: interval between `stat` events. Default: 2000.
@@ -18,7 +19,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - board: all optional: `led` and `button` (pins), `led_kind`, `txpower` (dBm), `watchdog_ms`,
   `small_heap` (no PSRAM), `heap_N` (a measured heap of N bytes), `room_N` (from `room_kb`), `usb`
   (TinyUSB console), `xtensawin` or `rv32imc` (architecture), `espnow` (the channel), `offline`
-  (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`.
+  (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`, `released`, `cpu_mhz`.
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`. Default: none.

@@ -6,7 +6,7 @@ from typing import Literal
 from host_tools.config.tomlfile import Table
 
 TX_POWER = "tx_power_dbm"
-KEYS = (TX_POWER, "led", "button")
+KEYS = (TX_POWER, "led", "button", "keep_bluetooth")
 MIN_DBM, MAX_DBM = 2, 20  # ESP-IDF's esp_wifi_set_max_tx_power
 LED_KINDS = ("plain", "inverted", "rgb")
 MAX_PIN = 54
@@ -22,6 +22,7 @@ class BoardSettings:
     led_pin: Pin | None = None
     led_kind: str | None = None
     button: Pin | None = None
+    keep_bluetooth: bool | None = None
 
     def over(self, general: "BoardSettings") -> "BoardSettings":
         own = {key: value for key, value in vars(self).items() if value is not None}
@@ -37,7 +38,8 @@ def read(table: Table) -> BoardSettings:
         led.known("pin", "kind")
         led_pin = led.number("pin", 0, MAX_PIN) if "pin" in led.values else None
         kind = led_kind(led) if "kind" in led.values else None
-    return BoardSettings(tx_power(table), led_pin, kind, button(table))
+    keeps = table.flag("keep_bluetooth") if "keep_bluetooth" in table.values else None
+    return BoardSettings(tx_power(table), led_pin, kind, button(table), keeps)
 
 
 def tx_power(table: Table) -> float | None:

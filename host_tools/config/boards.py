@@ -52,6 +52,7 @@ MACHINE_CODES = {
 }
 # Those whose console MicroPython has on TinyUSB (CONFIG_USB_OTG_SUPPORTED)
 USB_CONSOLES = ("esp32s2", "esp32s3")
+CPU_MHZ = {"esp32c2": (120,), "esp32c3": (160,), "esp32c6": (160,)}  # those that lack 240 MHz
 FLASH_MB = (4, 8, 16, 32)
 # As far as addresses of 24 bits reach, and the loaders in ROMs know no others
 REACHED_BYTES = 16 << 20
@@ -113,6 +114,8 @@ class Board:
     board without PSRAM (device/heaps.py). tx_power_dbm: None leaves it to the firmware.
     by_name: it is used only when it is named, since its chip doesn't tell it from a generic kind.
     has_romfs: one board's MicroPython runs the node's code from flash (device/romfs.py).
+    keep_bluetooth: `up` doesn't release Bluetooth's memory. is_released: whether one board has that
+    memory released; None if that isn't known. cpu_mhz: None leaves MicroPython's 160.
     """
 
     name: str
@@ -134,6 +137,9 @@ class Board:
     tx_power_dbm: float | None = None
     by_name: bool = False
     has_romfs: bool = False
+    keep_bluetooth: bool = False
+    is_released: bool | None = None
+    cpu_mhz: int | None = None
 
     @property
     def has_psram(self) -> bool:
@@ -157,10 +163,14 @@ class Board:
     def with_settings(self, settings: BoardSettings) -> "Board":
         """The kind as `cluster.toml` changes it."""
         led_pin, led_kind = (self.led.pin, self.led.kind) if self.led else (None, "plain")
-        whole = settings.over(BoardSettings(self.tx_power_dbm, led_pin, led_kind, self.button))
+        own = BoardSettings(self.tx_power_dbm, led_pin, led_kind, self.button, self.keep_bluetooth)
+        whole = settings.over(own)
         pin = _pin(whole.led_pin)
         led = None if pin is None else Led(pin, whole.led_kind or led_kind)
-        return replace(self, tx_power_dbm=whole.tx_power_dbm, led=led, button=_pin(whole.button))
+        return replace(
+            self, tx_power_dbm=whole.tx_power_dbm, led=led, button=_pin(whole.button),
+            keep_bluetooth=bool(whole.keep_bluetooth),
+        )  # fmt: skip
 
     def config(self) -> dict[str, Any]:
         """The key `board` of a node's `raft-node.json` (host_tools/CONFIGURATION.md)."""
@@ -178,6 +188,10 @@ class Board:
             config[f"{HEAP_KEY}{self.measured_bytes}"] = True
         if self.has_romfs:
             config["romfs"] = True
+        if self.is_released:
+            config["released"] = True
+        if self.cpu_mhz:
+            config["cpu_mhz"] = self.cpu_mhz
         if self.chip in USB_CONSOLES:
             config["usb"] = True
         config[MACHINE_CODES[self.chip]] = True
@@ -226,7 +240,7 @@ def load(name: str, folder: Path | None = None, project: Path | None = None) -> 
     root, files = _read(name, places)
     root.known(
         "like", "by_name", "title", "chip", "flash_mb", "firmware_offset", *board_settings.KEYS,
-        "micropython", "heap", "timing",
+        "cpu_mhz", "micropython", "heap", "timing",
     )  # fmt: skip
     flash_mb = root.number("flash_mb", min(FLASH_MB), max(FLASH_MB))
     if flash_mb not in FLASH_MB:
@@ -264,6 +278,8 @@ def load(name: str, folder: Path | None = None, project: Path | None = None) -> 
         state_kb=state_kb,
         tx_power_dbm=board_settings.tx_power(root),
         by_name=root.flag("by_name"),
+        keep_bluetooth=root.flag("keep_bluetooth"),
+        cpu_mhz=_cpu_mhz(root, chip),
     )
 
 
@@ -294,6 +310,14 @@ def _read(
         if isinstance(own, dict) and isinstance(value, dict):
             root.values[key] = value | own
     return root, [file, *base_files]
+
+
+def _cpu_mhz(root: Table, chip: str) -> int | None:
+    mhz: int | None = root.values.get("cpu_mhz")
+    choices = CPU_MHZ.get(chip, (160, 240))
+    if mhz is not None and (type(mhz) is not int or mhz not in choices):
+        root.fail("cpu_mhz", f"is {mhz!r}: remove it, or set it to one of {_listed(choices)}")
+    return mhz
 
 
 def _state_kb(heap: Table, heap_kb: int) -> int:

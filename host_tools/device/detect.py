@@ -25,7 +25,15 @@ from host_tools.config.boards import (
     SPIRAM_OCT,
     Partition,
 )
-from host_tools.device import backup, firmware_image, flashing, log_parser, ports, usb
+from host_tools.device import (
+    backup,
+    bluetooth_memory,
+    firmware_image,
+    flashing,
+    log_parser,
+    ports,
+    usb,
+)
 from host_tools.device.crash_record import NO_ENDS, Ends
 from host_tools.device.flashing import FlashError
 from host_tools.device.log_parser import Event
@@ -56,7 +64,7 @@ JOINING = "joining"  # a node that waits for its network (firmware/board/serial/
 FACTS = """
 def facts():
     import gc, sys, json, machine
-    from esp32 import Partition
+    from esp32 import HEAP_DATA, Partition, idf_heap_info
     config, rom, mac = {}, 0, machine.unique_id()
     if mac[3:5] == b"\\xff\\xfe":  # of eight bytes six, the same for a whole batch
         import network
@@ -95,6 +103,7 @@ def facts():
         "rom": rom,
         "has_psram": gc.mem_free() > 512 * 1024,
         "machine": sys.implementation._machine,
+        "regions": [region[0] for region in idf_heap_info(HEAP_DATA)],
         "lives": machine.RTC().memory(),
         "partitions": [p.info()[:5] for kind in (0, 1) for p in Partition.find(kind)],
     }))
@@ -112,7 +121,8 @@ class Asked:
     tells. term: of a node that runs; 0 if it has known none yet, nor any leader. ends: of its node,
     if they have brought it to its REPL. files, program: what somebody has there that isn't ours,
     and would lose; the latter in place of MicroPython. refusal: why nothing may be written to it.
-    psram: the types of PSRAM that it may have.
+    psram: the types of PSRAM that it may have. is_released: whether Bluetooth's memory is; None
+    without MicroPython.
     """
 
     port: str
@@ -129,6 +139,14 @@ class Asked:
     program: str = ""
     refusal: str = ""
     psram: tuple[str, ...] = ANY_PSRAM
+    is_released: bool | None = None
+
+    @property
+    def bluetooth(self) -> str:
+        """What has become of Bluetooth's memory, in a word; empty unless it is an ESP32."""
+        if self.chip != bluetooth_memory.CHIP or self.is_released is None:
+            return ""
+        return "released" if self.is_released else "kept"
 
     @property
     def is_running(self) -> bool:
@@ -172,6 +190,7 @@ class Facts:
     partitions: tuple[Partition, ...]
     has_psram: bool = False
     machine: str = ""
+    is_released: bool = False
 
     @property
     def psram(self) -> tuple[str, ...]:
@@ -228,6 +247,7 @@ def ask(name: str, may_reset: bool = True) -> Asked:
             int(said.get("term", 0)),
             # A running node is not suspected of unused PSRAM: a new kind would cost it its log.
             psram=(QUAD, OCTAL) if int(said.get("heap", 0)) >= PSRAM_BYTES else (NO_PSRAM,),
+            is_released="released" in said,
         )  # fmt: skip
     reset = Resetter(bool(heard))
     if not NOTHING_TO_START.search(heard):
@@ -262,6 +282,7 @@ def _at_repl(name: str, is_at_prompt: bool, reset: "Resetter | None") -> Asked:
     return Asked(
         repl.port, told.chip, told.mac, told.version, told.node, AT_REPL if stays else OTHER,
         told.deployed, ends=told.ends if is_at_prompt else NO_ENDS, files=files, psram=told.psram,
+        is_released=told.is_released,
     )  # fmt: skip
 
 
@@ -331,6 +352,7 @@ def facts(repl: Repl) -> Facts:
         for kind, subtype, offset, size, label in told.pop("partitions")
     ]
     mac, chip = with_colons(told.pop("mac")), chip_of(told.pop("chip"))
+    told["is_released"] = bluetooth_memory.REGION_BYTES in told.pop("regions")
     ends = Ends.of(told.pop("lives"))
     partitions = tuple(sorted(parts, key=lambda p: p.offset))
     return Facts(chip=chip, mac=mac, ends=ends, partitions=partitions, **told)

@@ -19,7 +19,7 @@ from host_tools.config.boards import (
     Board,
     Partition,
 )
-from host_tools.device import firmware_image, partition_table, ports, romfs, usb
+from host_tools.device import bluetooth_memory, firmware_image, partition_table, ports, romfs, usb
 from host_tools.device.loader import BAUD as BAUD
 from host_tools.device.loader import FlashError as FlashError
 from host_tools.device.loader import Garbled, Loader
@@ -71,13 +71,17 @@ class Attached:
 
 @dataclass(frozen=True)
 class Flashed:
-    """What was done. written: the pieces that weren't there already. may_wait: see Attached."""
+    """What was done. written: the pieces that weren't there already. may_wait: see Attached.
+
+    released: whether Bluetooth's memory is.
+    """
 
     board: str
     mac: str
     written: tuple[str, ...]
     wiped: bool
     may_wait: bool
+    released: bool = False
 
 
 def ask(port: str, start: bool = False, may_ask: bool = False) -> Attached:
@@ -105,9 +109,9 @@ def erase(port: str, mac: str) -> None:
         loader.erase(0, min(loader.flash_bytes, REACHED_BYTES))
 
 
-def application(firmware: Path, board: Board) -> bytes:
+def application(firmware: Path, board: Board, release: bool = False) -> bytes:
     """What of that file goes into the application's partition. Raises FlashError."""
-    return _pieces(firmware, _read(firmware), board)[-1].data
+    return _pieces(firmware, _read(firmware), board, release)[-1].data
 
 
 def chip_of(firmware: Path) -> str:
@@ -135,25 +139,27 @@ def flash(
     report: Report,
     claim: bool = False,
     mac: str = "",
+    release: Callable[[Attached], bool] = lambda attached: False,
 ) -> Flashed:
     """Write what differs, after all has been checked, and start it.
 
     firmware: the file, or what chooses it for the board. board: None for the one that fits board
     and firmware. wipe: erase the raft log, nothing else. claim: do that as well if the board had
     another program, which knew of no raft log. mac: of the board that is meant, if that is known:
-    ports get other numbers. Raises PortError, FlashError, BoardFileError.
+    ports get other numbers. release: whether to release that board's memory for Bluetooth, if the
+    image allows it. Raises PortError, FlashError, BoardFileError.
     """
     if isinstance(firmware, Path):
         _candidates(firmware, board)  # a wrong file is refused before the board is reset
     report("asking the board", None)
     try:
-        return _flash(port, firmware, board, wipe, baud, report, claim, mac)
+        return _flash(port, firmware, board, wipe, baud, report, claim, mac, release)
     except Garbled:
         if baud <= ports.BAUD:
             raise
     # Some USB bridges, such as the M5 Atom's, take a rate that they can't keep.
     report(f"trying again at {ports.BAUD:,} baud", None)
-    return _flash(usb.current(port), firmware, board, wipe, ports.BAUD, report, claim, mac)
+    return _flash(usb.current(port), firmware, board, wipe, ports.BAUD, report, claim, mac, release)
 
 
 def _flash(
@@ -165,6 +171,7 @@ def _flash(
     report: Report,
     claim: bool,
     mac: str,
+    release: Callable[[Attached], bool],
 ) -> Flashed:
     with Loader(port, baud, may_ask=True) as loader:
         attached = _attached(loader)
@@ -173,7 +180,7 @@ def _flash(
         file = firmware if isinstance(firmware, Path) else firmware(attached)
         data, kinds = _candidates(file, board)
         board = _one_of(kinds, attached, file, data)
-        pieces = _pieces(file, data, board)
+        pieces = _pieces(file, data, board, release(attached))
         wipe = wipe or (claim and attached.has_other_program)
         _check(attached, board, port, wipe)
         if wipe:
@@ -187,7 +194,8 @@ def _flash(
                 # First: with the new table in place, an interrupted run wouldn't look here again.
                 pieces.insert(0, _Piece(FILES, files.offset, NO_FILES))
         written = _write(loader, pieces, board.flash_bytes, report)
-        return Flashed(board.name, attached.mac, written, wipe, may_wait=not loader.start())
+        released = bluetooth_memory.is_released(pieces[-1].data)
+        return Flashed(board.name, attached.mac, written, wipe, not loader.start(), released)
 
 
 @dataclass(frozen=True)
@@ -317,7 +325,7 @@ def _one_of(kinds: Sequence[Board], attached: Attached, firmware: Path, data: by
     return fitting[0]
 
 
-def _pieces(firmware: Path, data: bytes, board: Board) -> list[_Piece]:
+def _pieces(firmware: Path, data: bytes, board: Board, release: bool = False) -> list[_Piece]:
     """What goes into the flash, of a file with boot loader and application as MicroPython has it.
 
     Its partition table gives way to the board's.
@@ -335,6 +343,8 @@ def _pieces(firmware: Path, data: bytes, board: Board) -> list[_Piece]:
             f"{firmware} has an application of {len(application.data)} bytes, and the partition "
             f"{app.name} of {board.name} has {app.size}: enlarge it in partitions.csv"
         )
+    if release:
+        application = replace(application, data=bluetooth_memory.release(application.data))
     return [boot, table, application]
 
 

@@ -45,11 +45,13 @@ class Measured:
     """bytes: the size that Python's heap may reach.
 
     variant: of stock MicroPython that makes the board's PSRAM usable; empty if none is needed.
+    is_released: see bluetooth_memory.py; `bytes` doesn't count that memory.
     """
 
     bytes: int = USUAL_HEAP_BYTES
     variant: str = ""
     has_romfs: bool = False
+    is_released: bool = False
 
     @property
     def has_psram(self) -> bool:
@@ -105,13 +107,16 @@ def load(described: Cluster, member: Member) -> Measured:
 def kind_of(described: Cluster, member: Member, kind: Board | None = None) -> Board:
     """The member's kind, with the heap that was measured on its board. Raises BoardFileError.
 
-    The partitions stay those of the kind, so the log stays where it is.
+    The partitions stay those of the kind, so the log stays where it is. A kind whose
+    `is_released` is set keeps that: it is the form which the board is about to get.
     """
     kind = kind or boards.load(member.board)
     measured = load(described, member)
     if kind.has_psram:
         return kind
     if not measured.has_psram:
+        if kind.is_released is None:
+            kind = replace(kind, is_released=measured.is_released is True)
         return replace(kind, measured_bytes=measured.bytes, has_romfs=measured.has_romfs is True)
     build = kind.micropython
     if measured.variant and build in boards.VARIANTS:

@@ -16,7 +16,7 @@ from host_tools.device.repl import Repl
 
 ROM = "/rom"  # its path on a board
 # Name, subtype, size and place are those of MicroPython's own table that has it
-# (ports/esp32/partitions-4MiB-romfs.csv). The library takes half of it.
+# (ports/esp32/partitions-4MiB-romfs.csv).
 LABEL, SUBTYPE, BYTES = "romfs", 0x8F, 0x20000
 FUNCTION = b"rom_ioctl\0"  # of the module `vfs`, where there is ROMFS: its name is in the firmware
 MAGIC_BYTES = 3

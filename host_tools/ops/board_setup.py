@@ -4,8 +4,9 @@ from dataclasses import replace
 from threading import Lock
 from typing import Any
 
-from host_tools.config.boards import ROOM_KEY, Board
+from host_tools.config.boards import MACHINE_CODES, ROOM_KEY, Board
 from host_tools.config.cluster import Cluster, Member
+from host_tools.device import bluetooth_memory
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.pins import Use
@@ -26,6 +27,18 @@ def node_config(described: Cluster, member: Member, kind: Board) -> dict[str, An
     if described.lease:
         config["lease"] = True
     return config
+
+
+def wants_release(described: Cluster, member: Member, kind: Board) -> bool:
+    """Whether Bluetooth's memory is to be released when that board is flashed."""
+    kind, app = kind.with_settings(described.settings_of(member)), described.app_of(member)
+    if kind.chip != bluetooth_memory.CHIP or kind.has_psram or kind.keep_bluetooth:
+        return False
+    try:
+        with _compiling:
+            return not (app and building.uses_bluetooth(app["name"], MACHINE_CODES[kind.chip]))
+    except BuildError:  # the build itself reports that
+        return False
 
 
 def notes(described: Cluster, member: Member, kind: Board) -> list[str]:

@@ -143,6 +143,7 @@ def as_told(member: Member, status: Mapping[str, Any], folder: Path) -> Probed:
     role, version = status["role"], str(status["interpreter"]).rpartition(" ")[2]
     chip = load_kind(member.board).chip if member.board else ""
     asked = Asked(NETWORK, chip, member.mac, version, member.id, role, status.get("deployed", ""))
+    asked = replace(asked, is_released="released" in status)
     return Probed(
         asked, role, rssi=status.get("rssi") or None, heap=status.get("heap_free"),
         term=status.get("term"), leader=status["leader"], gone_back=status.get("gone_back", ""),

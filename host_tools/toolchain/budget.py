@@ -53,6 +53,10 @@ USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
 STACK = 6_200  # of a thread, which comes from the radio's memory too
 USUAL_LOAN_BESIDE_STACK = 7_168 + ROUNDING  # a loan is rounded down, so 7 KB are borrowed
 
+# Of the 39,200 bytes that releasing Bluetooth's memory frees, the heap gets this much. The radio
+# keeps the rest, and has to lend only to an app that fills this too.
+GAIN = 28_672
+
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
 
@@ -74,7 +78,7 @@ class Budget:
     roaming: ROAMING or 0. counting: COUNTING and GUARDING, as far as they apply. heap: without the
     loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
     app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
-    has_thread: whether the node or its app starts one.
+    has_thread: whether the node or its app starts one. gain: GAIN or 0, a part of `heap`.
     """
 
     node: int
@@ -87,6 +91,7 @@ class Budget:
     max_loan: int = MAX_LOAN
     in_flash: int = 0
     has_thread: bool = False
+    gain: int = 0
 
     @property
     def usual_loan(self) -> int:
@@ -103,13 +108,15 @@ class Budget:
         """For keys and values.
 
         They get at most half of what the heap has beyond an ESP32's, since a snapshot keeps old
-        values while new ones arrive; and no more than every kind's flash log holds.
+        values while new ones arrive; and no more than every kind's flash log holds. The gain
+        doesn't raise that bound: the log would then hold fewer long values than before.
         """
-        beyond = max(0, self.heap - HEAP) + self.in_flash
-        most = min(USUAL_ROOM_KB + beyond // 2048, limits.STATE_KB)
-        own = max(OWN_RESERVE, RESERVE - self.usual_loan) - YIELDED
-        left = self.free - self.roaming - own
-        return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most)
+        beyond = max(0, self.heap - self.gain - HEAP) + self.in_flash
+        most = USUAL_ROOM_KB + beyond // 2048
+        left = self.free - self.roaming - max(OWN_RESERVE, RESERVE - self.usual_loan) + YIELDED
+        if self.gain:  # the radio goes first: more room is no reason for a loan
+            left = self.free - self.full_reserve
+        return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most, limits.STATE_KB)
 
     @property
     def flash_kb(self) -> int:
@@ -147,6 +154,8 @@ class Budget:
     def config(self) -> dict[str, int]:
         """The plan's keys in the node's configuration."""
         keys = {"room_kb": self.room_kb, "flash_kb": self.flash_kb}
+        if self.gain:
+            keys["heap_gain"] = self.gain
         if self.loan:
             keys["heap_loan"] = self.loan
             if self.has_thread:
@@ -170,7 +179,12 @@ class Budget:
 
     @property
     def ways_out(self) -> str:
-        return "lower `room_kb` in cluster.toml; " * bool(self.chosen_kb) + WAYS_OUT
+        may_gain = self.max_loan and self.heap == HEAP and self.missing <= GAIN
+        return (
+            "lower `room_kb` in cluster.toml; " * bool(self.chosen_kb)
+            + "on a plain ESP32, let `raftctl up` release Bluetooth's memory; " * bool(may_gain)
+            + WAYS_OUT
+        )
 
 
 def estimate(
@@ -214,9 +228,10 @@ def estimate(
     counting += ("output" in parts) * GUARDING
     heap, chosen_kb = boards.heap_bytes(board), boards.chosen_room_kb(board)
     in_flash = (is_node and "romfs" in board) * IN_ROMFS
+    gain = (is_node and "released" in board) * GAIN
     return Budget(
-        node - in_flash, sizes, roams * ROAMING, heap, tuple(uses_tls), chosen_kb,
-        is_node * counting, is_node * MAX_LOAN, in_flash, has_thread,
+        node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
+        is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
     )  # fmt: skip
 
 

@@ -79,6 +79,17 @@ def _uses_tls(main: Path, machine_code: str) -> bool:
     return any(any(tls.in_module(module)) for module in _loaded(main, machine_code))
 
 
+def uses_bluetooth(app: str, machine_code: str) -> bool:
+    """Whether any of its modules names a Bluetooth module. Links nothing. Raises BuildError."""
+    return _uses_bluetooth(main_file(app), machine_code)
+
+
+@lru_cache(maxsize=8)
+def _uses_bluetooth(main: Path, machine_code: str) -> bool:
+    names = (str(name) for module in _loaded(main, machine_code) for name in module.names)
+    return any(name.partition(".")[0] in conflicts.BLUETOOTH_MODULES for name in names)
+
+
 def pins_of(settings: Mapping[str, Any], chip: str) -> frozenset[pins.Use]:
     """Of the app with that name and those settings. Links nothing. Raises BuildError."""
     return _pins(main_file(settings["name"]), frozenset(pins.numbers_in(settings)), chip)
@@ -103,6 +114,7 @@ def forget() -> None:
     """Let the next `build` read the app's files again."""
     _build.cache_clear()
     _uses_tls.cache_clear()
+    _uses_bluetooth.cache_clear()
     _pins.cache_clear()
 
 

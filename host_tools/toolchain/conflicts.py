@@ -34,6 +34,7 @@ CONSOLE = (
     "the node reads the serial line too, and takes some of what is typed there: use another "
     "`machine.UART`, or keys that you set with `raftctl put`"
 )
+BLUETOOTH_MODULES = {"bluetooth", "ubluetooth", "aioble"}
 BLUETOOTH = (
     "Bluetooth needs more of the radio's memory than a node without PSRAM leaves: use a board with "
     "PSRAM, or a [[client]]"
@@ -173,7 +174,7 @@ class _Module:
                 yield node.lineno, CONSOLE, ANY
             elif isinstance(node, ast.Import | ast.ImportFrom):
                 stems = set(_imported(node))
-                if stems & {"bluetooth", "ubluetooth", "aioble"}:
+                if stems & BLUETOOTH_MODULES:
                     yield node.lineno, BLUETOOTH, SMALL_NODE
                 if stems & {"sys/stdin", "usys/stdin"}:
                     yield node.lineno, CONSOLE, ANY

@@ -41,7 +41,7 @@ HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.opening", DRIVER, "raft.remote.connection", "raft.remote.cache",
-    "raft.fsm.expiry",
+    "raft.fsm.expiry", "board.no_bluetooth",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.feed", "raft.fsm.changes"
@@ -79,7 +79,10 @@ NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is link
 INTERNAL = re.compile(
     r"\b(?:(raft)\.(?:wire|fsm|storage|consensus|server|remote)|(board)\.(?:app|ota|radio|serial))\b"
 )
-DECIDING = CLIENT, "espnow", "lease", "led", "offline", "small_heap", "tls", "usb", "watchdog_ms"
+DECIDING = (
+    CLIENT, "cpu_mhz", "espnow", "lease", "led", "offline", "small_heap", "tls", "usb",
+    "watchdog_ms",
+)  # fmt: skip
 NUMBERED = "definition_%d"  # what a function is called where only that matters
 
 
@@ -150,7 +153,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
-    known |= {"MAY_LEASE": "lease" in board}
+    known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}
     roots = CLIENT_ROOTS if CLIENT in board else ROOTS
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(

@@ -110,6 +110,11 @@ def has_run(folder: Path, node: int, deployed: str) -> bool:
     return content.get("deployed") != deployed or bool(content.get("has_run", True))
 
 
+def exist(folder: Path, node: int) -> bool:
+    """Whether that node was ever deployed to from this folder."""
+    return _file(folder, node).exists()
+
+
 def load(folder: Path, node: int | None, deployed: str) -> Symbols | None:
     """Those that were kept for that deployment; None if there are none."""
     if node is None:
@@ -165,4 +170,4 @@ class Reader:
         if self._is_told or self._node is None:
             return False
         self._is_told = True
-        return _file(self._folder, self._node).exists()
+        return exist(self._folder, self._node)

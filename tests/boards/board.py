@@ -28,7 +28,7 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.config.boards import Partition
-from host_tools.device import firmware_image, romfs
+from host_tools.device import bluetooth_memory, firmware_image, romfs
 from host_tools.device.log_parser import Event, parse
 from host_tools.local.launcher import MICROPYTHON, interpreter_command
 from host_tools.micropython import interpreters
@@ -38,6 +38,7 @@ from tests.boards.rom import FLASH_BYTES, SYNC_PACKET, Flash, Loader
 
 POWER_ON = Path(__file__).resolve().parent / "micropython" / "power_on.py"
 HEAP = "256k"  # what power_on.py takes, and all that an ESP32 has for heap and radio (memory.py)
+RELEASED_HEAP = "296k"  # the same with the memory of Bluetooth
 PSRAM_HEAP = "4m"
 MAC = "24:0a:c4:c0:db:01"  # with the two bytes that SLIP escapes
 PROMPT = "\n>>> "
@@ -321,7 +322,9 @@ class Board:
         """Gives what has ended it, if no hand has. is_interrupted: it begins at the prompt."""
         says = firmware_image.decode(boot.application(self.flash))
         is_sketch = bool(says) and not says.startswith(firmware_image.MICROPYTHON)
-        micropython = command(self.flash.path, heap=self.heap)
+        is_released = bluetooth_memory.is_released(boot.application(self.flash))
+        heap = RELEASED_HEAP if is_released and self.heap == HEAP else self.heap
+        micropython = command(self.flash.path, heap=heap)
         with subprocess.Popen(
             [sys.executable, "-c", SKETCH] if is_sketch else micropython,
             stdin=subprocess.PIPE,
@@ -330,6 +333,7 @@ class Board:
             bufsize=0,
             env=environment(self.chip, self.mac, self.address, reason)
             | {"BOARD_ROMFS": "1" if romfs.FUNCTION in boot.application(self.flash) else ""}
+            | {"BOARD_RELEASED": "1" * is_released}
             | {"BOARD_FIRST_HEAP": str(self.first_heap or "")}
             | {"BOARD_MACHINE": self.machine or boot.MACHINES[self.chip]}
             | ({"BOARD_RESET": INTERRUPTED} if is_interrupted else {})

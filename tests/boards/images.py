@@ -17,6 +17,11 @@ from tests.boards.rom import CHECKSUM_SEED, CHIPS, REACHED_BYTES, Flash
 
 APP_OFFSET = 0x10000
 LOAD_ADDRESS = 0x3FFB0000
+# As in stock images for the ESP32: the ranges that Bluetooth reserves, and its controller's list
+BLUETOOTH_TABLES = bytes.fromhex(
+    "e0e6fa3f 10fffa3f 28dbfb3f 5cdbfb3f 0080fb3f 209afb3f 0000fb3f 8863fb3f"
+    "03000000 e0e6fa3f 10fffa3f 03000000 0000fb3f"
+)
 SMALL = 1024  # bytes
 # What stock firmware says of the size of the flash (sdkconfig.base and sdkconfig.board of
 # MicroPython's boards); that for the ESP32-S3 says as much from 1.26 on.

@@ -2,6 +2,7 @@
 
 import re
 import runpy
+from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
@@ -49,6 +50,16 @@ def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
     assert plan.has_thread and plan.config()["thread_stack"] == budget.STACK
     assert plan.loan + budget.STACK <= budget.MAX_LOAN + 100 and not plan.is_tight
     assert plan.room_kb >= 5, "as much as at 546fdb9"
+
+
+@pytest.mark.parametrize("has_thread", [False, True])
+def test_releasing_bluetooth_leaves_radio_and_keys_no_less_and_takes_larger_apps(has_thread):
+    for size in range(0, 30_000, 250):
+        stock = budget.Budget(92_000, {"app": size}, has_thread=has_thread)
+        released = replace(stock, heap=stock.heap + budget.GAIN, gain=budget.GAIN)
+
+        assert not released.missing and released.room_kb >= stock.room_kb, size
+        assert stock.missing or not released.loan, size
 
 
 def limits_of(is_small):

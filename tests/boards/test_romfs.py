@@ -8,7 +8,7 @@ import pytest
 
 from host_tools.device import partition_table, romfs
 from host_tools.device.romfs import ROM
-from host_tools.ops.deploy import plan
+from host_tools.ops.deploy import cable, plan
 from host_tools.raftlib import FIRMWARE
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
@@ -129,3 +129,11 @@ def test_a_board_that_has_lost_its_library_says_what_to_do(desk: Desk) -> None:
     desk.board.press_reset()
 
     desk.board.until_printed("`raftctl deploy` brings it")
+
+
+def test_a_library_too_large_for_the_romfs_that_its_plan_counts_on_is_refused():
+    made = {"raft/node.mpy": bytes(romfs.BYTES), "main.py": b""}
+
+    with pytest.raises(cable.DeployError, match=r"takes 131,\d+ bytes, .* has 131,072"):
+        cable._placed(made, romfs.BYTES)
+    assert cable._placed(made, 0) == cable._placed(made, romfs.BYTES, is_small=False) == made

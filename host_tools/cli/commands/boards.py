@@ -43,7 +43,9 @@ def boards(names: tuple[str, ...], as_json: bool) -> None:
 
 
 def _table(found: Sequence[Asked | Silent]) -> Table:
-    names = "port", "chip", "MAC", "MicroPython", "node", "runs"
+    names = ["port", "chip", "MAC", "MicroPython", "node", "runs"]
+    has_esp32 = any(isinstance(board, Asked) and board.bluetooth for board in found)
+    names += ["Bluetooth"] * has_esp32
     made = tables.plain_table(*names, left=names)
     for board in found:
         if isinstance(board, Silent):
@@ -53,6 +55,6 @@ def _table(found: Sequence[Asked | Silent]) -> Table:
             version = board.micropython or UNTOLD
             made.add_row(
                 board.port, board.chip, board.mac, version, node, board.runs,
-                style=tables.ROLE_STYLES.get(board.runs),
+                *[board.bluetooth or UNTOLD] * has_esp32, style=tables.ROLE_STYLES.get(board.runs),
             )  # fmt: skip
     return made

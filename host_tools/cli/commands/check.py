@@ -3,6 +3,7 @@
 import json
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from itertools import permutations
 from typing import Any
 
@@ -10,12 +11,13 @@ import click
 from rich.text import Text
 
 from host_tools.cli.options import NOT_POSSIBLE, Failure
+from host_tools.config.boards import Board
 from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
-from host_tools.toolchain import budget, building, machines, tls
+from host_tools.toolchain import budget, building, machines, symbols, tls
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
@@ -25,11 +27,11 @@ from host_tools.ui import tables
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet
 
 
-def warn(described: Cluster) -> None:
+def warn(described: Cluster, is_flashing: bool = False) -> None:
     """Print what is doubtful about the app. Errors are left to each node's job."""
     with suppress(BuildError, FileError):
         if any(map(described.app_of, described.everyone.values())):
-            notes = [note for *_, own in _builds(described) for note in own]
+            notes = [note for *_, own in _builds(described, is_flashing) for note in own]
             for note in dict.fromkeys(notes):
                 click.echo(f"warning: {note}", err=True)
 
@@ -58,18 +60,21 @@ def report(described: Cluster, as_json: bool) -> None:
         )
 
 
-def _builds(described: Cluster) -> list[tuple[str, Built, bool, list[str]]]:
+def _builds(
+    described: Cluster, is_flashing: bool = False
+) -> list[tuple[str, Built, bool, list[str]]]:
     """For each kind, measured heap and app: a title, what the board would get, whether its heap is
     small, and warnings."""
     members = [member for member in described.everyone.values() if member.mac]
     found = {}
     for member in members or [Member(1, AUTO, 0, 0, board=USUAL_KIND)]:
-        app, board = _inputs(described, member)
+        kind = _assumed_kind(described, member, is_flashing)
+        app, board = _inputs(described, member, kind)
         own = app != described.app.get("name", "")
         title = member.board + " client" * member.is_client + f" with {app or 'no app'}" * own
         built, is_small = building.build(app, board), "small_heap" in board
         notes = list(built.notes)
-        notes += board_setup.notes(described, member, heaps.kind_of(described, member))
+        notes += board_setup.notes(described, member, kind)
         notes += [
             conflict.line
             for conflict in built.conflicts
@@ -81,9 +86,19 @@ def _builds(described: Cluster) -> list[tuple[str, Built, bool, list[str]]]:
     return [found[key] for key in sorted(found)]
 
 
-def _inputs(described: Cluster, member: Member) -> tuple[str, frozenset[str]]:
+def _assumed_kind(described: Cluster, member: Member, is_flashing: bool) -> Board:
+    """As the board was seen last; if it is new or about to be flashed, as `up` leaves it."""
+    kind = heaps.kind_of(described, member)
+    if is_flashing or not symbols.exist(described.path.parent, member.id):
+        return replace(kind, is_released=board_setup.wants_release(described, member, kind))
+    return kind
+
+
+def _inputs(
+    described: Cluster, member: Member, kind: Board | None = None
+) -> tuple[str, frozenset[str]]:
     """The arguments of `building.build`."""
-    board = plan.board_config(described, member, heaps.kind_of(described, member))
+    board = plan.board_config(described, member, kind or heaps.kind_of(described, member))
     return described.app_of(member).get("name", ""), frozenset(board)
 
 
@@ -133,6 +148,7 @@ def _as_object(kind: str, built: Built, is_small: bool, notes: list[str]) -> dic
         "room_kb": built.budget.room_kb if is_small else None,
         "reserve": built.budget.reserve + built.budget.missing if is_small else None,
         "heap_loan": built.budget.loan if is_small else 0,
+        "released": bool(built.budget.gain),
         "missing": built.budget.missing if is_small else 0,
         "warnings": notes + from_board,
     }
@@ -149,3 +165,7 @@ def _print(kind: str, estimated: Budget, is_small: bool) -> None:
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")
     tables.console().print(table)
+    if estimated.gain:
+        click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
+    elif is_small and estimated.max_loan and estimated.heap == budget.HEAP:
+        click.echo("This assumes a stock MicroPython image, with Bluetooth.", err=True)

@@ -200,13 +200,17 @@ def _show(
 def _board_table(examined: Sequence[Probed]) -> Table:
     left = "port", "runs", "MicroPython", "address"
     links = ["link"] if any(board.link for board in examined) else []
-    made = tables.plain_table("node", *left, "RSSI", "heap", "clock", *links, left=(*left, *links))
+    forms = ["Bluetooth"] if any(board.asked.bluetooth for board in examined) else []
+    more = *links, *forms
+    made = tables.plain_table("node", *left, "RSSI", "heap", "clock", *more, left=(*left, *more))
     for board in sorted(examined, key=lambda b: (b.asked.node is None, b.asked.node)):
         made.add_row(
             _or_untold(board.asked.node), tables.short(board.asked.port), board.runs,
             _or_untold(board.asked.micropython), _or_untold(board.ip),
             _or_untold(board.rssi, " dBm"), size(board.heap) if board.heap else UNTOLD,
-            _rate(board), *[board.link for _ in links], style=tables.ROLE_STYLES.get(board.runs),
+            _rate(board), *[board.link for _ in links],
+            *[board.asked.bluetooth or UNTOLD for _ in forms],
+            style=tables.ROLE_STYLES.get(board.runs),
         )  # fmt: skip
     return made
 

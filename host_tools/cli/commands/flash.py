@@ -3,6 +3,7 @@
 import dataclasses
 import json
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -17,13 +18,15 @@ from host_tools.cli.options import (
     json_option,
     port_option,
 )
-from host_tools.config import boards
+from host_tools.config import boards, cluster
 from host_tools.config.boards import Board
-from host_tools.device import detect, downloads, flashing, usb
+from host_tools.config.tomlfile import FileError
+from host_tools.device import bluetooth_memory, detect, downloads, flashing, usb
 from host_tools.device.flashing import Attached, Flashed, FlashError
 from host_tools.device.flashing import flash as flash_board
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
+from host_tools.ops import board_setup
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
 from host_tools.ui.progress import reporting
@@ -32,6 +35,10 @@ WIPED = (
     "The raft log was wiped. If this board was a voter it can't vote until the leader has heard "
     "from all other nodes: until then wipe no other board of its cluster. While a majority runs, "
     "`raftctl export` saves the cluster's keys and values."
+)
+UNCHANGED = (
+    "the image was written unchanged: Bluetooth's memory can be released only in an unsigned image "
+    "for an ESP32 without PSRAM that reserves it as the stock images do"
 )
 
 
@@ -51,6 +58,13 @@ WIPED = (
     help="MicroPython's .bin for this board.  [default: from `raftctl firmware`]",
 )
 @click.option("--wipe", is_flag=True, help="Erase the raft log too.")
+@click.option(
+    "--release-bluetooth/--keep-bluetooth",
+    "release",
+    default=None,
+    help="Give a plain ESP32 the RAM that is reserved for Bluetooth.  [default: as `up` would, "
+    "for a board of cluster.toml; otherwise keep]",
+)
 @baud_option
 @prompts.backup_option
 @json_option
@@ -59,6 +73,7 @@ def flash(
     board_name: str | None,
     firmware: Path | None,
     wipe: bool,
+    release: bool | None,
     baud: int,
     backup: Path | None,
     as_json: bool,
@@ -82,9 +97,14 @@ def flash(
         if backup or (wipe and is_somebody_there()):
             _see_to_files(port, backup)
         with reporting(tables.console(), as_json) as report:
-            done = flash_board(port, image or _fitting, board, wipe, baud, partial(report, ""))
+            done = flash_board(
+                port, image or _fitting, board, wipe, baud, partial(report, ""),
+                release=_wants_release if release is None else lambda attached: release,
+            )  # fmt: skip
     except (FlashError, PortError, ReplError, OSError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
+    if release and not done.released:
+        click.echo(f"warning: {UNCHANGED}", err=True)
     if as_json:
         click.echo(json.dumps({"port": port, **dataclasses.asdict(done)}))
     else:
@@ -98,6 +118,16 @@ def _see_to_files(port: str, backup: Path | None) -> None:
         prompts.save(port, there.mac, backup)
     elif prompts.is_strange(there):
         click.confirm(f"{port} holds {prompts.held(there)}. Overwrite it?", abort=True)
+
+
+def _wants_release(attached: Attached) -> bool:
+    """Only cluster.toml can tell that the board's app does without Bluetooth."""
+    with suppress(FileError):
+        described = cluster.load(completion.cluster_file(click.get_current_context()))
+        for member in described.everyone.values():
+            if member.mac == attached.mac:
+                return board_setup.wants_release(described, member, boards.load(member.board))
+    return False
 
 
 def _fitting(attached: Attached) -> Path:
@@ -122,4 +152,5 @@ def summary(port: str, done: Flashed) -> str:
     what = f"{written} written and verified" if written else "all is there already"
     log = WIPED if done.wiped else "The raft log is untouched."
     press = "\nIf the board doesn't start, press its RESET button." if done.may_wait else ""
-    return f"{port}: {done.board} {done.mac}: {what}.\n{log}{press}"
+    released = f"{bluetooth_memory.RELEASED}.\n" * done.released
+    return f"{port}: {done.board} {done.mac}: {what}.\n{released}{log}{press}"

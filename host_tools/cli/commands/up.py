@@ -20,7 +20,7 @@ from host_tools.cli.options import (
 )
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
-from host_tools.device import detect, known_faults, ports, usb
+from host_tools.device import bluetooth_memory, detect, known_faults, ports, usb
 from host_tools.device.detect import Asked, Silent
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
@@ -151,7 +151,7 @@ def _roll_out(
     secrets = plan.secrets_of(described)
     building.forget()
     check.refuse_unequal_machines(described)
-    check.warn(described)
+    check.warn(described, is_flashing=firmwares is not None)
     try:
         # Boards whose nodes run need no port.
         usual = ports.found if firmwares is None else ports.candidates
@@ -179,6 +179,8 @@ def _roll_out(
         click.echo(json.dumps([_as_object(job) for job in jobs]))
     else:
         console.print(_table(jobs))
+        if released := [job.member.title for job in jobs if job.flashed and job.releases]:
+            click.echo(f"{', '.join(released)}: {bluetooth_memory.RELEASED}")
         if heaps := [f"{job.heap.free:,} on {job.member.title}" for job in jobs if job.heap]:
             click.echo(f"bytes of heap free after the start: {', '.join(heaps)}")
         silent = [board.problem for board in found if isinstance(board, Silent) and failed]
@@ -270,6 +272,7 @@ def _as_object(job: Job) -> dict[str, Any]:
         "port": job.port,
         "micropython": job.micropython,
         "flashed": job.flashed,
+        "released": "released" in job.config.get("board", {}),
         "wiped": job.wiped,
         "room_kb": job.room_kb,
         "heap_free": job.heap and job.heap.free,

@@ -101,17 +101,25 @@ def _bring(
     """What was written, and what was removed."""
     firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
     deployed, wanted = contents(config, facts.version, firmware_mark)
-    wanted = _placed(wanted, facts.rom)
+    wanted = _placed(wanted, facts.rom, "small_heap" in config["board"])
     report("comparing files", None)
     done = synchronise(repl, wanted, report)
     symbols.save(folder, config["id"], deployed, built(config).symbols, "app" not in config)
     return done
 
 
-def _placed(made: Mapping[str, bytes], rom: int) -> dict[str, bytes]:
-    """What goes onto a board with so many bytes for ROMFS: with room there, the library in one."""
+def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[str, bytes]:
+    """What goes onto a board with so many bytes for ROMFS: with room there, the library in one.
+
+    Raises DeployError if the memory plan counts on that ROMFS, and the library doesn't fit.
+    """
     library = {path: data for path, data in made.items() if path.split("/")[0] in OURS_ALONE}
     image = romfs.image(library)
+    if len(image) > rom >= romfs.BYTES and is_small:
+        raise DeployError(
+            f"the node's code for this app takes {len(image):,} bytes, and the board's ROMFS has "
+            f"{rom:,}: use less of the API, or give the kind a larger partition `{romfs.LABEL}`"
+        )
     if len(image) > rom:
         return dict(made)
     return {ROM: image} | {path: data for path, data in made.items() if path not in library}

@@ -47,11 +47,18 @@ def take(first, last):
         app.readblocks(block, buf)
         sum.update(buf[:min(4096, {size} - block * 4096)])
 """
+# boot.py runs before the firmware can refuse Bluetooth, so the chip would panic at every start.
+BOOT_USES_BLUETOOTH = """
+import os
+lines = open("boot.py", "rb") if "boot.py" in os.listdir() else ()
+code = (line.split(b"#")[0] for line in lines)
+print(any(b"bluetooth" in line or b"aioble" in line for line in code))
+"""
 HASH_BLOCKS = 64
 BLOCK_BYTES = 4096
 
 
-def has_all(repl: Repl, board: Board, image: Path | None) -> bool:
+def has_all(repl: Repl, board: Board, image: Path | None, release: bool) -> bool:
     """And the partitions of its kind. image: its file; None if any will do. Raises ReplError."""
     repl.run(LOOSEN)
     partitions = detect.facts(repl).partitions
@@ -62,7 +69,7 @@ def has_all(repl: Repl, board: Board, image: Path | None) -> bool:
         return False
     if image is None:
         return True
-    data = flashing.application(image, board)
+    data = flashing.application(image, board, release)
     if romfs.place(board.partitions, data) not in (None, *partitions):
         return False
     label = next(p.name for p in board.partitions if p.type == APP)
@@ -99,7 +106,13 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
             if there != job.member.mac:
                 repl.restart()
                 raise NotUp(f"{job.port} has the board {there} now: `raftctl up` again")
-            is_complete = has_all(repl, board, job.image)
+            is_complete = has_all(repl, board, job.image, job.releases)
+            if job.releases and not is_complete and repl.value(BOOT_USES_BLUETOOTH):
+                repl.restart()
+                raise NotUp(
+                    f"{job.port} has a boot.py that uses Bluetooth: remove that, or set "
+                    "`keep_bluetooth = true` in cluster.toml"
+                )
             lacking = [] if is_complete else libraries.absent(repl, lacking)
             if not is_complete and (lacking or too_large or job.image is None):
                 repl.restart()  # what has run may run on
@@ -114,8 +127,9 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
         raise ProgramError(too_large)
     plan.check_imports(job.port, job.config, lacking)
     done = flashing.flash(
-        job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac
-    )
+        job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
+        release=lambda attached: job.releases,
+    )  # fmt: skip
     job.flashed, job.wiped = done.written, done.wiped
     report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
     job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)

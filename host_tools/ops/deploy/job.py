@@ -38,6 +38,7 @@ class Job:
     config: Mapping[str, Any] = field(default_factory=dict, repr=False)
     image: Path | None = field(default=None, repr=False)  # of MicroPython, for `up`
     firmware_mark: str = field(default="", repr=False)
+    releases: bool = False  # that image is written with Bluetooth's memory released
     was_up: bool = False  # it runs that plan already, and isn't touched
 
     # What was done

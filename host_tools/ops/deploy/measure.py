@@ -24,6 +24,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     FileError.
     """
     kind, measured = boards.load(member.board), heaps.measure(repl)
+    measured = replace(measured, is_released=facts.is_released)
     if facts.rom >= romfs.BYTES and not measured.has_psram:
         measured = replace(measured, has_romfs=True)
     if kind.has_psram and not measured.has_psram and not force:
@@ -41,7 +42,8 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     _save(described, member, measured)
     # PSRAM's measured size varies a little, and has no effect on the room.
     has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
-    if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost_romfs) and not force:
+    has_lost = has_lost_romfs or before.is_released and not measured.is_released
+    if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost) and not force:
         others = statuses(described, described.nodes.keys() - {member.id})
         try:
             shrinks(others, member.id, planned(described, member))
@@ -49,17 +51,22 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
             raise DeployError(f"{repl.port} has less memory than before; {e}") from e
 
 
-def note_psram(described: Cluster, member: Member, seen: Asked | Mapping[str, Any]) -> None:
-    """Record PSRAM that a board shows without being stopped, by cable or in its status.
+def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, Any]) -> None:
+    """Record the PSRAM or released memory that a running board shows, by cable or in its status.
 
     Raises DeployError, FileError.
     """
     if isinstance(seen, Asked):
         has_psram = bool(seen.micropython) and NO_PSRAM not in seen.psram
         variant = boards.SPIRAM_OCT if seen.psram == (OCTAL,) else ""
+        is_released = bool(seen.is_released)
     else:
         has_psram, variant = (seen.get("heap_free") or 0) >= PSRAM_BYTES, ""
-    if member.mac and has_psram and not heaps.load(described, member).has_psram:
+        is_released = "released" in seen
+    before = heaps.load(described, member)
+    if member.mac and is_released != before.is_released:
+        _save(described, member, replace(before, is_released=is_released))
+    if member.mac and has_psram and not before.has_psram:
         variant = boards.SPIRAM if boards.load(member.board).chip == "esp32" else variant
         _save(described, member, Measured(PSRAM_BYTES, variant))
 

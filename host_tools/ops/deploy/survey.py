@@ -1,13 +1,15 @@
 """Finds out what each board has and needs, and makes its plan. No node is disturbed."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
-from host_tools.device import downloads, flashing, heaps
+from host_tools.device import bluetooth_memory, downloads, flashing, heaps
 from host_tools.device.detect import Asked
+from host_tools.ops import board_setup
 from host_tools.ops.deploy import install, measure, plan
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.toolchain import symbols
@@ -23,19 +25,23 @@ def survey(
     member = job.member
     if job.reached:
         job.micropython = job.reached.micropython
-        measure.note_psram(described, member, job.reached.status)
+        measure.note_memory(described, member, job.reached.status)
         job.config = plan.config_of(described, member, boards.load(member.board), secrets)
         deployed = job.reached.deployed.partition(".")[0]
         job.was_up = not force and deployed == plan.mark(job.config, job.micropython)
         return
     asked, board = _checked(job, described), boards.load(member.board)
-    measure.note_psram(described, member, asked)
+    measure.note_memory(described, member, asked)
     if firmwares is not None:
         # A node keeps the variant of MicroPython that uses its PSRAM.
         kind = heaps.kind_of(described, member) if asked.node else board
         job.image = downloads.fitting(kind, firmwares)
     if job.image:
-        job.firmware_mark = install.mark(flashing.application(job.image, board))
+        is_wanted = board_setup.wants_release(described, member, board)
+        application = flashing.application(job.image, board, is_wanted)
+        job.firmware_mark = install.mark(application)
+        job.releases = bluetooth_memory.is_released(application)
+        board = replace(board, is_released=job.releases)
     job.config = plan.config_of(described, member, board, secrets)
     job.was_up = not force and _is_up(job, asked, described.path.parent)
 
@@ -67,7 +73,7 @@ def _checked(job: Job, described: Cluster) -> Asked:
 
 def _is_up(job: Job, asked: Asked, folder: Path) -> bool:
     """Whether the board runs its plan already."""
-    if not asked.takes_part:
+    if not asked.takes_part or job.image and job.releases != asked.is_released:
         return False
     files, _, firmware = asked.deployed.partition(".")
     is_same = asked.node == job.member.id and job.firmware_mark in ("", firmware)

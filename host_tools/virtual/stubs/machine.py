@@ -30,6 +30,7 @@ _MEMORY = "RAFT_DESK_RTC"
 _MEMORY_FILE = "rtc.bin"  # for the life after a bite of the watchdog, which comes unforeseen
 _RESERVE_BYTES = 4096
 
+_hz = 160_000_000
 _reserve = [bytearray(_RESERVE_BYTES)]  # a board's reset takes no memory, the one here does
 
 
@@ -42,6 +43,14 @@ def reset(cause=HARD_RESET):
     os.putenv(_MEMORY, _RTC.contents.hex())
     state, lock, interpreter = sys.argv[1], sys.argv[2], sys.argv[3:]
     replace_process(interpreter + [sys.argv[0], state, lock] + interpreter, int(lock))
+
+
+def freq(hz=None):
+    """Set the CPU's frequency, or tell it. The speed stays the computer's."""
+    global _hz
+    if hz is None:
+        return _hz
+    _hz = hz
 
 
 def reset_cause():

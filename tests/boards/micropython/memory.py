@@ -24,6 +24,8 @@ RADIO_LEAST = 10000  # left in that piece: with less it sends nothing
 # The most in one piece after a soft reset, if the radio was on (seen on 1.28)
 SPLIT_LARGEST = 59392
 IS_SPLIT = os.getenv("RAFT_DESK_WIFI") not in (None, "", "0")
+# Where Bluetooth's memory is released, the radio begins in another region with that much more.
+RELEASED_REGION, RELEASED = 62536, 39200 if os.getenv("BOARD_RELEASED") else 0
 ROOM = 1280  # the largest request that a node makes again and again
 PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose heap grows into that
 # At most, beyond a heap that has grown once (SCARCE_HEAP). What the board doesn't borrow of it
@@ -47,6 +49,7 @@ class Memory:
     def __init__(self, file):
         self.heap = FIRST
         self.left = LARGEST
+        self._beside = RELEASED  # free in that other region
         self.lives = self.most = self.lent = 0
         self.has_radio = self._has_surplus = False
         self._file = file
@@ -111,7 +114,8 @@ class Memory:
     def info(self):
         """As `esp32.idf_heap_info`."""
         free = self.left_now()
-        return [(LARGEST, free, self._largest(), free)]
+        beside = [(RELEASED_REGION,) + (self._beside,) * 3] if RELEASED else []
+        return beside + [(LARGEST, free, self._largest(), free)]
 
     def _largest(self):
         return min(self.left, SPLIT_LARGEST) if IS_SPLIT and self._all < PSRAM_LEAST else self.left
@@ -128,7 +132,7 @@ class Memory:
 
     def _tell(self):
         self._file.seek(0)
-        told = self.heap, self.left + self.lent, self.lives, self.most, self._all
+        told = self.heap, self.left + self._beside + self.lent, self.lives, self.most, self._all
         self._file.write("%8d %8d %8d %8d %8d" % told)
         self._file.write(" %8d %8d %8d %8d\n" % tuple(wear.counts))
         self._file.flush()
@@ -138,13 +142,16 @@ class Memory:
         self.look()
         if self.has_radio:
             return
-        if self.left < RADIO_WANTS:
+        if self.left + self._beside < RADIO_WANTS:
             raise OSError("WiFi Out of Memory")
         self.has_radio = True
-        self.left -= RADIO_TAKES
+        if RELEASED:
+            self._beside -= RADIO_TAKES
+        else:
+            self.left -= RADIO_TAKES
         self._tell()
 
     def is_deaf(self):
         """Whether the radio has too little to send and hear."""
         self.look()
-        return self.left < RADIO_LEAST
+        return self.left + self._beside < RADIO_LEAST

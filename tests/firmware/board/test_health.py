@@ -11,7 +11,7 @@ stand_in("esp32")
 from board import health  # noqa: E402
 
 ALONE = "alone", {"heard": 0, "of": 4, "rssi": -60}
-REGIONS = [(40000, 9000, 8000, 700), (6000, 5000, 5000, 4000)]
+REGIONS = [(40000, 9000, 8000, 700), (6000, 500, 500, 400)]
 
 
 @pytest.fixture
@@ -27,7 +27,7 @@ def part(monkeypatch):
 
 
 def test_the_status_has_the_sums_of_all_regions(part):
-    assert part.tasks.lives.facts == {"idf_free": 14000, "idf_min": 4700}
+    assert part.tasks.lives.facts == {"idf_free": 9500, "idf_min": 1100}
 
 
 def test_a_board_that_hears_nobody_says_so_once(part):
@@ -59,4 +59,4 @@ def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monke
     part.step()
 
     assert [type(error) for error in part.node.errors] == [MemoryError] * bool(grown_by)
-    assert all("8000 bytes" in str(error) for error in part.node.errors)
+    assert all("9500 bytes" in str(error) for error in part.node.errors)
