@@ -95,6 +95,9 @@ class Node:
     app_watches = False  # then `changes` stay, however short the heap is
     own_flash_bytes = 0
     recovered_in = 0  # the term in which `raftctl recover` has made it the leader
+    # The last append had several entries. The leader is the bottleneck then, so a follower gains
+    # nothing by staying awake.
+    _is_batched = False
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -445,7 +448,7 @@ class Node:
     def hear_peers(self):
         if self._begin_step():
             if self._take_in(True):
-                self._awake = AWAKE_TURNS
+                self._awake = 0 if self._is_batched and not self.core.leading else AWAKE_TURNS
                 self._drive()
             self._is_amid = False
 
@@ -468,6 +471,8 @@ class Node:
         taken = 0
         is_stirred = False
         while taken < MAX_BURST or not self.endpoint.is_empty():
+            if hurries and taken and self.endpoint.joins and self.endpoint.is_empty():
+                break  # that read took all that waited, and an empty one costs as much
             frame = self.endpoint.receive()
             if frame is None:
                 if taken == 0:
@@ -477,6 +482,7 @@ class Node:
             taken += 1
             if self.codec.decode(frame, m):
                 if m.kind == APPEND:
+                    self._is_batched = len(m.entries) > 1
                     if self.core.silence_ms < AWAKE_MS:
                         self._awake = AWAKE_TURNS  # too soon for a heartbeat: read upon read
                     if len(frame) == EMPTY_BYTES and self.core.hears_again(m):

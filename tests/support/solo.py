@@ -73,6 +73,7 @@ class Wire:
     """Stands in for a socket: what is sent is gone, what is to be received is `inbox`."""
 
     received = sent = errors = 0
+    joins = False
 
     def __init__(self) -> None:
         self.inbox: list[bytes] = []

@@ -104,6 +104,20 @@ def test_a_follower_stays_awake_for_reads_and_not_for_heartbeats(monkeypatch) ->
     assert [is_awake_after(ms) for ms in (50, 15, 50)] == [False, True, False]
 
 
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_follower_reads_an_append_in_one_call_and_sleeps_after_a_batch(count):
+    node = of_three()
+    leader, append = codec_to(node, 2), letter(messages.APPEND, 2, 1, 1)
+    append.entries = [(1, messages.NOOP, b"")] * count
+    node.endpoint.inbox.append(memoryview(bytearray(leader.frame(leader.encode(append)))))
+    node.endpoint.joins = True
+    node.endpoint.receive = node.endpoint.inbox.pop  # which raises if nothing waits
+
+    node.hear_peers()
+
+    assert node.core.log.durable == count and (node._awake > 0) == (count == 1)
+
+
 @pytest.mark.parametrize("waits", ["nobody", "write", "read"])
 def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, monkeypatch) -> None:
     monkeypatch.setattr(raft.node, "WAKES_LATE", True)
