@@ -14,6 +14,7 @@ PAGES = {
     "apps": "firmware/PROGRAMS.md",
     "greenhouse": "boards/GREENHOUSE.md",
     "boards": "boards/README.md",
+    "memory": "boards/MEMORY.md",
     "updates": "boards/UPDATES.md",
     "troubleshooting": "boards/TROUBLESHOOTING.md",
     "raftctl": "host_tools/README.md",
