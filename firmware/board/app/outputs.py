@@ -123,7 +123,7 @@ class Guard:
         self._allowed_ms = START_MS  # from the time of `_fed` on
         self._fed = ticks_ms()
         self._outputs: list = []
-        self._tick: int | None = None  # at the timer's last callback; None until it runs
+        self._tick: object = None  # at the timer's last callback; None until it runs
         self._calls = 0  # of the timer, at that tick
         on_stopped_clock.append(self._reset_for_clock)
         for number in TIMERS:

@@ -32,7 +32,7 @@ def test_the_status_has_the_sums_of_all_regions(part):
 
 def test_a_board_that_hears_nobody_says_so_once(part):
     node = part.node
-    for _ in range(3):
+    for _ in range(2):  # the sixth check in a row would start to heal
         node.endpoint.received += 1
         node.dropped += 1  # what isn't of the cluster doesn't count
         part.step()
