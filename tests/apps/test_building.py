@@ -32,9 +32,10 @@ def build(tmp_path, monkeypatch):
     return build_it
 
 
-def check(folder, *arguments):
+def check(folder, *arguments, setting="keep_bluetooth = true"):
     file = deployed.cluster(folder, 3, {}).path
-    file.write_text(file.read_text() + '[app]\nname = "mine"\n')
+    text = file.read_text().replace("[cluster]\n", f"[cluster]\n{setting}\n")
+    file.write_text(text + '[app]\nname = "mine"\n')
     (folder / "secrets.toml").unlink()
     return CliRunner().invoke(main, ["deploy", "--check", "--cluster", str(file), *arguments])
 
@@ -111,6 +112,15 @@ def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
     assert sum(int(figure.replace(",", "")) for figure in figures.values()) == heap
     assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8
     assert "apps/lib/gauge.py imports on_the_board" in printed.stderr
+
+
+def test_check_assumes_that_up_releases_bluetooths_memory_on_a_new_board(build, tmp_path):
+    assert build(steps(250)).budget.missing
+
+    new, stock = check(tmp_path, setting=""), check(tmp_path)
+
+    assert new.exit_code == 0 and "assumes that `raftctl up` has released" in new.stderr
+    assert stock.exit_code == NOT_POSSIBLE and "assumes a stock" in stock.stderr
 
 
 def test_check_says_what_is_missing(build, tmp_path):

@@ -75,5 +75,5 @@ def test_files_go_along_and_stay_and_a_version_that_fails_goes_back(house):
     assert shown(house.boards[0]) == ["three", None, "changed by the app", None, "from before++"]
     assert shown(house.boards[1]) == ["three", None, "changed by the app", None, "from before+"]
     assert set(jobs[0].written) == {"apps/www/index.html", "raft-app.txt", "raft-node.json"}
-    assert all(20_000 < job.heap.free < 40_000 for job in jobs)
+    assert all(job.heap.free < 40_000 and not job.heap.warning for job in jobs)
     assert house.written > 0 and not house.refused
