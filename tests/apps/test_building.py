@@ -115,7 +115,7 @@ def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
 
 
 def test_check_assumes_that_up_releases_bluetooths_memory_on_a_new_board(build, tmp_path):
-    assert build(steps(250)).budget.missing
+    assert build(steps(330)).budget.missing
 
     new, stock = check(tmp_path, setting=""), check(tmp_path)
 

@@ -57,6 +57,7 @@ class Ageing:
             for node in self.described.nodes
         ]
         self.samples = []
+        self._refusals = set()
 
     def run(self, cycles):
         callers.take_over(self.world)
@@ -78,12 +79,18 @@ class Ageing:
                 client.put("settings/cycle", f"{cycle:06}")
                 self._depose(client, self.boards[cycle % ROUND])
                 self._until(lambda: len(client.statuses()) == len(self.boards))
-                with Updater(self.described, 10) as updater:  # each time a new client, as raftctl
-                    for board in self.boards:
-                        remote_logs.page(updater, board.id, 0)
+                self._read_logs()
                 took_ms = self.world.timeline.now - began + SAMPLES * SAMPLE_MS
                 callers.sleep(max(UNLOADED_MS, CHECKPOINT_MS - took_ms))
                 self._sample()
+
+    def _read_logs(self):
+        with Updater(self.described, 10) as updater:  # each time a new client, as raftctl
+            for board in self.boards:
+                try:
+                    remote_logs.page(updater, board.id, 0)
+                except remote_logs.Unreadable as e:  # go on, to find what has taken its memory
+                    self._refusals.add(f"node {board.id} {e}")
 
     def _depose(self, client, board):
         """Make it the leader, and take its links away."""
@@ -125,7 +132,7 @@ class Ageing:
         for text, links in EVENTS.items():
             if self.described.link in links and said.count(text) < len(self.samples):
                 found.append(f"{text.strip()!r} didn't occur in each cycle")
-        return found
+        return found + sorted(self._refusals)
 
 
 def _used(memory):

@@ -59,7 +59,7 @@ def test_up_converts_one_installed_board_and_converts_it_back(tmp_path):
         assert int(one.events("recovered")[-1].facts["last"]) and not one.events("learner")
         assert desk.firmware.read_bytes() == image
         assert "nothing: it was up" in desk.told("up", *up)
-        listed = CliRunner(env={"COLUMNS": "300"}).invoke(main, ["boards", *desk.ports]).stdout
+        listed = CliRunner().invoke(main, ["boards", *desk.ports]).stdout
         forms = [line.split()[-1] for line in listed.splitlines()[1:]]
         assert forms == ["released", "kept", "kept"]
         examined = desk.run("doctor").stdout  # over the network

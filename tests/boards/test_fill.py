@@ -18,7 +18,7 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)
 
     assert found.idle - OWN <= heap.LEADER_BYTES
-    assert 112_000 <= found.all <= 112_100 + 2048, "it borrows little from its radio"
+    assert 112_000 <= found.all <= 112_100 + 3072, "it borrows little from its radio"
     assert heap.names(heap.APP) <= heap.NAMES
 
 

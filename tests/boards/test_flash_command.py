@@ -113,7 +113,7 @@ def test_a_blank_board_is_flashed_byte_for_byte(
     assert result.exit_code == 0, result.output
     assert json.loads(result.stdout) == {
         "port": str(virtual.port), "board": board.name, "mac": MAC, "wiped": False,
-        "may_wait": chip in ("esp32", "esp32c6"),
+        "may_wait": chip in ("esp32", "esp32c6"), "released": False,
         "written": ["boot loader", "partition table", "application"],
     }  # fmt: skip
     image = virtual.flash.path.read_bytes()

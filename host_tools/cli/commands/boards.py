@@ -34,7 +34,10 @@ def boards(names: tuple[str, ...], as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(board) for board in found]))
     else:
-        tables.console().print(_table(found))
+        console = tables.console()
+        if not console.is_terminal:  # a script needs whole cells, however long a port's name is
+            console.width += max((len(board.port) for board in found), default=0)
+        console.print(_table(found))
         for board in found:
             if isinstance(board, Silent):
                 click.echo(board.problem)
