@@ -91,13 +91,7 @@ class Node:
     VERSION = version.VERSION
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
-    is_mixed = False
-    app_watches = False  # then `changes` stay, however short the heap is
     own_flash_bytes = 0
-    recovered_in = 0  # the term in which `raftctl recover` has made it the leader
-    # The last append had several entries. The leader is the bottleneck then, so a follower gains
-    # nothing by staying awake.
-    _is_batched = False
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -115,6 +109,10 @@ class Node:
         self.smallest = self.id
         self.review_in = self.review_above = self.published = 0
         self.epoch = NO_EPOCH if machine else b""
+        # No attribute may be added once it runs: a fragmented heap has no piece for a larger dict.
+        self.is_mixed = False
+        self.app_watches = False  # then `changes` stay, however short the heap is
+        self.recovered_in = 0  # the term in which `raftctl recover` has made it the leader
         self.relief = None
         self.applied = 0
         self.changes = None  # the latest, once they are wanted
@@ -134,6 +132,9 @@ class Node:
         self._message = Message()
         self._is_amid = False  # a step has begun, and not ended
         self._awake = 0  # turns for which it doesn't go to sleep
+        # The last append had several entries. The leader is the bottleneck then, so a follower
+        # gains nothing by staying awake.
+        self._is_batched = False
         self._tasks = []
         self._failure = None  # has its place now: there may be no memory for that then
         self._is_stopped = False
