@@ -49,7 +49,7 @@ class Names:
         found = _Found(program)
         rom = set(rom)
         taken = found.all() | set(dir(builtins)) | ASKED_FOR | {*asked, *keywords, *reserved}
-        free = _free(rom, taken)
+        free = _free(rom, taken | {"const"})  # MicroPython's parser evaluates `x = const(...)`
         self.keywords = found.keywords | set(keywords)
         self._in_classes = found.in_classes
         self.attributes: dict[str, str] = {}
