@@ -1,5 +1,6 @@
 """How far a board's heap may grow, and the record of that."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -37,7 +38,7 @@ def test_a_measurement_changes_the_kind_of_that_board_alone(tmp_path: Path) -> N
     assert first.has_psram and first.micropython == "ESP32_GENERIC-SPIRAM"
     assert first.partitions == third.partitions and first.state_kb == 24
     assert boards.heap_bytes(second.config()) == 128_000 and not second.has_psram
-    assert third == boards.load(deployed.KIND)
+    assert third == replace(boards.load(deployed.KIND), is_released=False)
 
     heaps.save(described, described.nodes[1], Measured())
     assert heaps.kind_of(described, described.nodes[1]) == third

@@ -43,7 +43,7 @@ def test_up_names_each_fault_once_and_succeeds(tmp_path, monkeypatch):
         Job(described().nodes[node], asked=healthy(node).asked, micropython=version)
         for node, version in enumerate(("1.24.1", "1.25.0", "1.28.0"), 1)
     ]
-    monkeypatch.setattr(up.check, "warn", lambda config: None)
+    monkeypatch.setattr(up.check, "warn", lambda config, is_flashing: None)
     monkeypatch.setattr(up.detect, "ask_all", lambda names, may_reset: [])
     monkeypatch.setattr(up.Rollout, "run", lambda self, nodes, boards: jobs)
 
