@@ -25,6 +25,7 @@ from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
 from host_tools.toolchain import app_folder
+from host_tools.virtual.habits import BEFORE_WRAP_MS
 from host_tools.virtual.hardware.chip import Chip
 from host_tools.virtual.hardware.circuit import Circuit
 from host_tools.virtual.hardware.modules import PIN_WAKE, TIMER_WAKE
@@ -63,6 +64,7 @@ class Board:
         self.habits: set[str] = set()
         self.has_small_heap = True
         self.clock_rate = 1.0
+        self.wraps_after_ms = BEFORE_WRAP_MS  # from a boot until its ticks do, if it has that quirk
         self.modules: dict[str, Callable[[Boot], Any]] = {}
         self.edit: Callable[[str, str], str] = lambda name, text: text
         self.on_line: Callable[[Board, str, int], None] | None = None
@@ -168,8 +170,8 @@ class Board:
         self.pins.float_all(self.timeline.now)
         self.circuit.chip = None
 
-    def cut_power_in_a_write(self) -> None:
-        """During the next write to its flash, or after TEAR_MS if there is none."""
+    def cut_power_in_a_write(self, whole_writes: int = 0) -> None:
+        """During the write to its flash that follows so many, or after TEAR_MS if there is none."""
 
         def tear() -> None:
             self.cut_power()
@@ -180,7 +182,7 @@ class Board:
             if self.flash.on_tear is tear:
                 self.cut_power()
 
-        self.flash.on_tear = tear
+        self.flash.on_tear, self.flash.whole_writes = tear, whole_writes
         self.timeline.at(self.timeline.now + TEAR_MS, give_up)
 
     def reset(self, cause: int = HARD_RESET, after_ms: int = 0) -> None:

@@ -10,18 +10,23 @@ _BLOCK_COUNT, _BLOCK_SIZE, _ERASE = 4, 5, 6
 
 
 class Flash:
-    """data: its contents. on_tear: if it is set, the next write is left half done, and calls it."""
+    """data: its contents.
+
+    on_tear: if it is set, a write is left half done, and calls it. whole_writes: come before that.
+    """
 
     def __init__(self, kb: int, random: Random) -> None:
         self.data = bytearray(b"\xff" * (1024 * kb))
         self.on_tear: Callable[[], None] | None = None
+        self.whole_writes = 0
         self._random = random
 
     def wipe(self) -> None:
         self.data[:] = b"\xff" * len(self.data)
 
     def write(self, at: int, new: bytes) -> None:
-        if not self.on_tear:
+        if not self.on_tear or self.whole_writes:
+            self.whole_writes = max(0, self.whole_writes - 1)
             self.data[at : at + len(new)] = new
             return
         # Pages are written in turn; of the one under way, any bits may have changed.

@@ -34,13 +34,15 @@ class Network:
     """Carries datagrams between the stations in `boards`, to the receivers in `bound`.
 
     lost, doubled, late: per mille of all datagrams. cuts: (from, to), of hosts between which
-    nothing arrives. counts: datagrams, by what has become of them. hearer: sees each that is sent.
+    nothing arrives. max_bytes: by (from, to), the longest datagram that a poor link carries.
+    counts: datagrams, by what has become of them. hearer: sees each that is sent.
     """
 
     def __init__(self, timeline: Timeline, randint: Callable[[int, int], int]) -> None:
         self.timeline = timeline
         self.lost, self.doubled, self.late = 10, 2, 5
         self.cuts: set[tuple[str, str]] = set()
+        self.max_bytes: dict[tuple[str, str], int] = {}
         self.counts = Counter[str]()
         self.bound: dict[Address, Receiver] = {}
         self.boards: dict[str, Station] = {}
@@ -87,6 +89,8 @@ class Network:
             return
         if (sender[0], to[0]) in self.cuts:
             self.count("lost by a partition")
+        elif self.max_bytes and len(data) > self.max_bytes.get((sender[0], to[0]), len(data)):
+            self.count("lost by their length")
         elif station.is_deaf():
             self.count("lost by a radio that is off")
         elif station.is_saving():  # the access point keeps it until the next beacon

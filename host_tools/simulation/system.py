@@ -167,7 +167,7 @@ def _sys(boot: Boot) -> ModuleType:
 
 def _time(boot: Boot) -> ModuleType:
     loop, period = boot.loop, habits.TICKS_PERIOD
-    first_ms = habits.ticks_after(0) if "wrap" in boot.board.habits else 0
+    first_ms = -boot.board.wraps_after_ms if "wrap" in boot.board.habits else 0
     reads = read_at = 0
 
     def ticks_ms() -> int:

@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 
 from host_tools.folders import FIRMWARE
-from tests.product import pump, seeds
+from tests.product import pump, reach, seeds
 from tests.product.mutants import MUTANTS, PUMP_MUTANTS
 from tests.support.options import at_least_1, range_of_seeds, write_figures
 from tests.support.pool import processes
@@ -88,12 +88,15 @@ def main():
         f"{speed:.0f} times as fast as real time"
     )
     print("happened:", ", ".join(f"{n:,} {what}" for what, n in sorted(happened.items())))
+    missed = reach.missed(happened) if len(done) >= reach.SEEDS and not options.pump else []
+    if missed:
+        print("never happened, so the simulation has lost its reach:", ", ".join(missed))
     print(f"{failed} failed" if failed else "no violation")
     figures = {"seeds": len(done), "violations": failed, "virtual_per_real": round(speed, 1)}
     figures |= {f"happened.{what.replace(' ', '_')}": n for what, n in happened.items()}
     subject = "pump" if options.pump else "product"
     write_figures({f"{subject}.{name}": n for name, n in figures.items()}, options.json)
-    return bool(failed)
+    return bool(failed or missed)
 
 
 if __name__ == "__main__":

@@ -68,6 +68,7 @@ class Caller:
         self._now = now
         self._values = (b"%d.%d" % (number, i) for i in count())
         self._seen = {}
+        self._written = None  # by the put that is under way, with its padding
         self._in_doubt = []
         self._lock_expiries = []
 
@@ -94,13 +95,14 @@ class Caller:
             next(self._values),
         )
         if kind == "long":
-            return PUT, key, (value.ljust(random.choice((61, 150, 300, 1024))),), None
+            return PUT, key, (value.ljust(random.choice((60, 61, 150, 300, 1024))),), None
         if kind == "expiring":
             return PUT, key, (value,), random.randint(1, 3)
         if kind == CAS:
-            return CAS, key, (self._seen.get(key), value), None
+            size = random.choice((0, 32, 33, 61, 300)) if "long" in self._plan.calls else 0
+            return CAS, key, (self._seen.get(key), value.ljust(size)), None
         if kind == ADD:
-            return ADD, COUNTER, (1,), None
+            return ADD, COUNTER, (random.choice((1, 1, -3)),), None
         if kind == LOCK:
             owner = b"c%d" % self._number
             if random.random() < 0.3:
@@ -111,6 +113,7 @@ class Caller:
         return kind, key, (value,) * (kind == PUT), None
 
     def begin(self, kind, key, arguments):
+        self._written = arguments[0] if kind == PUT else None
         arguments = tuple(modelled(key, argument) for argument in arguments)
         call = Operation(self._number, kind, key.decode(), arguments, None, self._now(), None)
         self._history.under_way.append(call)
@@ -130,6 +133,8 @@ class Caller:
             result = modelled(call.key.encode(), result)
         else:
             self.done += 1
+            if call.kind == PUT:
+                self._seen[call.key.encode()] = self._written
             while self._in_doubt:  # what clients promise
                 history.void(self._in_doubt.pop(), now)
         if call.kind == LOCK:

@@ -89,6 +89,44 @@ def update(run):
     board.restore_power()
 
 
+def upgrade(run):
+    """A version with more room, which finishes its trial unless a fault rolls it back."""
+    random = run.simulation.random
+    board = random.choice(run.nodes())
+    if not run.wait(3, lambda: board.node and "trial" not in board.node.about):
+        return
+    if random.random() < 0.7:
+        run.end_storm()  # a trial takes 20 s with a leader
+    before = board.boot
+    board.update(*run.version(board, more_kb=2))
+    if random.random() < 0.3:
+        run.wait(random.uniform(0, 22))
+        run.count("outages during an update")
+        outage(run)
+
+    def is_decided():
+        node = board.boot is not before and board.node
+        return node and node.supervisor and "trial" not in node.about
+
+    if not run.wait(25, is_decided):
+        run.end_storm()
+        run.expect(150, lambda: not is_decided() and f"the trial of board {board.id} never ends")
+    if board.node.own_max_bytes > 1024 * run.room_kb[board.id]:
+        run.room_kb[board.id] += 2
+        run.count("trials finished")
+
+
+def outage(run):
+    """The power of all boards fails, in a write or not, and comes back."""
+    is_torn = run.simulation.random.random() < 0.5
+    for board in run.installed:
+        board.cut_power_in_a_write() if is_torn else board.cut_power()
+    run.wait(0.2)
+    for board in run.installed:
+        board.cut_power()
+        board.restore_power()
+
+
 def _rooms(board):
     return capacity.announced(board.node.own_kv.get(kv.TABLE))
 
@@ -121,6 +159,7 @@ def restore(run):
         for board in run.nodes():
             run.uninstall(board)
             board.erase()
+            run.durability.forget(board)
         run.wait(run.plan.ttl_s)  # so a client board has given its lock up
         run.replicas.start_log()
         run.job.forget()

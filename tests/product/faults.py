@@ -25,6 +25,7 @@ class Faults:
     def end(self):
         self._network.lost = self._network.doubled = self._network.late = 0
         self._network.cuts.clear()
+        self._network.max_bytes.clear()
         for board, boot in self._interrupted:
             if board.boot is boot:
                 board.cut_power()
@@ -54,10 +55,15 @@ class Faults:
         return self._random.choice(self._run.installed)
 
     def _cut(self, what, boards, is_torn=False):
-        back_at = self._timeline.now + self._begin(what, boards)
+        ms = self._begin(what, boards)
         for board in boards:
             board.cut_power_in_a_write() if is_torn else board.cut_power()
-            self._timeline.at(back_at, self._restore, board)
+            self._end_after(ms, self._restore, board)
+
+    def _end_after(self, ms, function, *arguments):
+        """Unless `end` has come first: then it might undo a fault that is meant to stay."""
+        run = self._run
+        self._timeline.at(self._timeline.now + ms, lambda: run.is_stormy and function(*arguments))
 
     def _restore(self, board):
         if board in self._run.installed:
@@ -69,8 +75,7 @@ class Faults:
         pairs = [(a, b) for a in inside for b in self._network.boards.keys() - inside]
         cuts = {pair[::way] for pair in pairs for way in ways}
         self._network.cuts |= cuts
-        healed_at = self._timeline.now + self._begin(what, boards)
-        self._timeline.at(healed_at, self._network.cuts.difference_update, cuts)
+        self._end_after(self._begin(what, boards), self._network.cuts.difference_update, cuts)
 
     def cut_power(self):
         self._cut("power cuts", [self._any()])
@@ -114,6 +119,12 @@ class Faults:
 
     def cut_one_way(self):
         self._part("partitions", [self._any()], (self._random.choice((1, -1)),))
+
+    def lose_long_datagrams(self):
+        board, network = self._any(), self._network
+        way, longest = self._random.choice((1, -1)), self._random.choice((100, 300, 600))
+        network.max_bytes |= {(board.host, host)[::way]: longest for host in network.boards}
+        self._end_after(self._begin("poor links", [board]), network.max_bytes.clear)
 
     def snapshot(self):
         """As the order COMPACT does."""

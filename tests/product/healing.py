@@ -3,7 +3,7 @@
 import json
 
 from host_tools.client import ClusterError
-from tests.product import calls, events
+from tests.product import age, calls, events, liveness
 from tests.product.observers import relay_overlap, relay_periods
 from tests.product.plan import SLEEPER
 from tests.product.replicas import values_of
@@ -26,9 +26,17 @@ def check(run):
     if any(board.node and board.node.core.overfull_sectors for board in run.nodes()):
         _others_keep_leading(run)
     _everything_progresses(run)
+    has_job = _workers(run) and not _has_no_room_for_a_lock(run)
+    if run.plan.has_calm:
+        liveness.check_calm(run, has_job)
+    if run.plan.sickness:
+        liveness.check_sick_minority(run, has_job)
+        _everything_progresses(run)
     run.is_writing = False
     _copies_agree(run)
-    if len(_workers(run)) > 1:
+    if run.plan.meets_last_index:
+        age.meet_last_index(run)
+    elif len(_workers(run)) > 1:
         _job_fails_over_in_a_full_store(run)
     elif not _workers(run):
         _lock_stays_expired(run)
@@ -146,18 +154,26 @@ def _delete_values(run):
 
 
 def _difference(run):
+    if not all(board.node for board in run.nodes()):
+        return "a node doesn't run"
     applied = {board.id: board.node.applied for board in run.nodes()}
     if len(set(applied.values())) > 1:
         return f"the nodes have applied {applied}"
     node = run.nodes()[0].node
     values = values_of(node)
     shared = {key[2:].decode(): json.loads(values[key]) for key in values if key[:2] == b"d/"}
+    leader = run.leader()
+    if leader and "leads" in run.plan.parts[leader.id]:
+        if run.led_at.get(leader.id, 0) < run.simulation.now - 1000:
+            return "the leader doesn't run its leader-only task"
     for probe in _probes(run, "dict"):
         if probe.copy != shared:
             return f"on_change has reported {probe.copy}, and the dict is {shared}"
     limit = 1024 * min(run.room_kb[id] for id in node.core.members.ids)
     for board in run.nodes():
         store = board.node.own_kv
+        if board.node.core.doubt:
+            return f"node {board.id} isn't trusted"
         if store.max_bytes != limit or store.outdated:
             return f"node {board.id} takes {store.max_bytes} for the capacity, which is {limit}"
 

@@ -13,13 +13,19 @@ WATCHER, SLEEPER = 11, 21  # the ids of client boards start here
 SESSIONS_BYTES = 4300  # of a snapshot
 FAULTS = (
     "cut_power", "cut_leader", "tear_write", "blackout", "stall", "lose_link", "isolate", "split",
-    "cut_one_way", "snapshot",
+    "cut_one_way", "snapshot", "lose_long_datagrams",
 )  # fmt: skip
-# What an administrator does, in this order (story.py) -> in which share of the seeds
+# What happens during the faults, in this order (events.py, hardships.py) -> share of the seeds
 EVENTS = {
-    "fill": 0.4, "add": 0.2, "transfer": 0.2, "update": 0.15, "remove": 0.15, "reimport": 0.1,
+    "crowd": 0.12, "churn": 0.3, "outages": 0.2, "damage": 0.2, "fill": 0.4, "add": 0.2,
+    "transfer": 0.2, "update": 0.15, "upgrade": 0.15, "remove": 0.15, "reimport": 0.1,
     "restore": 0.2, "shrink": 0.15, "recover": 0.1,
 }  # fmt: skip
+# What a minority keeps suffering from when all other faults have ended (liveness.py)
+SICKNESSES = (
+    "is_dead", "is_deaf", "is_mute", "misses_one_peer", "receives_no_long_datagrams",
+    "sends_no_long_datagrams", "has_a_full_log",
+)  # fmt: skip
 MOST_SKEW = 0.03  # pump.py goes to the limit of locks, 5 %
 RELAY_TTL_S = 10
 
@@ -34,7 +40,8 @@ class Plan:
         if len(self.founders) == 1:
             self.events = [e for e in self.events if e not in ("remove", "shrink", "recover")]
         if "shrink" in self.events:  # an overfull node can't be the one that survives
-            self.events = ["fill", *(e for e in self.events if e not in ("fill", "recover"))]
+            kept = {"fill", *self.events} - {"recover"}
+            self.events = [event for event in EVENTS if event in kept]
         self.faults = some(FAULTS, random.choice((0.2, 0.5, 0.8)))
         self.fault_s = random.choice((1, 2, 4))
         self.storm_s = random.choice((8, 12, 20))
@@ -53,7 +60,7 @@ class Plan:
         self.pause_s = random.choice((0.2, 0.5, 1))
         self.callers, self.watchers = random.randint(1, 3), random.choice((0, 1, 1, 2))
         self.ttl_s = random.choice((3, 4))
-        parts = some(("calls", "watch", "dict", "burst", "job"))
+        parts = some(("calls", "watch", "dict", "burst", "job", "leads", "serves", "looks"))
         self.parts = {id: some(parts, 0.8) for id in nodes}
         if random.random() < 0.4:
             self.parts[WATCHER] = some(("calls", "watch", "dict", "job"), 0.7)
@@ -66,6 +73,15 @@ class Plan:
         self.faults += some(("interrupt",), 0.25)
         # For long values on small heaps, beside `room_kb`. The node that shrinks has none.
         self.long_kb = 8 * (random.random() < 0.5 and "shrink" not in self.events)
+        if random.random() < 0.3:  # all nodes have the same state machines
+            for id in nodes:
+                self.parts[id].append("machine")
+
+        self.is_old = random.random() < 0.8
+        self.meets_last_index = random.random() < 0.1
+        self.wraps_after_ms = {id: random.randint(0, 20_000) for id in self.parts}
+        self.sickness = random.choice(SICKNESSES) if random.random() < 0.7 else None
+        self.has_calm = random.random() < 0.5
 
     def __str__(self):
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())

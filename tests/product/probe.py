@@ -4,6 +4,7 @@ import asyncio
 from contextlib import contextmanager
 
 from tests.product import calls
+from tests.product.replicas import key_of, records_of
 
 BURST_MS = 3000
 
@@ -16,6 +17,8 @@ class Probe:
     def __init__(self, run, boot):
         self.caller = self.watcher = None
         self.copy = {}
+        self._pumped = 0, 0  # fencing number, ticks
+        self._stray_steps = 0
         self._run = run
         self._boot = boot
         self._board = boot.board
@@ -72,3 +75,29 @@ class Probe:
 
     def pumps(self, number):
         self._run.job.works(self._board, number)
+        ticks = self._boot.importer.module("time").ticks_ms()
+        if number == self._pumped[0] and ticks < self._pumped[1]:
+            self._run.count("ticks wrapped under a lock")
+        self._pumped = number, ticks
+
+    def lost_lock(self):
+        self._run.count("locks lost")
+
+    def leads(self):
+        """A step of the leader-only task."""
+        node, loop = self._boot.node, self._boot.loop
+        leading = node.core.leading
+        if leading and node.applied >= leading.own_term_from:
+            self._run.led_at[node.id], self._stray_steps = loop.now(), 0
+            self._run.count("steps of leader-only tasks")
+        else:  # it is cancelled at the next poll, and the task's own step may come first
+            self._stray_steps += 1
+            self.expect(self._stray_steps <= 2, "runs a leader-only task, and doesn't lead")
+
+    def expect(self, is_right, text):
+        if not is_right:
+            self._run.fail(f"board {self._board.id} {text}")
+
+    def true_keys(self, prefix):
+        keys = [key_of(record).decode() for record in records_of(self._boot.node)]
+        return sorted(key.removeprefix(prefix) for key in keys if key.startswith(prefix))

@@ -1,9 +1,11 @@
 """Checks the state of each node after each entry that it applies, and keeps the true changes."""
 
+import struct
 from bisect import bisect_right
 from collections import deque
 
 from host_tools.raftlib import kv
+from tests.product import model
 
 GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes
 LIMITS = 100  # entries, for which an earlier capacity may still count
@@ -47,9 +49,25 @@ class Replicas:
             self._fail(f"term {term} has two leaders")
 
     def watch(self, board, node):
-        if board.member.is_client:
-            return
-        apply_one, restore = node._apply_one, node._restore
+        apply_one, restore, apply = node._apply_one, node._restore, node.sessions.apply
+
+        def modelled_apply(index, data):
+            if index <= self.logs[-1].last:
+                return apply(index, data)
+            expected = model_of(node)
+            wanted = expected.apply(index, bytes(data), self._count)
+            result = apply(index, data)
+            if result != wanted:
+                self._fail(f"entry {index} has the result {result}, and in the model {wanted}")
+            for name, value in vars(model_of(node)).items():
+                if value != getattr(expected, name):
+                    self._fail(
+                        f"after entry {index}, node {node.id} and the model differ in {name}"
+                    )
+            counted = node.own_kv.used, node.own_kv.outside
+            if counted != expected.sizes(node.own_kv.get(kv.TABLE)):
+                self._fail(f"after entry {index}, the store miscounts its bytes: {counted}")
+            return result
 
         def checked_apply(index, entry):
             is_new = index > self.logs[-1].last
@@ -68,6 +86,7 @@ class Replicas:
                 self._compare(node)
 
         node._apply_one, node._restore = checked_apply, checked_restore
+        node.sessions.apply = modelled_apply
 
     def _compare(self, node):
         own = state_of(node)
@@ -106,7 +125,30 @@ def state_of(node):
         "bytes in use": store.used,
         "sessions": frozenset(sessions._sessions.values()),
         "time": (sessions.time, sessions._life),
+        "the app's machine": frozenset(tallies_of(node).items()),
     }
+
+
+def model_of(node):
+    store, sessions = node.own_kv, node.sessions
+    deadlines = store.expiry.deadlines if store.expiry else {}
+    return model.State(
+        values_of(node),
+        {key_of(head): until for head, until in store.locks.items()},
+        {key_of(head): struct.unpack("<II", record) for head, record in deadlines.items()},
+        {
+            id: model.Session(*struct.unpack_from(">IIIH", known), known[14:])
+            for id, known in sessions._sessions.items()
+        },
+        sessions.time,
+        sessions._life,
+        tallies_of(node),
+    )
+
+
+def tallies_of(node):
+    machine = node.sessions.machine._named.get(b"tally")
+    return dict(machine.counts) if machine else {}
 
 
 def values_of(node):

@@ -9,7 +9,8 @@ from random import Random
 
 from host_tools.device import log_parser
 from host_tools.folders import FIRMWARE
-from tests.product import calls
+from tests.product import age, bounds, calls
+from tests.product.durability import Durability
 from tests.product.faults import Faults
 from tests.product.observers import Job, Watcher
 from tests.product.probe import Probe
@@ -17,7 +18,14 @@ from tests.product.replicas import Replicas
 
 APP = Path(__file__).with_name("apps") / "mixed.py"
 # Events that no fault of this simulation may lead to
-TROUBLE = "alarm", "crash", "damage", "failure", "reset", "restarted", "safe_mode", "swapped"
+TROUBLE = "alarm", "blamed", "safe_mode", "swapped"
+# The same, except on a board whose flash was damaged. None stands for a line of a traceback.
+AFTER_DAMAGE = None, "crash", "damage", "failure", "reset", "restarted"
+COUNTED = {
+    "overfull": "nodes overfull", "reclaimed": "rings reclaimed", "repaired": "bits repaired",
+    "damage": "damage reported", "trusted": "nodes trusted again", "lock_lost": "locks lost",
+    "stuck": "leaders stuck",
+}  # fmt: skip
 
 
 class Violation(Exception):
@@ -28,7 +36,8 @@ class Run:
     """installed: the boards that get their power back after a cut. happened: counts, by name.
 
     is_stormy: whether faults strike. is_writing: whether callers and apps write. disturbances: odd
-    while an administrator replaces keys. trace: gets each line, if it isn't None.
+    while an administrator replaces keys. trace: gets each line, if it isn't None. damaged: the
+    ids of the boards whose flash may be damaged now.
     """
 
     def __init__(self, simulation, plan, trace=None, firmware=FIRMWARE, edit=None):
@@ -41,6 +50,9 @@ class Run:
         self.probes = {}
         self.callers, self.watchers = [], []  # on computers
         self.waits_for_room = set()  # the boards that have said so of their job
+        self.damaged = set()
+        self.led_at = {}  # by id: when the leader-only task took its last step
+        self.durability = Durability(self)
         self.history = calls.History()
         self.replicas = Replicas(self.fail, self.count)
         self.job = Job(self.fail, self.count)
@@ -50,27 +62,30 @@ class Run:
         self._problems = []
         self._faults = Faults(self)
         self._callers = 0
-        self._computer = simulation.computer()
-        self.admin = self._computer.client(timeout=2)
+        self.computer = simulation.computer()
+        self.admin = self.computer.client(timeout=2)
         for board in simulation.boards.values():
             board.habits = plan.habits
             board.has_small_heap = board.id in plan.small_heaps or board.member.is_client
             board.clock_rate = plan.clock_rates[board.id]
             board.modules["probe"] = partial(Probe, self)
-            board.on_line, board.on_node = self._read, self.replicas.watch
+            board.wraps_after_ms = plan.wraps_after_ms[board.id]
+            board.on_line, board.on_node = self._read, self._watch
             board.edit = edit or board.edit
 
     def start(self):
+        if self.plan.is_old:
+            age.make_old(self)
         self._faults.start()
         for board in self.simulation.boards.values():
             if not board.member.join:
                 self.install(board)
         for _ in range(self.plan.callers):
-            self.callers.append(self.new_caller(self._computer.loop))
-            self._computer.start(self._keep_calling(self.callers[-1]))
+            self.callers.append(self.new_caller(self.computer.loop))
+            self.computer.start(self._keep_calling(self.callers[-1]))
         for number in range(self.plan.watchers):
             self.watchers.append(self.new_watcher(f"watch {number} of the computer"))
-            self._computer.start(self._follow(self.watchers[-1]))
+            self.computer.start(self._follow(self.watchers[-1]))
 
     def end_storm(self):
         if self.is_stormy:
@@ -133,8 +148,8 @@ class Run:
     def check(self):
         if self._problems:
             raise Violation(self._problems[0])
-        if self._computer.errors:
-            raise Violation("a client has failed") from self._computer.errors[0]
+        if self.computer.errors:
+            raise Violation("a client has failed") from self.computer.errors[0]
 
     def count(self, what, number=1):
         self.happened[what] += number
@@ -143,20 +158,34 @@ class Run:
         if self._trace:
             self._trace(f"{self.simulation.now:7} -- {text}")
 
+    def _watch(self, board, node):
+        if board.member.is_client:
+            return
+        open_ = node.open
+
+        def open_and_watch(*arguments):
+            open_(*arguments)
+            self.durability.watch(board, node)
+            bounds.watch(board, node, self.fail, self.count)
+
+        node.open = open_and_watch
+        self.replicas.watch(board, node)
+
     def _read(self, board, line, time):
         if " stat " in line:
             return
         if self._trace:
             self._trace(f"{time:7} {line}")
         event = log_parser.parse(line)
-        if event is None or event.what in TROUBLE:  # the app prints nothing: it is a traceback
+        what = event and event.what
+        if what in TROUBLE or what in AFTER_DAMAGE and board.id not in self.damaged:
             self.fail(f"board {board.id} says: {line}")
-        elif event.what == "leader":
+        elif what == "leader":
             self.count("elections")
             self.replicas.see_leader(board, int(event.facts["term"]))
-        elif event.what == "overfull":
-            self.count("nodes overfull")
-        elif event.what == "lock_failed" and "no_memory" in line:
+        elif what in COUNTED:
+            self.count(COUNTED[what])
+        elif what == "lock_failed" and "store_is_full" in line:
             self.waits_for_room.add(board.id)
 
     # Clients
@@ -173,16 +202,16 @@ class Run:
 
     def recorded_client(self):
         """A blocking client whose writes are in the history."""
-        client = self._computer.client(timeout=2)
-        calls.record_writes(client, self.new_caller(self._computer.loop))
+        client = self.computer.client(timeout=2)
+        calls.record_writes(client, self.new_caller(self.computer.loop))
         return client
 
     async def _keep_calling(self, caller):
-        async with self._computer.async_client(timeout=caller.timeout_s) as client:
+        async with self.computer.async_client(timeout=caller.timeout_s) as client:
             await caller.keep_calling(client, lambda: self.is_writing)
 
     async def _follow(self, watcher):
         await asyncio.sleep(self.simulation.random.uniform(0, 3))
-        client = self._computer.async_client(timeout=600)
+        client = self.computer.async_client(timeout=600)
         async with client, client.watch(calls.PREFIX) as watch:
             await watcher.follow(watch)

@@ -9,7 +9,7 @@ from random import Random
 from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
-from tests.product import events, healing
+from tests.product import events, hardships, healing
 from tests.product.mutants import MUTANTS, edited
 from tests.product.plan import Plan
 from tests.product.run import Run, Violation
@@ -62,7 +62,7 @@ def _live(run):
     run.start()
     for event in plan.events:
         run.wait(plan.storm_s / (len(plan.events) + 1))
-        run.note(f"the administrator: {event}")
-        getattr(events, event)(run)
+        run.note(f"next: {event}")
+        (getattr(events, event, None) or getattr(hardships, event))(run)
     run.wait(plan.storm_s / (len(plan.events) + 1))
     healing.check(run)

@@ -47,7 +47,7 @@ if "dict" in parts:
         """Write in one of all ways; then whether the local copy has that."""
         way = random.randrange(6)
         if way == 0:
-            return await count.add() <= count.value
+            return await count.add() <= min(count.value, await count.get())
         if way == 1:
             await shared.delete(own)
             return own not in shared
@@ -58,7 +58,7 @@ if "dict" in parts:
                 return True
         else:
             await shared.set(own, value, ttl_s=600 if way == 4 else None)
-        return shared.local(own) == value
+        return shared.local(own) == value == await shared.get(own)
 
     @node.task
     async def writes():
@@ -85,6 +85,76 @@ if "burst" in parts:
                 pass
 
 
+if "leads" in parts:
+
+    @node.leader_only
+    async def lead():
+        while True:
+            probe.leads()
+            await asyncio.sleep(0.2)
+
+
+if "looks" in parts:
+    roles, fillers = [], node.dict("filler")
+    node.on_role(roles.append)
+
+    @node.task
+    async def look():
+        while True:
+            await asyncio.sleep(random.uniform(1, 4))
+            status = node.status()
+            voters = [member["id"] for member in node.members() if member["role"] == "voter"]
+            probe.expect(voters == list(status["members"]["voters"]), "lists other voters")
+            probe.expect(list(fillers) == probe.true_keys("filler/"), "lists other keys")
+            probe.expect(len(roles) == 1 or roles[-1] != roles[-2], "reports a role twice")
+            probe.expect(await node.in_thread(abs, -1) == 1, "loses a thread's result")
+
+
+class Tally:
+    """Counts how often each command of one byte was applied. Its chunks are long, like blobs."""
+
+    max_bytes = 8 * 120
+
+    def __init__(self):
+        self.counts = {}
+
+    def is_valid(self, payload):
+        return len(payload) == 1
+
+    def room_for(self, payload):
+        return True
+
+    def apply(self, payload, now):
+        self.counts[payload[0]] = self.counts.get(payload[0], 0) + 1
+        return self.query(payload)
+
+    def query(self, payload):
+        return b"%d" % self.counts.get(payload[0], 0)
+
+    def snapshot(self):
+        return iter([b"%c%99d" % item for item in self.counts.items()])
+
+    def reset(self):
+        self.counts = {}
+
+    def restore(self, chunk):
+        self.counts[chunk[0]] = int(chunk[1:])
+
+
+if "machine" in parts:
+    tally = node.machine("tally", Tally())
+
+    @node.task
+    async def tallies():
+        name = bytes([node.id])
+        while True:
+            await asyncio.sleep(random.uniform(0.5, 3))
+            if probe.is_writing():
+                with probe.own_write(ClusterError) as check:
+                    counted = int(await tally.command(name))
+                    check(counted <= min(int(tally.local(name)), int(await tally.query(name))))
+
+
 async def pump(number, steps=1 << 30):
     for _ in range(steps):
         probe.pumps(number)
@@ -99,7 +169,7 @@ async def take_turns():
             async with node.lock("pump", ttl_s) as number:
                 await pump(number, random.randint(5, 50))
         except LockLost:
-            pass
+            probe.lost_lock()
         await asyncio.sleep(0.5)
 
 
@@ -109,4 +179,11 @@ elif "job" in parts:
     node.task(take_turns)
 
 
-node.run()
+async def main():
+    await node.serve()
+
+
+if "serves" in parts:
+    asyncio.run(main())
+else:
+    node.run()
