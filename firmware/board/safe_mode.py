@@ -17,6 +17,7 @@ import machine
 from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART
 from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
 from raft.limits import SHORT_BYTES
+from raft.refusals import StoreError
 
 CRASHES = 3
 WITHIN_MS = 60000
@@ -129,6 +130,8 @@ class Lives:
                 self.record[HAS_APP] = 0
             else:
                 self.record[END] = _CRASH
+        if isinstance(error, StoreError):  # also if the app has read the damaged value
+            self.record[HAS_APP] = 0
         self.note_running(self.starved if is_starved else b"")
 
     def reset_for_clock(self) -> None:

@@ -16,6 +16,8 @@ snapshot copies a value, its blob is changed in place, so the old sectors can be
 import struct
 from binascii import crc32
 
+from raft.refusals import StoreError
+
 SHORT_VALUE = 60  # bytes of the longest value that stays in RAM; counters and locks always do
 HEAD_BYTES = 12  # of a command: stamp, session and number
 SHORT_COMMAND = HEAD_BYTES + 4 + SHORT_VALUE  # no command of this length has a longer value
@@ -126,9 +128,9 @@ class Blobs:
 
     def _checked(self, blob: bytearray, view: memoryview) -> memoryview:
         if crc32(view[blob[-1] :]) != struct.unpack_from("<I", blob, len(blob) - TAIL_BYTES)[0]:
-            error = OSError("a value in the flash log is damaged")
-            self._on_damage("flash", error)  # the next start finds the damage, and mends it
-            raise error
+            # The next start finds the damage, and mends it.
+            self._on_damage("flash", StoreError("a value in the flash log is damaged"))
+            raise OSError("a value in the flash log is damaged")
         return view
 
     def see(self, blob: bytearray, before: bytes = b"") -> memoryview:

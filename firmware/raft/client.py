@@ -178,14 +178,21 @@ class Client:
         began = ticks_ms()
         passed_ms = due_ms = 0
         data = None  # of its log entry; not sent yet
-        why = NO_LEADER
+        why, goal = NO_LEADER, messages.MAX_NUMBER
         while passed_ms < self.timeout_ms:
             is_whole = node.compaction.restored  # the node's copy, by which all is judged
             # Not beside a long log that is being applied: to open a session takes 4 KB of heap for
             # a moment, and so may that.
             is_ready = is_whole and node.applied >= node.core.commit and node.core.leader
+            if is_ready and not node.core.leading:
+                # A node that doesn't catch up would never see the result. It would take locks
+                # without knowing, and open one session after the other.
+                goal = min(goal, node.core.goal())
+                is_ready = node.applied >= goal
             if is_ready and passed_ms >= due_ms:
+                goal = messages.MAX_NUMBER
                 try:
+                    node.service.check_index()
                     if sessions.machine.room_for(payload):
                         data = data or await self._begin(payload, began)
                     elif data:

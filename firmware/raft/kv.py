@@ -49,6 +49,7 @@ from raft.records import (
     head_in,
     records_in,
 )
+from raft.version import STATE_VERSION
 
 MAX_KEY = 64  # bytes
 MAX_VALUE = 1024  # bytes
@@ -83,7 +84,8 @@ class KeyValue:
     The leader refuses commands that would lead beyond (`room_for`); what is committed is
     applied on every node, whatever its own limit. on_change(head, record): called with what a
     command changes; record: None if the key was removed. expiry: None, or the deadlines of its
-    keys (expiry.py). outdated: 0, or a member that may not know those (capacity.py).
+    keys (expiry.py). version: the lowest version of the state among the members. outdated: 0, or
+    a member that has it, if that is below this node's (capacity.py).
     locks: the heads that a LOCK or UNLOCK has used since they were last written otherwise, each
     with the cluster time until which it is held (counters.py).
     """
@@ -91,6 +93,7 @@ class KeyValue:
     def __init__(self, max_bytes):
         self.max_bytes = max_bytes
         self.used = self.outside = self.flash_bytes = self.outdated = 0
+        self.version = STATE_VERSION
         self.on_change = self.expiry = None
         self.blobs: Blobs = None  # type: ignore[assignment]
         # A record is what a snapshot's chunk is, or a blob for that: one object takes less heap

@@ -24,6 +24,7 @@ FLASH_BUFFER_BYTES = 1280 if SMALL_HEAP else 1536
 
 # The log
 
+LAST_INDEX = 0x3FF00000  # of a command. The rest, up to 2^30, is for the no-ops of new leaders.
 CACHED_BYTES = 512 if SMALL_HEAP else 2048  # of committed entries
 APPLY_BYTES = 512 if SMALL_HEAP else 1024  # of entries that are read at a time to be applied
 SMALL_UNCOMMITTED = 6  # entries

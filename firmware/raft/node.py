@@ -46,7 +46,7 @@ from raft.wire import messages, udp
 from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
 from raft.wire.messages import APPEND, EMPTY_BYTES, Codec, Message
-from raft.wire.seal import UNMARKED_BELOW, Key, Seal
+from raft.wire.seal import Key, Seal, version_in
 from raft.wire.udp import Endpoint, resolve
 
 FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
@@ -63,6 +63,8 @@ LATE_MS = 10  # by which a board is woken late that waits for a datagram: FreeRT
 AWAKE_MS, AWAKE_TURNS = 25, 300
 APPLY_BURST = 16  # entries applied before anything else has its turn
 PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
+STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
+HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
 NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
 
@@ -81,6 +83,7 @@ class Node:
     own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
     `smallest`. own_flash_bytes: its room for long values besides.
     `review` is due in `review_in` ticks (0: never), and when `counted` exceeds `review_above`.
+    stuck: for how many periods in a row its log was full, or its commit index has stood still.
     relief: None, or what it keeps while a member is overfull (overfull.py).
 
     epoch: of the cluster (4 bytes); empty while it isn't known. is_mixed: whether a leader of an
@@ -114,7 +117,7 @@ class Node:
         self.app_watches = False  # then `changes` stay, however short the heap is
         self.recovered_in = 0  # the term in which `raftctl recover` has made it the leader
         self.relief = None
-        self.applied = 0
+        self.applied = self.stuck = self._checked_commit = 0
         self.changes = None  # the latest, once they are wanted
         self._watch_kb = config.get("watch_kb", WATCH_KB)
         if HAS_PSRAM:  # else a board has no room for them before somebody watches
@@ -146,7 +149,7 @@ class Node:
         `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
         isn't recognised. Raises ConfigError, StoreError, OSError.
         """
-        from raft.storage.recovery import identify, tell  # here: a board unloads it
+        from raft.storage.recovery import identify, needs_mending, tell  # a board unloads it
 
         config, keys, peers = self._given
         del self._given  # some heap
@@ -158,8 +161,14 @@ class Node:
             from raft.config import refuse_partition
 
             refuse_partition(self.store.sectors, needed, self.sessions.max_bytes)
+        mended = 0, 0
+        if needs_mending(self.store):
+            from raft.storage.mending import mend
+
+            interpreter.forget("raft.storage", "mending")
+            mended = mend(self.store, partition, "trial" not in self.about)
         stranger = identify(self.store, memory, self.draw) if memory else None
-        self.seal = Seal(self.id, keys, self.draw, self.is_secret)
+        self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)
         self.gate = Gate(self.id, keys, self.draw, self.codec.buf)
         self.core = Core(
@@ -177,7 +186,7 @@ class Node:
 
             self.admission = Admission(self)
         self._teller = Teller(self)
-        self.now = self._reported = self._greeted = ticks_ms()
+        self.now = self._reported = self._greeted = self._checked_at = ticks_ms()
         places = {
             peer: (entry["host"], entry["port"], entry["client_port"])
             for peer, entry in peers.items()
@@ -193,7 +202,7 @@ class Node:
         # Where nodes listen to clients, as far as that is known
         self.clients = {self.id: resolve(udp.OWN, client_port)}
         self.greeter = Greeter(self, self.seal, self._clients, places, self.addresses, self.clients)
-        tell(self, stranger, interpreter.NAME)
+        tell(self, stranger, interpreter.NAME, mended)
 
     def _use_blobs(self, partition, flash_bytes: int) -> None:
         """Leave long commands and values in the flash; of the values as many as its log allows."""
@@ -397,6 +406,7 @@ class Node:
             if not self.review_in:
                 self.review(None)
         self._drive()
+        self._check_progress()
         self.greet()
         self.has_ticked = True
         self.service.pace -= self.service.pace > 0
@@ -413,6 +423,30 @@ class Node:
             if SMALL_HEAP:
                 unload_snapshot_code(self.core)
 
+    def _check_progress(self) -> None:
+        core = self.core
+        if not self.store.has_room(messages.MAX_DATA):
+            self._hurry()
+        elif core.commit != self._checked_commit or core.commit >= core.goal():
+            self._checked_at, self._checked_commit, self.stuck = self.now, core.commit, 0
+        if not core.leader:
+            self._checked_at = self.now
+        elif ticks_diff(self.now, self._checked_at) >= STUCK_MS + core.election_high:
+            self._checked_at = self.now
+            self.stuck += 1
+            if core.leading:
+                from raft.server.stuck import give_way
+
+                interpreter.forget("raft.server", "stuck")
+                give_way(self)
+                self._drive()
+
+    def _hurry(self) -> None:
+        """The log is full: finish the snapshot before elections use up the rest of the ring."""
+        for _ in range(HURRIED_SLICES):
+            if self.compaction.step(self.applied) or not self._pause_ms():
+                self.core.put_off_campaign(0)
+
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
         time, now = self.sessions.time, self.core.leading.stamp()
@@ -427,8 +461,8 @@ class Node:
     def met(self, peer: int, incarnation: bytes) -> None:
         """A peer has started: perhaps with another version, and with gaps in its table."""
         self.published = 0
-        if incarnation[-1] < UNMARKED_BELOW:
-            self.own_kv.outdated = peer  # until the review
+        if version_in(incarnation) < self.own_kv.version:  # until the review
+            self.own_kv.version, self.own_kv.outdated = version_in(incarnation), peer
             self.review_in = 1
 
     def greet(self):

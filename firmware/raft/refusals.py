@@ -1,4 +1,8 @@
-"""Why a proposal was not taken."""
+"""Why a proposal was not taken, or the flash log can't be used."""
+
+
+class StoreError(Exception):
+    """The flash doesn't hold what it should: damage, a wrong device, another node's log."""
 
 
 class Refused(Exception):

@@ -138,7 +138,8 @@ class RamFlash:
         sector = self._sectors[block] or bytearray(_ERASED)
         data = self._worn(buf) if block in self.bad else bytearray(buf)
         for i in range(len(buf) if sector[offset:end] != _ERASED[offset:end] else 0):
-            if sector[offset + i] != 0xFF and (block, offset + i) not in self._spoilt:
+            # Zeros are the one thing that can be programmed over anything.
+            if buf[i] and sector[offset + i] != 0xFF and (block, offset + i) not in self._spoilt:
                 raise NotErased("sector %d, bytes %d to %d" % (block, offset, end))
             data[i] &= sector[offset + i]
         fails = self.failures > 0

@@ -95,6 +95,9 @@ class Trial:
             pass
         else:
             self.node.review_in = 1  # now it may announce all that this version can do
+            self.node.published = 0
+            self.node.seal.begin()
+            self.node.greeter.look()
         self._lives.trial = None
         self._lives.record[HAS_APP] = self.has_app
         self._lives.note_running(b"")

@@ -178,6 +178,10 @@ class Core(Following):
         self._known_commit = 0
         self._lead()
 
+    def goal(self) -> int:
+        """The index that `commit` should reach soon. Valid only while a leader is known."""
+        return self.log.last if self.leading else self._told_commit
+
     def age_ms(self):
         """For how many ms, at most, there may have been commits that this node doesn't know of.
 

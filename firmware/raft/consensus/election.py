@@ -12,7 +12,8 @@ from raft.consensus.state import (
     PRE_CANDIDATE,
     State,
 )
-from raft.wire.messages import MAX_NUMBER, OUT, PRE_VOTE, PRE_VOTE_REPLY, VOTE, VOTE_REPLY
+from raft.storage.ring import RESERVE
+from raft.wire.messages import MAX_DATA, MAX_NUMBER, OUT, PRE_VOTE, PRE_VOTE_REPLY, VOTE, VOTE_REPLY
 
 
 class Voting(State):
@@ -23,6 +24,10 @@ class Voting(State):
     def _patience(self):
         # A leader sends to those without a vote so many times more seldom.
         return self._timeout + self.delay_ms if self._is_voter() else self._timeout * OTHERS_BEATS
+
+    def put_off_campaign(self, ms: int) -> None:
+        """Start the election timeout again, after that long."""
+        self._elapsed = -ms
 
     def _is_voter(self):
         if self.node in self.members.voters:
@@ -122,8 +127,9 @@ class Voting(State):
 
     def _handle_transfer(self, m):
         """The leader wants this node to lead: stand, whomever others hear (dissertation 3.10)."""
-        # An overfull node would serve nobody, and its leader may not know that yet.
-        if m.src == self.leader and self._may_stand() and not self.overfull_sectors:
+        # With a full log, or overfull, it would serve nobody, and its leader may not know that.
+        can_serve = self.log.has_room(MAX_DATA, RESERVE) and not self.overfull_sectors
+        if m.src == self.leader and self._may_stand() and can_serve:
             self._stand(CANDIDATE, True)
             if self.role == CANDIDATE and m.src not in self.members.voters:
                 self._ask_for_vote(m.src)  # so that it knows that it leads no more

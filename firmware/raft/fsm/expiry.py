@@ -20,6 +20,7 @@ import struct
 from raft.kv import KEY_RAM_BYTES, MAX_EXPIRY_S, KeyValue
 from raft.records import BROKEN, DELETE, MAX_ANSWER, PUT
 from raft.refusals import Refused
+from raft.version import WITH_EXPIRY
 
 # Counted as contents of the store, so that they fit on the smallest member:
 CODE_BYTES = 3072  # this module and reaper.py, while any key expires
@@ -61,7 +62,7 @@ class Expiry:
     def room_for(self, payload) -> bool:
         """Raises Refused if a member may be unable to apply the first key that expires."""
         kv = self._kv
-        if kv.outdated and not self.deadlines:
+        if kv.version < WITH_EXPIRY and not self.deadlines:
             raise Refused(
                 "node %d has not announced that it knows keys that expire: upgrade it, start it, "
                 "or remove it" % kv.outdated

@@ -50,6 +50,8 @@ def serve(service, core, client, order):
         from raft.server.publisher import renew_epoch
 
         renew_epoch(service.node)
+    if order[0] == ADD:
+        service.node.published = 0  # the table lacks the new member's version
     if core.leading and core.leading.successor:
         service.hold(client, False)
     elif index <= service.node.applied:

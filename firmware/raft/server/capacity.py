@@ -16,6 +16,9 @@ and the cluster's epoch under the id 0. It is kept in the key-value store under 
 no client can name: so it is in snapshots too, even in those of earlier versions. A member that
 doesn't find its own record there announces it again, and leaders repair the rest (publisher.py).
 
+Leaders add a record for each member's version of the state: the version, 255, the member's id, and
+two zeros. Earlier versions keep those as the records of a node that is no member.
+
 The limit only decides what a leader proposes. What is committed is applied whatever the limit is.
 """
 
@@ -23,8 +26,9 @@ from raft.fsm.sessions import ANNOUNCEMENT_BYTES, IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
 from raft.kv import SLACK_BYTES, TABLE
 from raft.storage.sector import SECTOR_BYTES
+from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH, WITH_EXPIRY
 from raft.wire.messages import COMMAND, RESCUE
-from raft.wire.seal import UNMARKED_BELOW
+from raft.wire.seal import version_in
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
@@ -36,7 +40,7 @@ UNKNOWN_ROOM = 1 << 29  # bytes; announced for a member that can't do that itsel
 
 RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
-EPOCH_ID = 0
+EPOCH_ID, VERSION_ID = 0, 255
 
 STEP_BYTES = 512  # beyond SLACK_BYTES: the growth between two checks whether the state still fits
 
@@ -93,7 +97,7 @@ def announced(table) -> dict:
     """By id, (flags, room in bytes) of all nodes in the table (bytes or None)."""
     found = {}
     for at in range(0, len(table or b""), RECORD_BYTES):
-        if table[at + 1] != EPOCH_ID:
+        if EPOCH_ID < table[at + 1] < VERSION_ID:
             found[table[at + 1]] = table[at], int.from_bytes(table[at + 2 : at + 5], "little") << 10
     return found
 
@@ -194,33 +198,47 @@ def _set_epoch(node) -> None:
 def _set_limit(node, rooms: dict) -> None:
     kv = node.own_kv
     kv.max_bytes, node.smallest, kv.outdated = node.own_max_bytes, node.id, 0
-    node.is_mixed = False
+    kv.version = STATE_VERSION
     total = kv.max_bytes + node.own_flash_bytes
     for member in node.core.members.ids:
         flags, room = _known_of(node, rooms, member)
         total = min(total, room + flash_in(flags) if room < UNKNOWN_ROOM else 0)
-        if not flags & KNOWS_EXPIRY:
-            kv.outdated = member
-        if not flags & KNOWS_EPOCH:
-            node.is_mixed = True
+        version = _version_of(node, member, flags)
+        if version < kv.version:
+            kv.version, kv.outdated = version, member
         if room < kv.max_bytes:
             kv.max_bytes, node.smallest = room, member
     kv.flash_bytes = max(0, total - kv.max_bytes)
+    node.is_mixed = kv.version < WITH_EPOCH
+
+
+def _version_of(node, member: int, flags: int) -> int:
+    if not flags & KNOWS_EPOCH:
+        return WITH_EXPIRY if flags & KNOWS_EXPIRY else FIRST_STATE
+    return min(logged_version(node.own_kv.get(TABLE), member), shown_version(node, member))
+
+
+def logged_version(table, member: int) -> int:
+    """Of a member that knows epochs. table: bytes or None."""
+    for at in range(0, len(table or b""), RECORD_BYTES):
+        if table[at + 1] == VERSION_ID and table[at + 2] == member:
+            return table[at]
+    return WITH_EPOCH
 
 
 def _known_of(node, rooms: dict, member: int) -> tuple:
     """(flags, room in bytes)"""
     # Also the own record counts: on trial it says less than this version can do.
     flags, room = rooms.get(member) or (_own(node) if member == node.id else (0, UNKNOWN_ROOM))
-    if flags & KNOWS_EPOCH and is_earlier_version(node, member):
+    if flags & KNOWS_EPOCH and shown_version(node, member) < WITH_EPOCH:
         flags = 0  # it was downgraded
     return flags, room
 
 
-def is_earlier_version(node, member: int) -> bool:
-    """Whether the member has shown, when it was last met, that it doesn't know epochs."""
+def shown_version(node, member: int) -> int:
+    """What the member has shown when it was last met; this node's own if it never was."""
     session = node.seal.sessions.get(member)
-    return bool(session) and session.incarnation[-1] < UNMARKED_BELOW
+    return version_in(session.incarnation) if session else STATE_VERSION
 
 
 def _announce_own(node, rooms: dict, is_tick: bool) -> int:
@@ -228,7 +246,7 @@ def _announce_own(node, rooms: dict, is_tick: bool) -> int:
         return 0
     if not is_tick:
         return SOON
-    if node.core.commit - node.applied < BEHIND:  # else it may be among what is yet to be applied
+    if node.core.goal() - node.applied < BEHIND:  # else it may be among what is yet to be applied
         announce(node, 0)
     return LATER
 

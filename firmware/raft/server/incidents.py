@@ -5,6 +5,7 @@ def tell(node, core, are_members_new, is_out_new):
     """Another configuration, the end of its membership, or what can't be true."""
     if are_members_new:
         node.meet()
+        node.compaction.haste = len([id for id in core.members.voters if id < node.id]) % 3
         node.events(
             "members", index=core.members_index, voters=_listed(core.members.voters),
             others=_listed(core.members.others),

@@ -16,28 +16,33 @@ from raft.refusals import Refused
 from raft.server.capacity import (
     EPOCH_ID,
     KNOWS_EPOCH,
+    RECORD_BYTES,
     SMALL,
     UNKNOWN_ROOM,
+    VERSION_ID,
     announced,
     announcement,
     epoch_in,
-    is_earlier_version,
+    logged_version,
     record_in,
+    shown_version,
     with_record,
 )
+from raft.version import WITH_EPOCH
 from raft.wire.messages import COMMAND, NOOP
+from raft.wire.seal import ON_TRIAL
 
 
 def publish(node) -> bool:
     """Whether the table was logged. The node leads, and has applied all earlier terms."""
     leading, table = node.core.leading, _latest(node)
-    earlier = [member for member in node.core.members.ids if is_earlier_version(node, member)]
+    earlier = [id for id in node.core.members.ids if shown_version(node, id) < WITH_EPOCH]
     try:
         for member in earlier:
             table = _correct(node, table, member)
         if not epoch_in(table):
             table = _with_epoch(node, table, bool(earlier) or leading.own_term_from > 1)
-        leading.propose(NOOP, TABLE + table)
+        leading.propose(NOOP, TABLE + _with_versions(node, table))
     except Refused:
         return False
     node.published = node.core.term
@@ -73,6 +78,22 @@ def _correct(node, table, member: int):
     data = announcement(node.draw(0, 65535), flags & SMALL, member, room)
     node.core.leading.propose(COMMAND, data)
     return with_record(table, record_in(data))
+
+
+def _with_versions(node, table: bytes) -> bytes:
+    """A member that wasn't met keeps its version, and one on trial doesn't raise it."""
+    records = b""
+    for member in node.core.members.ids:
+        version = shown_version(node, member)
+        met = node.seal if member == node.id else node.seal.sessions.get(member)
+        if not met or met.incarnation[-1] & ON_TRIAL:
+            version = min(version, logged_version(table, member))
+        if version > WITH_EPOCH:
+            records += bytes((version, VERSION_ID, member, 0, 0))
+    for at in range(0, len(table), RECORD_BYTES):
+        if table[at + 1] != VERSION_ID:
+            records += table[at : at + RECORD_BYTES]
+    return records
 
 
 def _with_epoch(node, table, is_legacy: bool) -> bytes:

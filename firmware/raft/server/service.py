@@ -6,7 +6,7 @@ from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, T
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, WAKES_LATE, ticks_diff, unload
 from raft.kv import GET, MAX_KEY
-from raft.limits import CLIENT_CODE_BYTES, MAX_WAITING, MAX_WAITING_BYTES
+from raft.limits import CLIENT_CODE_BYTES, LAST_INDEX, MAX_WAITING, MAX_WAITING_BYTES
 from raft.refusals import Full
 from raft.server.memory import make_room
 from raft.wire import messages
@@ -314,10 +314,15 @@ class Service:
 
     def admit(self, data: bytes) -> None:
         """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
+        self.check_index()
         if not self._machine.room_for(memoryview(data)[STAMP_BYTES:]):
             raise Full
         if HAS_PSRAM:
             self.node.admission.check(data)
+
+    def check_index(self) -> None:
+        if self._core.log.last >= LAST_INDEX:
+            raise Refused("the log has reached its last index: `raftctl status` says what to do")
 
     def refuse(self, client, error):
         status, why = _STATUS[type(error)], b""
@@ -354,8 +359,9 @@ class Service:
             return self.reply(client, messages.BAD)
         if how == messages.LOCAL:
             return self._read_here(client, query)
-        # An overfull node applies nothing, so reads would pile up here and make it BUSY for good.
-        if (how == messages.LEADER or self._core.overfull_sectors) and self._core.role != LEADER:
+        # On a node that applies nothing, reads would pile up and make it BUSY for good.
+        is_sick = self._core.overfull_sectors or self.node.stuck
+        if (how == messages.LEADER or is_sick) and self._core.role != LEADER:
             return self.reply(client, messages.NOT_LEADER)
         token = (client, query)
         if token in self._reads:

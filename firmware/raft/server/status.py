@@ -5,7 +5,8 @@ import struct
 
 from raft import interpreter
 from raft.members import DEAD, LEARNER, STANDBY
-from raft.wire.messages import MAX_REPLY, REPLY_BYTES, STATUS
+from raft.version import STATE_VERSION
+from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
 PEER_BYTES = 9
@@ -13,7 +14,7 @@ LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
 # MEMBERS tells `silent` too, and `stat` events have the eleven from `gc` on.
 SPARABLE = (
-    "hosts", "silent", "long_values",
+    "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure",
 )  # fmt: skip
@@ -36,7 +37,7 @@ def status(node):
 
 def parts(node) -> list:
     """The same as a list of dicts."""
-    found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state)]
+    found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
     return found + [node.about] + node.facts
 
 
@@ -115,6 +116,16 @@ def _state(node) -> dict:
     if machine is node.own_kv:
         found["room"] = node.own_max_bytes
         found["smallest"] = node.smallest
+        found["state_version"] = [STATE_VERSION, machine.version, machine.outdated]
+    return found
+
+
+def _trouble(node) -> dict:
+    core, found = node.core, {}
+    if node.stuck and core.leader and not core.leading and core.goal() > core.commit:
+        found["behind"] = core.goal() - core.commit
+    if node.stuck and not node.store.has_room(MAX_DATA):
+        found["log_full"] = True
     return found
 
 

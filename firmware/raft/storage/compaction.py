@@ -10,8 +10,8 @@ lie one behind the other.
 from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
 from raft.storage.ring import RESERVE
-from raft.storage.sector import HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
-from raft.storage.store import MIN_PIECE_BYTES
+from raft.storage.sector import SECTOR_BYTES
+from raft.storage.store import SLICED_BYTES
 from raft.wire.messages import MAX_NUMBER, MAX_PIECE
 
 # Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a
@@ -21,10 +21,6 @@ PACE_SLICES = 3 if SMALL_HEAP else 1
 LOG_RATIO = 6  # bounds the wear by snapshots that are due because of `most_entries`
 FULL_SHARE = 5, 8  # of the ring: so much in use, and it is time for a snapshot
 
-# So much of a snapshot fits into a sector at least: less each record's own bytes, and what a
-# piece that is too small for a record leaves at the end.
-_SECTOR_DATA_BYTES = SECTOR_BYTES - HEADER_BYTES - 10 * RECORD_BYTES - MIN_PIECE_BYTES
-
 _MEMBERS_BYTES = 2 + 4 + MAX_BYTES  # of the first chunk
 
 
@@ -33,7 +29,7 @@ def snapshot_sectors(max_bytes):
 
     max_bytes: of the state machine's part.
     """
-    return (_MEMBERS_BYTES + max_bytes - 1) // _SECTOR_DATA_BYTES + 2
+    return (_MEMBERS_BYTES + max_bytes - 1) // SLICED_BYTES + 2
 
 
 def sectors_needed(max_bytes):
@@ -51,6 +47,8 @@ class Compaction:
     restored: whether the machine has the state of the store's snapshot, or a later one.
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
     most_entries: behind the snapshot, unless they take less than LOG_RATIO times its bytes.
+    haste: in sixteenths, how much longer the log counts than it is. It differs between members,
+    so that they don't all write a snapshot at the same time (server/incidents.py).
     make_room: None, or called before the code for a snapshot is loaded.
     """
 
@@ -69,7 +67,7 @@ class Compaction:
         most = max(machine.max_bytes, store.snapshot.size)
         self._sectors = store.snapshot_sectors = snapshot_sectors(most)
         self.restored = store.snapshot.index == 0
-        self.wanted = 0
+        self.wanted = self.haste = 0
 
     def reserve(self, max_bytes: int) -> None:
         """Keep room in the flash for snapshots of a state that has outgrown its limit."""
@@ -87,16 +85,16 @@ class Compaction:
         store = self._store
         if store.snapshot.index < self.wanted:
             return True
-        used = store.used_sectors()
+        used = store.used_sectors() * (16 + self.haste) // 16
         if used >= store.sectors - RESERVE - self._sectors - self._sectors // 2 - 1:
             # A small heap's long values fill much of the ring: a second try may not fit into it.
             return not (SMALL_HEAP and self._core.log.coming and store.has_room(MAX_PIECE))
         share, of = FULL_SHARE
         snapshot = store.snapshot
-        is_long = store.last - snapshot.index >= self.most_entries
+        is_long = (store.last - snapshot.index) * (16 + self.haste) // 16 >= self.most_entries
         is_long = is_long and used * SECTOR_BYTES >= LOG_RATIO * snapshot.size
         if SMALL_HEAP:  # likewise: leave room for a snapshot that is broken off, and two more
-            size = snapshot.size // _SECTOR_DATA_BYTES + 2
+            size = snapshot.size // SLICED_BYTES + 2
             is_long = is_long or used >= max(2 * size, store.sectors - RESERVE - 3 * size)
         return (is_long or used >= store.sectors * share // of) and not self._is_moving()
 
@@ -121,7 +119,7 @@ class Compaction:
         if SMALL_HEAP and applied < log.last:
             return False  # it would take the room that a leader's snapshot may need
         # What isn't committed may keep more of the ring in use than the snapshot itself does.
-        return store.floor == store.snapshot.first
+        return store.floor == store.snapshot.first and store.newest > store.snapshot.final + 1
 
     # Writing
 
@@ -138,9 +136,7 @@ class Compaction:
         has_written = writer is not None and store.coming is writer.coming
         if has_written and not writer.write_slice():
             self.writer = writer
-            done = store.coming.next // _SECTOR_DATA_BYTES
-            self._core.log.spent = done + 1
-            store.snapshot_sectors = max(1, self._sectors - done)
+            store.snapshot_sectors = max(1, self._sectors - writer.count_sectors())
         elif writer:
             self.writer = None
             self._core.log.spent = 0

@@ -18,13 +18,14 @@ that was being erased): a header may be torn although the record behind it is wh
 
 import struct
 
-from raft.storage.ring import Snapshot, StoreError
+from raft.storage.ring import RESERVE, Snapshot, StoreError
 from raft.storage.sector import (
     BEGIN,
     DATA,
     DROP,
     ENTRY,
     HEADER_BYTES,
+    JOURNAL_MAGIC,
     NONE,
     SECTOR_BYTES,
     STATE,
@@ -63,8 +64,33 @@ def identify(store, memory, draw):
     return what
 
 
-def tell(node, stranger, interpreter):
-    """Tell the events of a start. stranger: what `identify` has said."""
+def needs_mending(store) -> bool:
+    """Whether mending.py may have something to do."""
+    is_wasteful = has_broken_snapshot(store) or is_short_of_room(store)
+    return is_wasteful or store.damage is not None or journal_in(store) >= 0
+
+
+def has_broken_snapshot(store) -> bool:
+    """One of the node's own, which has no size before its end. A leader's can be resumed."""
+    return bool(store.coming) and not store.coming.size and store.coming.next > SECTOR_BYTES
+
+
+def is_short_of_room(store) -> bool:
+    """A snapshot takes up to a quarter of the ring (compaction.sectors_needed)."""
+    return store.sectors - store.used_sectors() <= RESERVE + store.sectors // 4
+
+
+def journal_in(store) -> int:
+    """The sector that holds a journal (journal.py), or -1."""
+    for sector in range(store.sectors):
+        store.reader.open(sector)
+        if store.reader.has_header(JOURNAL_MAGIC):
+            return sector
+    return -1
+
+
+def tell(node, stranger, interpreter, mended: tuple):
+    """Tell the events of a start. stranger, mended: what `identify` and `mend` have returned."""
     store, events = node.store, node.events
     events("boot", version=node.VERSION, interpreter=interpreter, cluster=node.cluster)
     events(
@@ -72,6 +98,12 @@ def tell(node, stranger, interpreter):
         sectors=store.used_sectors(), of=store.sectors, torn=int(store.torn),
         snapshot=store.snapshot.index,
     )  # fmt: skip
+    repaired, reclaimed = mended
+    if repaired:
+        node.about["repaired"] = repaired
+        events("repaired", count=repaired)
+    if reclaimed:
+        events("reclaimed", sectors=reclaimed)
     if store.damage is not None:
         events("damage", sound=store.last, held=store.damage)
     if stranger:

@@ -8,15 +8,12 @@ from binascii import crc32
 
 from raft.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 from raft.interpreter import SMALL_HEAP
-from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT, Reader
+from raft.refusals import StoreError
+from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT
 from raft.wire.messages import COMMAND
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read
 RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must go on
-
-
-class StoreError(Exception):
-    """The flash doesn't hold what it should: a wrong device, another node's log."""
 
 
 class StoreFull(StoreError):
@@ -70,7 +67,7 @@ class Ring:
     _cursor = (NONE, 0, 0, 0, 0)
     blobs: Blobs = None  # type: ignore[assignment] # if it is set, long commands are blobs
 
-    def __init__(self, device, sectors):
+    def __init__(self, reader, sectors):
         self.sectors = sectors
         self.last = self.last_term = 0
         self.base = self.base_term = 0
@@ -86,7 +83,7 @@ class Ring:
         # oldest that is needed by what the flash says; of the oldest that can be read
         self.newest = -1
         self.floor = self.safe = self.oldest = 0
-        self.reader = Reader(device)
+        self.reader = reader
         self._based = 0  # the oldest sector when `base` was looked up
         # Where the last piece of the snapshot was read: sequence, place in the sector, offset
         self._place = (NONE, 0, 0)
@@ -109,7 +106,7 @@ class Ring:
         while not self.opens(sequence):
             sequence += 1
             if sequence > self.newest:
-                raise StoreError("the flash log can't be read")
+                raise StoreError("the flash is damaged: the log can't be read")
         index, term = self.reader.next_index()
         index -= 1
         if index > self.base:
@@ -174,7 +171,7 @@ class Ring:
             limit = min(limit, low)
             sequence -= 1
         if index > self.snapshot.index:
-            raise StoreError("entry %d can't be read" % index)
+            raise StoreError("the flash is damaged: entry %d can't be read" % index)
         self.base, self.base_term = self.snapshot.index, self.snapshot.term
         raise Compacted("entry %d can't be read" % index)
 
@@ -264,7 +261,7 @@ class Ring:
                         break  # in its first sector one that never ended may lie before it
             at = reader.next(at)
         if not found:
-            raise StoreError("byte %d of the snapshot can't be read" % offset)
+            raise StoreError("the flash is damaged: byte %d of the snapshot can't be read" % offset)
         first = self._place[2]
         return reader.data_view(found, reader.data_bytes(found))[offset - first :]
 

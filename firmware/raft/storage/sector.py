@@ -63,7 +63,8 @@ DROP = 3  # its end; the log begins anew
 
 NONE = 0x3FFFFFFF  # in place of an index: there is none
 
-_MAGIC = b"RAFT"
+MAGIC = b"RAFT"
+JOURNAL_MAGIC = b"RJ"  # see journal.py
 _RESIDUE = 0x2144DF1C  # CRC-32 of anything followed by its own CRC-32
 LOOK_BYTES = 1024 if IS_CPYTHON else 128  # that are compared at a time
 BLANK = b"\xff"
@@ -167,10 +168,10 @@ class Reader:
             at += size
         return True
 
-    def has_header(self):
+    def has_header(self, magic=MAGIC):
         """Whether the sector begins with a sound header, which is in the buffer then."""
         self._load(0, HEADER_BYTES)  # no more: often only the header is wanted
-        return self.buf[:4] == _MAGIC and crc32(self.view[:HEADER_BYTES]) == _RESIDUE
+        return self.buf.startswith(magic) and crc32(self.view[:HEADER_BYTES]) == _RESIDUE
 
     def sequence(self):
         """The number in the sector's header."""
@@ -192,7 +193,7 @@ def put_header(store, next_index, last_term, before, end, low):
     before, end, low: of the sector before.
     """
     buf = store.reader.buf
-    struct.pack_into("<4sBBHI", buf, 0, _MAGIC, VERSION, store.node, store.vote, store.newest)
+    struct.pack_into("<4sBBHI", buf, 0, MAGIC, VERSION, store.node, store.vote, store.newest)
     struct.pack_into("<III", buf, 12, store.term, next_index, last_term)
     struct.pack_into("<III", buf, 24, store.doubt, store.floor, store.identity)
     struct.pack_into("<HHI", buf, 36, store.newest - before, end, low)

@@ -38,6 +38,7 @@ from raft.storage.sector import (
     SECTOR_BYTES,
     SNAPSHOT,
     STATE,
+    Reader,
     put_crc,
     put_header,
     put_record,
@@ -49,6 +50,9 @@ PAGE_BYTES = 256  # what flash programs at once (W25Q32 datasheet, "Page Program
 ERASED_AHEAD = 2  # sectors kept erased, so that none is erased while a command waits
 MOST_LEFT_OUT = 4  # a fourth of the sectors
 MIN_PIECE_BYTES = 64  # of a snapshot's data, to fill a sector's end with
+# So much of a snapshot fits into a sector at least: less each record's own bytes, and what a
+# piece that is too small for a record leaves at the end.
+SLICED_BYTES = SECTOR_BYTES - HEADER_BYTES - 10 * RECORD_BYTES - MIN_PIECE_BYTES
 
 
 class Store(Ring):
@@ -69,14 +73,15 @@ class Store(Ring):
 
     ALL = NONE
 
-    def __init__(self, device, node):
+    def __init__(self, device, node, reader=None):
+        """reader: an earlier store's, since a small heap has no piece for a second buffer."""
         sectors = device.ioctl(4, 0)
         if device.ioctl(5, 0) != SECTOR_BYTES or sectors < RESERVE + 2:
             raise StoreError(
                 "the raft partition needs sectors of %d bytes, at least %d of them"
                 % (SECTOR_BYTES, RESERVE + 2)
             )
-        super().__init__(device, sectors)
+        super().__init__(reader or Reader(device), sectors)
         self.node = node
         self.term = self.vote = self.doubt = self.identity = 0
         self.coming = None

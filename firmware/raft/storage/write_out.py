@@ -8,6 +8,7 @@ import struct
 from raft.blobs import size_of
 from raft.storage.ring import RESERVE
 from raft.storage.sector import DATA_AT, HEADER_BYTES
+from raft.storage.store import SLICED_BYTES
 from raft.wire.messages import MAX_PIECE
 
 
@@ -44,6 +45,15 @@ class Writer:
         if size < len(slice):
             self._end()
         return size < len(slice)
+
+    def count_sectors(self) -> int:
+        """Note how many sectors it has taken. Returns how many a start would get back of them.
+
+        reclaim.py merges whole sectors, so entries between the slices may keep twice their size.
+        """
+        taken = self.coming.next // SLICED_BYTES
+        self._core.log.spent = taken + 1
+        return max(0, min(taken, 2 * taken - (self._store.newest - self.coming.first)))
 
     def _end(self) -> None:
         """Keep the entries behind the snapshot, unless they block the ring for good.

@@ -16,7 +16,7 @@ A cluster's secret is never used itself, but what HMAC(secret, purpose + cluster
     "secrecy "  of it HMAC(that, from, to, incarnation of either): by which one node hides what it
                 tells another (cipher.py); a client and a node: HMAC(credential's key, "secrecy")
 
-An incarnation is 60 random bits, drawn at each start of a node; its peers learn it by a hello.
+An incarnation has 54 random bits, drawn at each start of a node; its peers learn it by a hello.
 What two nodes say to each other is sealed for the incarnations of both, and so void once either
 has started anew. Within them each datagram has a number, by which a repeated one is known, and
 one that comes so late that nobody remembers it (as in RFC 4303, section 3.4.3).
@@ -28,14 +28,15 @@ from hashlib import sha256
 from struct import unpack_from
 
 from raft.interpreter import IS_CPYTHON, forget
+from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH
 
 KEY_BYTES = 32
 TAG_BYTES = 16
 SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
-# Versions that know the cluster's epoch mark their incarnations. That reveals a member which was
-# downgraded, and can't withdraw what it has announced (server/publisher.py).
-MARKED = -1
-UNMARKED_BELOW = 0x80  # in the last byte
+# The last byte of an incarnation is VERSIONED plus the node's version of the state, plus ON_TRIAL
+# while it may be rolled back. Before state 4 the byte was random: from 0xC0 on with epochs, and else
+# below 0x40. So it also reveals a member that was downgraded (server/publisher.py).
+VERSIONED, ON_TRIAL, EPOCH_MARK = 0x80, 0x20, 0xC0
 NONCE_BYTES = 8
 # Datagrams of one incarnation to one peer, about: two years of 16 a second. Then their numbers
 # are no small integers any more, and after four times as many there are none.
@@ -255,23 +256,25 @@ class Seal:
     incarnation: of this start (bytes). sessions: peer -> Session.
     """
 
-    def __init__(self, node, keys, draw, is_secret=False):
+    def __init__(self, node, keys, draw, is_secret=False, is_on_trial=False):
         self.keys = keys
         self.sessions = {}
         self._node = node
         self._draw = draw
         self._is_secret = is_secret
-        self._begin()
+        self.begin(is_on_trial)
 
-    def _begin(self):
-        self.incarnation = nonce(self._draw, MARKED)
+    def begin(self, is_on_trial=False):
+        """Draw an incarnation. All peers have to be met again."""
+        mark = VERSIONED + STATE_VERSION + ON_TRIAL * is_on_trial
+        self.incarnation = nonce(self._draw)[:-1] + bytes((mark,))
         self.sessions.clear()
 
     def renew(self):
         """Take another incarnation before the numbers of this one are used up; whether it did."""
         is_worn = any([session.sent >= MAX_SENT for session in self.sessions.values()])
         if is_worn:
-            self._begin()
+            self.begin()
         return is_worn
 
     def key(self, number):
@@ -314,6 +317,14 @@ def _cipher(key):
     return Cipher(key)
 
 
-def nonce(draw, mark=0):
-    """60 random bits (8 bytes), never all zero. mark: MARKED sets the last two bits."""
-    return struct.pack("<Ii", draw(1, MAX_SENT), draw(0, MAX_SENT) ^ mark)
+def nonce(draw):
+    """60 random bits (8 bytes), never all zero."""
+    return struct.pack("<II", draw(1, MAX_SENT), draw(0, MAX_SENT))
+
+
+def version_in(incarnation: bytes) -> int:
+    """The version of the state that its node knows at least."""
+    mark = incarnation[-1]
+    return (
+        WITH_EPOCH if mark >= EPOCH_MARK else mark % ON_TRIAL if mark >= VERSIONED else FIRST_STATE
+    )

@@ -122,7 +122,7 @@ def test_a_snapshot_has_the_deadlines_of_its_moment_in_any_order():
 
 def test_an_outdated_member_prevents_the_first_key_alone():
     machines = store()
-    machines.default.outdated = 3
+    machines.default.version, machines.default.outdated = 1, 3
     raises(Refused, machines.room_for, requests.put(b"k", b"v", 5))
     assert machines.room_for(requests.put(b"k", b"v"))
 

@@ -1,0 +1,55 @@
+"""Mends the ring at a start, before anything refers to a position in it. Loaded if it needs that.
+
+Each step changes the flash behind the store's back, so the store is recovered again afterwards.
+"""
+
+from raft.interpreter import forget
+from raft.storage.journal import Journal
+from raft.storage.recovery import has_broken_snapshot, is_short_of_room, journal_in
+from raft.storage.sector import NONE
+
+MAX_REPAIRS = 8
+
+
+def mend(store, device, may_repair: bool) -> tuple:
+    """(the bits that were repaired, the sectors that were reclaimed). Raises StoreError, OSError.
+
+    may_repair: False if an earlier version may start next. A repair of the newest sector erases it
+    for a moment, and such a version wouldn't notice that.
+    """
+    spare = journal_in(store)
+    if spare >= 0:
+        Journal(store, device, spare).resume()
+        _recover(store, device)
+    repaired = _repair(store, device) if may_repair and store.damage is not None else 0
+    newest = store.newest
+    if has_broken_snapshot(store):
+        _reclaim(store, device, store.coming.first)
+    if is_short_of_room(store):
+        _reclaim(store, device, 0)
+    forget("raft.storage", "journal")
+    return repaired, newest - store.newest
+
+
+def _repair(store, device) -> int:
+    from raft.storage.repair import repair
+
+    forget("raft.storage", "repair")
+    repaired = 0
+    while repaired < MAX_REPAIRS and store.damage is not None and repair(store, device):
+        repaired += 1
+        _recover(store, device)
+    return repaired
+
+
+def _reclaim(store, device, first: int) -> None:
+    from raft.storage.reclaim import reclaim
+
+    forget("raft.storage", "reclaim")
+    if store.damage is None and reclaim(store, device, first):
+        _recover(store, device)
+
+
+def _recover(store, device) -> None:
+    store._cursor = (NONE, 0, 0, 0, 0)
+    store.__init__(device, store.node, store.reader)

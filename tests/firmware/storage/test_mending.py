@@ -1,0 +1,213 @@
+"""A start reclaims broken-off snapshots and repairs flipped bits, under power cuts; portable."""
+
+import sys
+
+from raft.storage.mending import mend
+from raft.storage.recovery import needs_mending
+from raft.storage.ring import StoreError, StoreFull
+from raft.storage.store import Store
+from raft.wire.messages import COMMAND
+from tests.support.dice import Dice
+from tests.support.flash import PowerCut, RamFlash
+
+PORTABLE = True
+
+SECTORS = 20
+SEEDS = range(1, 61 if sys.implementation.name == "cpython" else 4)
+
+
+def noise(dice, size):
+    return bytes([dice.below(255)]) * size
+
+
+def write_something(store, dice, longest):
+    """An entry; sometimes a vote, or an entry of a new term that replaces the last ones."""
+    first, way = store.last + 1, dice.below(8)
+    if way == 0:
+        store.append(True, store.term + 1, 0, 0, ())
+        first = max(store.snapshot.index + 1, first - dice.below(3))
+    elif way == 1:
+        store.append(True, store.term, store.vote or dice.draw(1, 3), 0, ())
+    store.append(False, 0, 0, first, [(store.term, COMMAND, noise(dice, dice.below(longest)))])
+
+
+def used_ring(dice):
+    """It has wrapped, and has a snapshot with entries behind it."""
+    flash = RamFlash(SECTORS)
+    store = Store(flash, 1)
+    store.identity = 77
+    store.append(True, 1, 1, 0, ())
+    for _ in range(dice.draw(1, 12)):
+        write_something(store, dice, 100)
+        store.begin_snapshot(store.last, store.last_term)
+        for _ in range(dice.draw(1, 12)):
+            store.add_to_snapshot(noise(dice, 512))
+        store.end_snapshot(True)
+    for _ in range(dice.draw(3, 20)):
+        write_something(store, dice, 1200)
+    return flash
+
+
+def wasted_ring(dice):
+    """Power cuts have broken off snapshots until the ring is full, or nearly so."""
+    flash, free = used_ring(dice), dice.pick([-1, 1, 5])
+    longest, pause = dice.pick([50, 50, 600]), dice.pick([2, 8])
+    while True:
+        store = Store(flash, 1)
+        flash.power_bytes, flash.torn = dice.draw(100, 20000), dice
+        try:
+            store.begin_snapshot(store.last, store.last_term)
+            while SECTORS - store.used_sectors() > free:
+                store.add_to_snapshot(noise(dice, 512))
+                if not dice.below(pause) and store.has_room(longest):
+                    write_something(store, dice, longest)
+            return flash.copy()
+        except PowerCut:
+            flash = flash.copy()
+        except StoreFull:
+            return flash.copy()
+
+
+def contents(store):
+    data, entries = b"", []
+    while len(data) < store.snapshot.size:
+        data += store.read_snapshot(len(data))
+    while store.snapshot.index + len(entries) < store.last:
+        entries += store.live(store.snapshot.index + len(entries) + 1, 4096)
+    return store.term, store.vote, store.doubt, store.identity, store.snapshot.index, data, entries
+
+
+def started(flash):
+    store = Store(flash, 1)
+    if needs_mending(store):
+        mend(store, flash, True)
+    return store
+
+
+class Cutting:
+    """A flash whose power fails in a chosen operation, so that erases are hit as often as writes."""
+
+    def __init__(self, flash, dice):
+        self.readblocks = flash.readblocks
+        self._flash = flash
+        self._left = dice.below(150)
+        flash.torn = dice
+
+    def _count(self, weight):
+        self._left -= weight
+        if self._left < 0:
+            self._flash.power_bytes = 0
+
+    def writeblocks(self, block, data, offset):
+        self._count(1 if offset else 4)
+        self._flash.writeblocks(block, data, offset)
+
+    def ioctl(self, op, argument):
+        self._count(4 * (op == 6))
+        return self._flash.ioctl(op, argument)
+
+
+def after_cuts(flash, dice):
+    """The flash after each of some starts whose power fails."""
+    for _ in range(8):
+        try:
+            started(Cutting(flash, dice))
+        except PowerCut:
+            pass
+        flash = flash.copy()
+        yield flash
+
+
+def assert_goes_on(flash, dice):
+    for _ in range(3):
+        store = started(flash)
+        for _ in range(3):
+            write_something(store, dice, 1200)
+        assert contents(Store(flash, 1)) == contents(store)
+
+
+def test_a_start_leaves_entries_at_most_twice_their_size():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        flash = wasted_ring(dice)
+        before = Store(flash, 1)
+        expected = contents(before)
+
+        store = started(flash)
+
+        assert contents(store) == expected, seed
+        assert store.used_sectors() < before.used_sectors() - 1, seed
+        if needs_mending(store):  # else there is room enough, and it has stopped early
+            size = sum([20 + len(entry[2]) for entry in expected[-1]])
+            assert store.newest - store.snapshot.final <= 2 * size // 4048 + 2, seed
+        assert_goes_on(flash, dice)
+
+
+def test_power_cuts_in_a_reclaim_lose_nothing_and_deceive_no_earlier_version():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        wasted = wasted_ring(dice)
+        expected = contents(Store(wasted, 1))
+
+        for flash in after_cuts(wasted, dice):
+            unmended = Store(flash, 1)  # as a version without the journal finds it
+            assert unmended.doubt or contents(unmended) == expected, seed
+            assert contents(started(flash.copy())) == expected, seed
+        assert_goes_on(flash, dice)
+
+
+def test_what_an_earlier_version_writes_beside_a_journal_is_kept():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        flash = next(after_cuts(wasted_ring(dice), dice))
+        unmended = Store(flash, 1)
+        try:
+            write_something(unmended, dice, 100)
+        except StoreFull:
+            continue
+
+        assert contents(started(flash)) == contents(Store(flash, 1)), seed
+        assert (Store(flash, 1).last, Store(flash, 1).term) == (unmended.last, unmended.term), seed
+
+
+def test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        flash = wasted_ring(dice)
+        expected = contents(Store(flash, 1))
+        flash.bad.add(dice.below(SECTORS))
+
+        try:
+            store = started(flash)
+        except StoreError as e:
+            assert "damaged" in str(e)
+        else:
+            assert store.doubt or contents(store) == expected, seed
+
+
+def test_a_flipped_bit_is_repaired_also_under_power_cuts():
+    damaged = 0
+    for seed in SEEDS:
+        dice = Dice(seed)
+        used = used_ring(dice)
+        store = Store(used, 1)
+        for _ in range(2):  # a flip in the very last write passes for a torn one
+            store.append(True, store.term, store.vote, 0, ())
+        expected, sector = contents(store), dice.draw(store.floor, store.newest) % SECTORS
+        used.flip(sector, dice.below(dice.pick([48, store.ends[sector] - 16])), dice.below(8))
+        damaged += Store(used, 1).damage is not None
+
+        for flash in after_cuts(used, dice):
+            assert contents(started(flash.copy())) == expected, seed
+    assert damaged > len(SEEDS) // 2
+
+
+def test_two_flipped_bits_in_a_record_are_damage():
+    flash = used_ring(Dice(5))
+    store = Store(flash, 1)
+    store.see_snapshot(0)
+    sequence, at = divmod(store.position_seen(0), 4096)
+    for bit in (0, 5):
+        flash.flip(sequence % SECTORS, at, bit)
+
+    assert started(flash).doubt
