@@ -6,12 +6,13 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, listing, members, requests, shared
+from raft import interpreter, kv, limits, listing, members, records, requests, shared
 from raft.consensus.core import ROLES
-from raft.fsm import expiry, sessions
+from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
 from raft.server import admin, capacity, watchers
+from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
@@ -42,10 +43,13 @@ __all__ = [
     "kv",
     "limits",
     "listing",
+    "machines",
     "members",
     "messages",
+    "records",
     "requests",
     "seal",
+    "sector",
     "sectors_needed",
     "sessions",
     "shared",
