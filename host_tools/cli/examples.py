@@ -38,6 +38,10 @@ EXAMPLES = {
     "lock": ("raftctl lock pump -- ./water.sh", "raftctl lock backup --wait 0 -- ./backup.sh"),
     "export": ("raftctl export --output keys.json", "raftctl export settings/"),
     "import": ("raftctl import keys.json", "raftctl import keys.json --prune --dry-run"),
+    "salvage": (
+        "raftctl salvage --port /dev/ttyUSB0 --output saved.json",
+        "raftctl salvage state/node-1 --output saved.json",
+    ),
     "bridge": ("raftctl bridge", "raftctl bridge --cluster credentials/bridge/cluster.toml"),
     "key": ("raftctl key show", "raftctl key rotate"),
     "credential": ("raftctl credential dashboard --role read",),

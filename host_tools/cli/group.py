@@ -39,6 +39,7 @@ SECTIONS = {
         "lock": "lock",
         "export": "backup",
         "import": "backup",
+        "salvage": "salvage",
     },
     "Home Assistant": {"bridge": "bridge"},
     "Keys": {"key": "key", "credential": "credential"},

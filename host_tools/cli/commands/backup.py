@@ -47,13 +47,23 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
     """
     with connected(cluster_file, timeout) as client:
         contents = exported(client, os.fsencode(prefix))
-    data = export_file.dumps(contents)
     if not contents.entries and prefix:
         answer_no(
             f"no key begins with {prefix}, so nothing was written; a file is named by --output"
         )
     if not contents.entries and output != STDOUT and _has_keys(Path(output)):
         answer_no(f"the store is empty, so {output} was left as it is")
+    save(contents, output)
+    click.echo(
+        f"Keys exported: {len(contents.entries)}. "
+        "Sessions and apps' own state machines aren't included.",
+        err=True,
+    )
+
+
+def save(contents: Contents, output: str) -> None:
+    """Write an export file. Raises Failure."""
+    data = export_file.dumps(contents)
     if output == STDOUT:
         click.echo(data, nl=False)
     else:
@@ -61,11 +71,6 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
             _write(Path(output), data)
         except OSError as e:
             raise Failure(f"{output} can't be written: {e.strerror}", NOT_POSSIBLE) from e
-    click.echo(
-        f"Keys exported: {len(contents.entries)}. "
-        "Sessions and apps' own state machines aren't included.",
-        err=True,
-    )
 
 
 def _has_keys(path: Path) -> bool:
