@@ -12,6 +12,7 @@ from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
+from host_tools.ops import health
 from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure, overfull, shortages
 from host_tools.ops.remote_logs import NETWORK
@@ -110,6 +111,7 @@ def findings(
     measured = [] if link == ESPNOW else pairs(ours)  # probes go by UDP
     statuses = statuses or {}
     found += _room(statuses)
+    found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
     found += _cluster(ours, described, statuses)
     found += _links(measured, answering(ours), _starved(ours, statuses), link)
     if described:
@@ -410,12 +412,15 @@ def _cluster(
             yield Finding(ERROR, f"node {member.id}", what, remedy)
     voters = set(described.voters) if described else known
     without = [board for board in boards if board.runs in (LEARNER, OUT)]
+    damage = health.damaged_majority(statuses)
     for board in without:
-        if board.asked.node in voters:
+        if board.asked.node in voters and not damage:
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
     needed = len(voters) // 2 + 1
-    if voters and len(standing) < needed:
+    if damage:
+        yield Finding(ERROR, *damage)
+    elif voters and len(standing) < needed:
         what = f"{len(standing)} of {len(voters)} voters run, {needed} are needed"
         yield Finding(ERROR, "cluster", what, "bring up the others")
     else:

@@ -28,7 +28,7 @@ from host_tools.device import detect, ports
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.device.probe import Probed, Report, examine
-from host_tools.ops import capacity, client_boards, hardware_report
+from host_tools.ops import capacity, client_boards, hardware_report, health, jobs
 from host_tools.ops import doctor as judging
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import DeployError
@@ -84,7 +84,10 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
         raise Failure(str(e), NOT_POSSIBLE) from e
     silent = [board for board in found if isinstance(board, Silent)]
     findings = [*judging.findings(examined, silent, described, marks, statuses, remote), *unknown]
+    answering = {node: status for node, status in {**statuses, **clients}.items() if status}
+    findings += [Finding(WARNING, *job) for job in jobs.summaries(answering) if job.remedy]
     notes = judging.notes([*examined, *remote], described)
+    notes += [Finding(NOTE, *note) for note in health.notes(statuses)]
     pairs = [] if described and described.link == ESPNOW else judging.pairs(examined)
     if as_json:
         shown: dict[str, Sequence[Probed | Pair | Finding]] = {

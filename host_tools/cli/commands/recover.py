@@ -19,7 +19,7 @@ from host_tools.client import Client, Refused
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
-from host_tools.ops import key_rotation
+from host_tools.ops import health, key_rotation
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -89,6 +89,8 @@ def _check_majority(statuses: Statuses, told: Membership) -> None:
     """Raises Failure where there is nothing to recover, or nothing to recover it from."""
     alive = [voter for voter in told.voters if voter in statuses]
     if len(alive) > len(told.voters) // 2:
+        if damage := health.damaged_majority(statuses):
+            raise Failure(f"{damage.what}: {damage.remedy}", NOT_POSSIBLE)
         raise Failure(
             f"{len(alive)} of {len(told.voters)} voters answer, a majority: wait until one of them "
             "leads (`raftctl status`)",

@@ -10,11 +10,12 @@ import click
 
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import NOT_COMMITTED, Failure, cluster_option, json_option
+from host_tools.client import Client, ClusterError
 from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
-from host_tools.ops import client_boards
+from host_tools.ops import client_boards, health, jobs
 from host_tools.ops.findings import (
     doubts,
     failures,
@@ -67,6 +68,7 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
     with connected(cluster_file, timeout) as client:
         statuses = client.statuses()
         cluster = client.cluster
+        lagging = [] if as_json else _lagging(client, statuses)
     leader = leader_of(statuses)
     clients = {} if flash else client_boards.statuses(cluster, max(timeout, client_boards.ASK_S))
     if as_json:
@@ -91,12 +93,17 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         ):  # fmt: skip
             for sentence in sentences(statuses):
                 click.echo(sentence)
+        summaries = jobs.summaries({**statuses, **heard})
+        for trouble in (*health.troubles(statuses), *lagging, *summaries):
+            click.echo(trouble.line)
         for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
             click.echo(sentence)
         for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
             click.echo(sentence)
     if not statuses:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
+    if damage := health.damaged_majority(statuses):
+        raise Failure(f"{damage.what}: {damage.remedy}", NOT_COMMITTED)
     voters = members_of(statuses)["voters"]
     answering = [node for node in voters if node in statuses and not statuses[node]["doubt"]]
     needed = len(voters) // 2 + 1
@@ -111,6 +118,16 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         raise Failure("no leader: try again in a moment", NOT_COMMITTED)
     if statuses[leader].get("overfull"):
         raise Failure(f"node {leader} leads, and is overfull: it answers no client", NOT_COMMITTED)
+
+
+def _lagging(client: Client, statuses: health.Statuses) -> list[health.Trouble]:
+    """What the leader knows of the members that have sent no status."""
+    if not leader_of(statuses) or statuses.keys() >= client.cluster.nodes.keys():
+        return []
+    try:
+        return list(health.unanswering(statuses, client.members()))
+    except ClusterError:
+        return []
 
 
 def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:

@@ -51,6 +51,8 @@ def answers_status(
             },
             **(facts or {}),
         }  # fmt: skip
+        if request.kind == messages.MEMBERS:
+            return []
         return [Reply(messages.OK, leader, json.dumps(status).encode())]
 
     return answer
@@ -258,8 +260,9 @@ def test_status_tells_why_a_learner_has_no_vote(file: Path, flash: tuple[str, ..
 
     assert result.exit_code == OK
     *_, two, three = result.stdout.splitlines()
-    assert two.startswith("node 2 has no vote: its flash may have lost entries up to 77; ")
-    assert three.startswith("node 3 has no vote: its flash was replaced, or has lost what it had ")
+    assert two.startswith("node 2 has no vote: its flash was damaged, and may have lost entries")
+    assert " up to 77; " in two
+    assert three.startswith("node 3 has no vote: its flash was wiped, replaced or damaged")
     assert flash or [line.split()[1] for line in result.stdout.splitlines()[1:4]] == (
         ["leader", "learner", "learner"]
     )

@@ -496,3 +496,17 @@ def test_a_client_without_a_cable_is_judged_by_its_status(folder, monkeypatch, o
 
     assert [f["where"] for f in shown["findings"] if "ESP-IDF" in f["what"]] == ["client 21"]
     assert [note["where"] for note in shown["notes"]] == ["client 21"] * 3
+
+
+def test_sick_members_and_jobs_are_findings_and_repairs_and_versions_are_notes(folder, monkeypatch):
+    (folder / "cluster.toml").write_text(described().to_toml())
+    monkeypatch.setattr(command, "_marks", lambda described, examined: ({}, []))
+    status = {"behind": 9, "repaired": 2, "state_version": [2, 1, 3]}
+    statuses = {1: {"jobs": {"pump": ["done", 0, ""]}, "state_version": [2, 1, 3]}, 2: status}
+    monkeypatch.setattr(command, "examine", lambda found, report: with_second())
+    monkeypatch.setattr(capacity, "statuses", lambda described, nodes: statuses)
+
+    shown = json.loads(run("--json").stdout)
+
+    assert [finding["where"] for finding in shown["findings"]] == ["node 2", "job pump"]
+    assert [note["where"] for note in shown["notes"]][-2:] == ["node 2", "node 3"]

@@ -1,0 +1,56 @@
+"""What `raftctl status` says of sick members and of jobs."""
+
+import pytest
+
+from host_tools.client.membership import Known, Membership
+from host_tools.ops import health, jobs
+from host_tools.raftlib import limits
+from tests.host_tools.cli.test_group import LONG, answers_status, run
+from tests.support.fake import fake_cluster
+
+
+@pytest.mark.parametrize(
+    ("fields", "start"),
+    [
+        ({"behind": 7}, "node 2: it lacks 7 of the committed entries"),
+        ({"behind": 7, "log_full": True}, "node 2: its flash log is full, so it lacks 7"),
+        ({"last": limits.LAST_INDEX // 2 - 1, "repaired": 1, "state_version": [2, 1, 3]}, ""),
+        ({"last": limits.LAST_INDEX // 2}, "cluster: the log has used 50%"),
+        ({"last": limits.LAST_INDEX - 1}, "cluster: the log has reached its last index"),
+        ({"jobs": {"[b]\x1b\n": ["running", 0, ""]}}, "job [b]\ufffd\ufffd: runs on node 2"),
+    ],
+)
+def test_status_adds_a_line_and_still_succeeds(tmp_path, fields, start):
+    file, sick = tmp_path / "cluster.toml", answers_status("follower", 3, 1, facts=fields)
+    with fake_cluster(file, answers_status("leader", 3, 1), sick):
+        result = run(file, "status", *LONG)
+
+    assert result.exit_code == 0
+    assert [line[: len(start)] for line in result.stdout.splitlines()[3:]] == [start] * bool(start)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "reason", "remedy"),
+    [
+        ("running", "failed", "OSError", ""),
+        ("done", "waiting", "", ""),
+        ("done", "done", "", "GiveWay"),
+        ("waiting", "failed", "OSError", "raftctl logs 21"),
+        ("waiting", "declined", "no water", "give way"),
+        ("waiting", "waiting", "the value there is not a lock", "raftctl get"),
+    ],
+)
+def test_a_job_has_a_remedy_only_if_something_keeps_it_from_running(first, second, reason, remedy):
+    client = {"role": "client", "jobs": {"pump": [second, 5, reason]}}
+
+    (job,) = jobs.summaries({1: {"jobs": {"pump": [first, 0, ""]}}, 2: {}, 21: client})
+
+    assert "client 21" in job.what and reason in job.what
+    assert remedy in job.remedy and bool(remedy) == bool(job.remedy)
+
+
+def test_a_member_without_a_status_is_named_if_it_runs_and_lags():
+    progress = {1: (500, 0), 2: (100, 50), 3: (100, 60_000), 4: (499, 50)}
+    nodes = {n: Known(n, "voter", 0, "", 0, 0, "probe", *progress[n]) for n in progress}
+
+    assert [t.where for t in health.unanswering({1: {}}, Membership(1, 1, nodes))] == ["node 2"]

@@ -1,0 +1,53 @@
+"""The documented ways out of a damaged flash, with local nodes."""
+
+from click.testing import CliRunner
+
+from host_tools.cli import main
+from host_tools.local.launcher import FLASH_FILE, state_folder
+from tests.support.backups import AWKWARD, raftctl, values_of
+from tests.support.versions import cluster_of
+
+
+def fill_and_damage(nodes, *damaged):
+    for key, value in {b"victim": b"to be damaged", **AWKWARD}.items():
+        nodes.client.put(key, value)
+    nodes.catch_up(*nodes.cluster.nodes)
+    for node in nodes.cluster.nodes:
+        nodes.kill(node)
+    for node in damaged:
+        flash = state_folder(nodes.cluster, node) / FLASH_FILE
+        flash.write_bytes(flash.read_bytes().replace(b"to be damaged", bytes(13)))
+    nodes.run(*nodes.cluster.nodes)
+
+
+def test_the_only_node_is_salvaged_into_a_new_cluster(tmp_path):
+    saved = tmp_path / "saved.json"
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1)
+        fill_and_damage(nodes, 1)
+        assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
+        words = ["salvage", str(state_folder(nodes.cluster, 1)), "--output", str(saved)]
+
+        result = CliRunner().invoke(main, words)
+
+        assert result.exit_code == 0 and "damaged too): victim." in result.stderr, result.output
+        assert "exists" in CliRunner().invoke(main, words).stderr
+        nodes.wipe()
+        nodes.run(1)
+        raftctl(nodes.cluster.path, "import", saved)
+        assert values_of(nodes.client) == AWKWARD
+
+
+def test_a_damaged_majority_is_recovered_from_the_intact_node(tmp_path):
+    with cluster_of(3, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1, 2, 3)
+        fill_and_damage(nodes, 2, 3)
+        refusal = raftctl(nodes.cluster.path, "recover", "--yes", "--timeout", "2", status=2)
+        assert "switch off nodes 2 and 3" in refusal.stderr
+
+        nodes.kill(2)
+        nodes.kill(3)
+        raftctl(nodes.cluster.path, "recover", "--yes", "--timeout", "2")
+        nodes.run(1)  # with the new key
+
+        assert "to be damaged" in raftctl(nodes.cluster.path, "get", "victim").stdout
