@@ -11,6 +11,7 @@ from board.record import NAMESPACE, OUTPUTS_KEY
 
 MAX_OUTPUTS = 8
 MARK_BYTES = 16
+LOCK_KEY, LOCK_BYTES = "lock%d", 146  # two names of 64 bytes, the mark, and "/" between them
 HIGH = 0x80  # beside a pin's number: its safe level is 1
 
 
@@ -28,6 +29,31 @@ def expire(deployed: str) -> None:
     entries, mark = _read()
     if entries and mark != deployed.encode()[:MARK_BYTES]:
         _write(b"", deployed)
+
+
+def checked(outputs: list, pin, safe, active_low) -> int:
+    """The safe level of a new output beside those. Raises ValueError."""
+    if not isinstance(pin, int) or safe not in (0, 1):
+        raise ValueError("node.output() takes the number of a pin, and safe=0 or safe=1")
+    for output in outputs:
+        if output.number == pin:
+            raise ValueError("pin %d is an output already" % pin)
+    return 1 if active_low else int(safe)
+
+
+def former_lock(pin: int, name: bytes, deployed: str) -> bytes:
+    """Note the pin's lock. Returns that of the deployment before, if it was another."""
+    nvs, key, mark = NVS(NAMESPACE), LOCK_KEY % pin, deployed.encode()[:MARK_BYTES]
+    record = bytearray(LOCK_BYTES)
+    try:
+        last, former, noted = bytes(record[: nvs.get_blob(key, record)]).split(b"/", 2)
+    except (OSError, ValueError):
+        last = former = noted = b""
+    if last != name or former and noted != mark:
+        former = last if last != name else b""
+        nvs.set_blob(key, name + b"/" + former + b"/" + mark)
+        nvs.commit()
+    return former
 
 
 def remember(pin: int, safe: int, deployed: str) -> None:

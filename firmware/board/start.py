@@ -143,11 +143,11 @@ class Board:
 
     def guard_of(self, node):
         """The outputs.Guard of an app that has outputs."""
-        if not node.make_lock:
+        if not node.make_taking:
             from board.app.outputs import Guard
 
             self._watchdog = Guard(self._tasks, self._settings)
-            node.make_lock = self._watchdog.make_lock
+            node.make_taking = self._watchdog.make_taking
         return self._watchdog
 
     async def serve(self, node, serve, begin):

@@ -188,11 +188,12 @@ class Client:
                 # A node that doesn't catch up would never see the result. It would take locks
                 # without knowing, and open one session after the other.
                 goal = min(goal, node.core.goal())
-                is_ready = node.applied >= goal
+                is_ready = node.applied >= goal and not node.stuck
             if is_ready and passed_ms >= due_ms:
                 goal = messages.MAX_NUMBER
                 try:
-                    node.service.check_index()
+                    if not data:
+                        self._check(payload)
                     if sessions.machine.room_for(payload):
                         data = data or await self._begin(payload, began)
                     elif data:
@@ -220,6 +221,13 @@ class Client:
         if data:
             raise Unknown("the write may have happened, or still may: read the key")
         raise NotCommitted(why)
+
+    def _check(self, payload) -> None:
+        """The leader would drop the command without a reply. Raises NotCommitted or Busy."""
+        try:
+            self.node.service.check(payload)
+        except Refused as e:
+            raise NotCommitted(str(e)) if type(e) is Refused else e
 
     async def _begin(self, payload, began):
         """The next command of a session that lives, as its log entry has it."""

@@ -38,7 +38,7 @@ def calculate(kv, kind: int, head: bytes, operand: bytes, now: int) -> bytes:
 
 def mark_lock(kv, head: bytes) -> None:
     """Remember that this key of the store is a lock, if its value can be one."""
-    parsed = _lock(kv.get(head))
+    parsed = parse_lock(kv.get(head))
     if parsed:
         kv.locks[head] = parsed[2]
 
@@ -65,7 +65,7 @@ def add(old, operand):
 
 def lock(old, operand, now):
     """operand: u8 length, owner, u16 seconds. Its owner keeps it so for longer."""
-    parsed = _lock(old)
+    parsed = parse_lock(old)
     if parsed is None:
         return None, BROKEN
     number, owner, until = parsed
@@ -83,13 +83,13 @@ def lock(old, operand, now):
 
 def unlock(old, operand):
     """operand: u8 length, owner."""
-    parsed = _lock(old)
+    parsed = parse_lock(old)
     if parsed is None or parsed[1] != operand[1:]:
         return None, _NO
     return b"%d" % parsed[0], _YES
 
 
-def _lock(value):
+def parse_lock(value):
     """(number, owner, until) of a lock, which is free without an owner; None if it is none."""
     if value is None:
         return 0, b"", 0

@@ -113,7 +113,7 @@ class KeyValue:
 
     def is_valid(self, payload):
         """Whether `payload` is a well-formed command."""
-        return _value_at(payload) > 0
+        return value_at(payload) > 0
 
     def room_for(self, payload):
         """Whether there is room to apply `payload`: bytes or memoryview.
@@ -135,7 +135,7 @@ class KeyValue:
 
     def _needed(self, payload, old) -> int:
         """By how much `free` would fall if the command replaced the record `old`, or None."""
-        size = len(payload) - _value_at(payload) + NUMBERS_BYTES * (payload[0] > CAS)
+        size = len(payload) - value_at(payload) + NUMBERS_BYTES * (payload[0] > CAS)
         before = size_of(old) - 1 - old[0] if old else -KEY_RAM_BYTES - 2 - payload[1]
         outside = min(self.outside + outside_of(size) - outside_of(before), self.flash_bytes)
         return size - before - outside + min(self.outside, self.flash_bytes)
@@ -145,7 +145,7 @@ class KeyValue:
 
         It is an upper bound, whatever other keys are changed before.
         """
-        at = _value_at(payload)
+        at = value_at(payload)
         if not at or payload[0] in (DELETE, UNLOCK):
             return 0
         end = 2 + payload[1]
@@ -159,7 +159,7 @@ class KeyValue:
 
     def apply(self, payload, now):
         """Apply one command at `now` (s); returns its result."""
-        at = _value_at(payload)
+        at = value_at(payload)
         if not at:
             return BROKEN
         kind, end = payload[0], 2 + payload[1]
@@ -172,7 +172,7 @@ class KeyValue:
             if self.record(head) is None:
                 return _NO
             self.change(head, None)
-        elif kind == PUT or _is_expected(bytes(payload[end:at]), self._seen(head)):
+        elif kind == PUT or is_expected(bytes(payload[end:at]), self._seen(head)):
             self.change(head, self._new_record(head, payload[at:]))
         else:
             return _NO
@@ -292,7 +292,7 @@ def outside_of(value_bytes: int) -> int:
     return value_bytes - BLOB_BYTES if value_bytes > SHORT_VALUE else 0
 
 
-def _value_at(payload):
+def value_at(payload):
     """Where the value of a command begins, or what it has in place of one; 0: it is malformed."""
     n = len(payload)
     if n < 3 or not 1 <= payload[1] <= MAX_KEY or n < 2 + payload[1]:
@@ -330,7 +330,7 @@ def _expectation_bytes(payload, at, n):
     return 1 + 32 if payload[at] == DIGEST else 0
 
 
-def _is_expected(expectation, value):
+def is_expected(expectation, value):
     if expectation[0] == ABSENT or value is None:
         return expectation[0] == ABSENT and value is None
     if expectation[0] == VALUE:

@@ -35,7 +35,7 @@ class Node(Driver):
     """
 
     is_served = False  # whether the app has called `serve`
-    make_lock = None  # takes the place of lock.Lock once the app has an output
+    make_taking = None  # takes the place of lock.Taking once the app has an output
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None):
@@ -43,7 +43,7 @@ class Node(Driver):
         self.settings = config.get("app", {})
         self.nodes = config["nodes"]
         self.timeout_ms = TIMEOUT_MS
-        self._client = None
+        self._client = self._lock_session = None
         self.supervisor = None
         self._waiting = []  # (name, function, args): to be started then
 
@@ -94,7 +94,7 @@ class Node(Driver):
         """The lock of that name, for `async with` (lock.Lock)."""
         from raft.lock import Lock
 
-        return (self.make_lock or Lock)(self, _checked(name).encode(), ttl_s)
+        return Lock(self, _checked(name).encode(), ttl_s)
 
     def exclusive(self, name, ttl_s=10):
         """A decorator: of all boards, the one that holds that lock runs the coroutine function.
@@ -109,11 +109,14 @@ class Node(Driver):
 
         return start
 
-    def output(self, pin: int, lock: str, safe: int = 0):
+    def output(
+        self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0
+    ):
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         if self.supervisor or self.is_served or not hosts:
             raise RuntimeError("node.output() must come before node.run(), under main.py")
-        return hosts[0][0].guard_of(self).make_output(pin, _checked(lock).encode(), safe)
+        guard, key = hosts[0][0].guard_of(self), _checked(lock).encode()
+        return guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
 
     def machine(self, name, machine):
         """Add a state machine of the program's own, before `run`; how to use it (custom.Machine).
@@ -135,6 +138,17 @@ class Node(Driver):
 
             self._client = Client(self, self.timeout_ms)
         return self._client
+
+    def lock_session(self):
+        """Sends the commands of locks, so that no renewal waits behind a write of the app."""
+        if self._lock_session is None:
+            if IS_CLIENT:
+                self._lock_session = self.new_session()
+            else:
+                from raft.client import Client
+
+                self._lock_session = Client(self, self.timeout_ms)
+        return self._lock_session
 
     # What it knows
 

@@ -22,7 +22,7 @@ RESEND_MS = 100
 
 
 async def release(node, held: list) -> None:
-    """End the tasks that hold or want a lock of this node, and unlock. held: see lock.py."""
+    """End the tasks that hold or want a lock of this node, and unlock. held: lock.takings."""
     began = ticks_ms()
     locks: list = []
 
@@ -80,9 +80,9 @@ def _transfer(core) -> None:
 
 
 async def _submit(node, unlocks: list) -> None:
-    """Send the commands through the program's own client, and remove each that is applied."""
+    """Send the commands through the session of the locks, and remove each that is applied."""
     while unlocks:
-        await node.client().command(unlocks[0])
+        await node.lock_session().command(unlocks[0])
         unlocks.pop(0)
 
 

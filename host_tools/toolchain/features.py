@@ -40,7 +40,10 @@ PARTS = {
     "counter": Part("raft.shared", "value", "get add", "name delta"),
     "lock": Part("raft.lock", "number", "", "name ttl_s"),
     "exclusive": Part("raft.lock", "", "", "name ttl_s"),
-    "output": Part("board.app.outputs", "value on off", "", "pin lock safe level"),
+    "output": Part(
+        "board.app.outputs", "value on off rested", "",
+        "pin lock safe level active_low max_on_s min_off_s",
+    ),
     "machine": Part("raft.custom", "local", "command query", "name machine payload"),
     "members": Part("raft.roster", "", "", ""),
     "client": Part(
@@ -66,6 +69,7 @@ DOCUMENTED = (
 )  # fmt: skip
 # With these an app has tasks that aren't the node's to start (firmware/board/watched.py).
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
+LIMITING = {"max_on_s", "min_off_s"}
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
 
@@ -75,7 +79,7 @@ class Features:
 
     imports, attributes, keywords, reserved: see `linker.Outside`. as_attributes: the imported
     modules that the app reaches through their package, without an import of their own.
-    creates_tasks: it has tasks of its own.
+    creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
     """
 
     parts: tuple[str, ...] = ()
@@ -86,6 +90,7 @@ class Features:
     reserved: tuple[str, ...] = ()
     as_attributes: tuple[str, ...] = ()
     creates_tasks: bool = False
+    limits_outputs: bool = False
 
 
 def computes_names(usage: Usage) -> bool:
@@ -137,6 +142,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         tuple(sorted(reserved & linker.firmware_names() - attributes)),
         tuple(sorted(imported.keys() - imports.keys() - {"raft"})),
         bool(CREATING_TASKS & (named | usage.loaded)),
+        "output" in parts and bool(LIMITING & (usage.texts | usage.opaque)),
     )
 
 
@@ -185,7 +191,7 @@ def _classes(imported: Mapping[str, set[str]]) -> set[str]:
 
 
 def _is_error(name: str) -> bool:
-    return name in ("ClusterError", "NotCommitted", "Unknown", "Gone", "LockLost")
+    return name in ("ClusterError", "NotCommitted", "Unknown", "Gone", "LockLost", "GiveWay")
 
 
 def _arguments(imported: Mapping[str, set[str]], goes_inside: bool) -> set[str]:

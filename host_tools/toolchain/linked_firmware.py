@@ -24,7 +24,8 @@ NODE = "raft.node"
 PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
-OUTPUTS = "board.app.outputs"
+LIMITED = "board.app.limited"
+OUTPUTS = "board.app.outputs", LIMITED, "board.app.renamed"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 
@@ -35,13 +36,13 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 # Only a program ever asks anything of objects of these.
 FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.feed", "raft.release",
+    "raft.feed", "raft.release", "raft.backoff",
 )  # fmt: skip
 HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's node, beside these
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.opening", DRIVER, "raft.remote.connection", "raft.remote.cache",
-    "raft.fsm.expiry", "board.no_bluetooth",
+    "raft.fsm.expiry", "raft.server.vetoes", "board.no_bluetooth",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.feed", "raft.fsm.changes"
@@ -128,6 +129,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         found[NODE].append(LINK)
     if features:
         modules = [PARTS[part].module for part in features.parts]
+        modules += [LIMITED] * features.limits_outputs
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
 
@@ -135,7 +137,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
 def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     """The sources of the firmware's pieces. Raises LinkError."""
     used = features or Features()
-    circle = (*FOR_PROGRAMS, OUTPUTS, BESIDE)
+    circle = (*FOR_PROGRAMS, *OUTPUTS, BESIDE)
     circles: dict[str, tuple[str, ...]]
     circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
     if "client" not in used.attributes:  # then only the other parts ask by it
@@ -150,7 +152,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     )
     known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
     known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
-    known |= {"APP_CREATES_TASKS": used.creates_tasks}
+    known |= {"APP_CREATES_TASKS": used.creates_tasks, "MAY_LIMIT": used.limits_outputs}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 
 from host_tools.folders import FIRMWARE
-from tests.product import pump, reach, seeds
+from tests.product import pump_seeds, reach, seeds
 from tests.product.mutants import MUTANTS, PUMP_MUTANTS
 from tests.support.options import at_least_1, range_of_seeds, write_figures
 from tests.support.pool import processes
@@ -45,7 +45,7 @@ def arguments():
 
 
 def results(options):
-    simulate = pump.simulate if options.pump else seeds.simulate
+    simulate = pump_seeds.simulate if options.pump else seeds.simulate
     one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
     if not (options.seeds or options.minutes):
         yield one(options.seed, print if options.trace else None)

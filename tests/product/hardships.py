@@ -1,10 +1,12 @@
 """What years do to a cluster, within seconds: those of plan.EVENTS that no administrator wants."""
 
 import asyncio
+import struct
 from contextlib import suppress
 
 from host_tools.client import ClusterError
-from host_tools.raftlib import kv
+from host_tools.ops import ota, remote_logs
+from host_tools.raftlib import admin, kv
 from raft.storage.sector import HEADER_BYTES, SECTOR_BYTES
 from tests.product import events
 from tests.product.age import CHURNED
@@ -25,9 +27,19 @@ def crowd(run):
                     await asyncio.wait_for(anext(watch), 1)
 
     tasks = [run.computer.start(visit(number)) for number in range(CROWD)]
+    _read_logs(run)
     run.wait(20, lambda: all(task.done() for task in tasks))
+    _read_logs(run)
     run.admin.statuses()
     events.attempt(run, run.admin.members)
+
+
+def _read_logs(run):
+    """As `raftctl logs` does."""
+    for board in run.nodes():
+        order = struct.pack("<BIBI", admin.UPDATE, 0, remote_logs.LINES, 0)
+        reply = run.admin._run(ota._ask(board.id, order, 0.0))
+        run.count("logs read", bool(reply) and reply[1][:1] == ota.DONE)
 
 
 def churn(run):

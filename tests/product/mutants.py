@@ -107,7 +107,7 @@ MUTANTS = {
 }
 
 # For pump.py: the app without a guard, and the guard without each of its parts
-_OUTPUT = 'node.output(26, lock="pump", safe=safe)'
+_OUTPUT = 'node.output(26, lock=name, safe=safe, **settings["options"])'
 PUMP_MUTANTS = {
     "unguarded": (("apps.pump", _OUTPUT, "machine.Pin(26, machine.Pin.OUT, value=safe)"),),
     "watchdog-is-not-armed": (("board.app.outputs", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),

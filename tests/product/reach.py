@@ -16,7 +16,7 @@ SITUATIONS = (
     # The state
     "long values swapped", "keys expired", "sessions expired", "sessions evicted", "stores filled",
     "commands logged twice", "commands of an app's machine", "nodes overfull",
-    "MAX_WAITING reached", "MAX_WATCHERS reached", "MAX_CHANNELS reached",
+    "MAX_WAITING reached", "MAX_WATCHERS reached", "MAX_CHANNELS reached", "logs read",
     # Apps and clients
     "ticks wrapped under a lock", "locks lost", "relays closed", "failovers in a full store",
     "locks expired in a quiet cluster", "steps of leader-only tasks", "calls of sleepers",

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 
 from host_tools.device import log_parser
 from host_tools.folders import FIRMWARE
@@ -69,6 +70,8 @@ class Run:
             board.has_small_heap = board.id in plan.small_heaps or board.member.is_client
             board.clock_rate = plan.clock_rates[board.id]
             board.modules["probe"] = partial(Probe, self)
+            # board/logs.py replaces `print` there, and must not get the host's.
+            board.modules["builtins"] = lambda boot: SimpleNamespace()
             board.wraps_after_ms = plan.wraps_after_ms[board.id]
             board.on_line, board.on_node = self._read, self._watch
             board.edit = edit or board.edit

@@ -11,11 +11,11 @@ HEAD = """
 import asyncio, time
 import machine, probe
 from raft import Node
-from raft.lock import LockLost
+from raft.lock import GiveWay, LockLost
 
 node = Node.from_config()
 safe = node.settings["safe"]
-relay = node.output(26, lock="pump", safe=safe)
+relay = node.output(26, lock="pump", safe=safe, **node.settings["options"])
 """
 STEADY = """
 @node.exclusive("pump")
@@ -29,11 +29,12 @@ async def pump(number):
 
 
 @contextmanager
-def running(folder, program, nodes=3, has_client=False, safe=0):
+def running(folder, program, nodes=3, has_client=False, safe=0, seed=1, **options):
     (folder / "apps").mkdir()
     app = folder / "apps" / "pump.py"
     app.write_text(HEAD + textwrap.dedent(program) + "\nnode.run()\n")
-    with Simulation(cluster(nodes, has_client, safe=safe), 1) as simulation:
+    with Simulation(cluster(nodes, has_client, safe=safe, options=options), seed) as simulation:
+        safe |= options.get("active_low", 0)
         pump = Pump(simulation, safe, app=app)
         for board in pump.boards:
             board.habits = {"flash", "wakeups", "wrap"}

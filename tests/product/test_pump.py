@@ -5,7 +5,8 @@ import pytest
 from host_tools.simulation import Simulation
 from tests.product.mutants import PUMP_MUTANTS, edited
 from tests.product.observers import RELAY, relay_overlap, relay_periods
-from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster, simulate
+from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster
+from tests.product.pump_seeds import simulate
 from tests.product.scenes import STEADY, running, said, settled_holder, until
 
 SEARCHED = 100  # seeds
@@ -34,7 +35,7 @@ def test_without_the_guard_two_relays_are_closed():
 @pytest.mark.parametrize("mutant", [None, *PUMP_MUTANTS])
 def test_each_part_of_the_guard_is_needed_when_a_board_hangs_and_its_app_fails_afterwards(mutant):
     # The margin depends on where in the cluster's second the last renewal fell.
-    overlaps = (overlap_after_a_hang(mutant, 2.5 * renewals) for renewals in range(4))
+    overlaps = (overlap_after_a_hang(mutant, 1.2 * renewals) for renewals in range(5))
 
     assert any(overlaps) == bool(mutant)
 

@@ -14,8 +14,9 @@ import machine
 
 from board.watchdog import START_MS, Watchdog
 from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
-from raft.lock import Lock, LockLost
+from raft.lock import RENEWALS, LockLost, Taking, job_of
 
+MAY_LIMIT = True  # the linker knows whether the app names `max_on_s` or `min_off_s`
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
 TIMER_MS = 100
 GRACE_MS = 300  # for the timer, before the watchdog bites
@@ -30,38 +31,43 @@ STOPPED_CALLS = 10
 
 
 class Output:
-    """Used like a `machine.Pin`. lock: the GuardedLock of that name while a task is inside it."""
+    """Used like a `machine.Pin`. taking: of its lock, while a task is inside that.
 
-    def __init__(self, guard, number: int, key: bytes, safe: int) -> None:
+    former: the name that its lock had in the deployment before, if that was another (renamed.py).
+    """
+
+    limits = None  # or limited.Limits
+
+    def __init__(self, guard, number: int, key: bytes, safe: int, active_low: bool) -> None:
         self._guard = guard
         self._pin = machine.Pin(number, machine.Pin.OUT, value=safe)  # the level is set first
         self._safe = safe
+        self._off = active_low
         self.number = number
         self.key = key
-        self.lock = None
+        self.former = b""
+        self.taking = None
         self.is_active = False
 
     def value(self, level=None):
-        """Put out that level, or return the present one.
+        """Put out that level, or return the present one. With `active_low`, 1 stands for low.
 
         For any but the safe level, raises LockLost if the lock has just been lost, and
         RuntimeError if this board doesn't hold it.
         """
         if level is None:
-            return self._safe ^ self.is_active
-        if bool(level) == self._safe:
+            return self._safe ^ self._off ^ self.is_active
+        if bool(level) == self._safe ^ self._off:
             return self.rest()
-        if not self.lock:
+        if not self.taking:
             raise RuntimeError(
                 "pin %d can be switched on only under the lock %s"
                 % (self.number, self.key.decode())
             )
-        self.is_active = True
-        self._guard.enforce()  # which arms the watchdog first, or calls `rest`
-        if self.is_active:
-            self._pin.value(not self._safe)
-        if not self.is_active:  # also if the timer has come between the last two lines
-            self.rest()
+        if MAY_LIMIT:  # no `and` here: the linker only drops a plain `if`
+            if self.limits and not (self.is_active or self.limits.may_switch_on()):
+                return None
+        if not self.activate():
             raise LockLost("pin %d stays off: its lock is lost" % self.number)
 
     def __call__(self, level=None):
@@ -73,13 +79,34 @@ class Output:
     def off(self) -> None:
         self.value(0)
 
+    async def rested(self) -> None:
+        """Under its lock: wait until `min_off_s` allows it to be switched on."""
+        while self.limits and self.limits.is_resting():
+            await sleep_ms(TIMER_MS)
+
+    def activate(self) -> bool:
+        """Leave the safe level, if the lock allows that; whether it does."""
+        self.is_active = True
+        self._guard.enforce()  # which arms the watchdog first, or calls `rest`
+        if self.is_active:
+            self._pin.value(not self._safe)
+        if not self.is_active:  # also if the timer has come between the last two lines
+            self.rest()
+        return self.is_active
+
     def rest(self) -> None:
         self._pin.value(self._safe)
+        if MAY_LIMIT:
+            if self.limits:
+                self.limits.switched_off(self.is_active)
         self.is_active = False
 
 
-class GuardedLock(Lock):
-    """A lock that has outputs."""
+class GuardedTaking(Taking):
+    """Of a lock that has outputs. formers: the takings of their former locks."""
+
+    deleted_s = MIN_TTL_S
+    formers: tuple = ()
 
     def __init__(self, guard, node, key: bytes, ttl_s: int) -> None:
         if ttl_s < MIN_TTL_S:
@@ -89,21 +116,31 @@ class GuardedLock(Lock):
             )
         super().__init__(node, key, ttl_s)
         self._guard = guard
+        self.sure_ms -= SPARE_MS
+        self.renew_ms = self.sure_ms // RENEWALS  # the rest of that time bridges an outage
 
-    async def __aenter__(self):
+    async def take(self) -> None:
+        guard = self._guard
         # A reset on trial starts the version before, which may not know the pin's safe level.
-        while self._guard.tasks.lives.trial:
+        while guard.tasks.lives.trial:
             await sleep_ms(TIMER_MS)
-        number = await super().__aenter__()
-        self._guard.attach(self)
-        return number
+        await super().take()
+        for output in guard.outputs:
+            if output.key == self.key:
+                if output.former:
+                    from board.app.renamed import take_former
+
+                    await take_former(self, output.former)
+                output.rest()
+                output.taking = self
 
     def disarm(self) -> None:
-        self._guard.detach(self)
+        for output in self._guard.outputs:
+            if output.taking is self:
+                output.rest()
+                output.taking = None
+        self._guard.enforce()
         super().disarm()
-
-    def left_ms(self) -> int:
-        return super().left_ms() - SPARE_MS
 
 
 class Guard:
@@ -122,7 +159,7 @@ class Guard:
         self._timeout_ms = settings.get("board", {}).get("watchdog_ms", UNWATCHED_MS)
         self._allowed_ms = START_MS  # from the time of `_fed` on
         self._fed = ticks_ms()
-        self._outputs: list = []
+        self.outputs: list = []
         self._tick: object = None  # at the timer's last callback; None until it runs
         self._calls = 0  # of the timer, at that tick
         on_stopped_clock.append(self._reset_for_clock)
@@ -133,40 +170,31 @@ class Guard:
             except ValueError:
                 pass
 
-    def make_output(self, number: int, key: bytes, safe: int) -> Output:
-        """Raises ValueError."""
+    def make_output(self, node, number, key, safe, active_low, max_on_s, min_off_s) -> Output:
+        """See `Node.output`. Raises ValueError."""
         from board import levels  # here, so that nothing keeps it when it is unloaded
 
-        if not isinstance(number, int) or safe not in (0, 1):
-            raise ValueError("node.output() takes the number of a pin, and safe=0 or safe=1")
-        for output in self._outputs:
-            if output.number == number:
-                raise ValueError("pin %d is an output already" % number)
-        output = Output(self, number, key, int(safe))
-        levels.remember(number, int(safe), self._deployed)
-        self._outputs.append(output)
+        safe = levels.checked(self.outputs, number, safe, active_low)
+        output = Output(self, number, key, safe, bool(active_low))
+        levels.remember(number, safe, self._deployed)
+        output.former = levels.former_lock(number, key, self._deployed)
+        if max_on_s or min_off_s:
+            if MAY_LIMIT:
+                from board.app.limited import Limits
+
+                output.limits = Limits(node, output, max_on_s or 0, min_off_s or 0)
+            else:
+                raise ValueError("write max_on_s= and min_off_s= in the app")
+        self.outputs.append(output)
+        job_of(node, key)
+        node.about.setdefault("outputs", []).append((number, key.decode(), safe))
         return output
 
-    def make_lock(self, node, key: bytes, ttl_s: int) -> Lock:
-        for output in self._outputs:
+    def make_taking(self, node, key: bytes, ttl_s: int) -> Taking:
+        for output in self.outputs:
             if output.key == key:
-                return GuardedLock(self, node, key, ttl_s)
-        return Lock(node, key, ttl_s)
-
-    def attach(self, lock) -> None:
-        """The lock was taken."""
-        for output in self._outputs:
-            if output.key == lock.key:
-                output.rest()
-                output.lock = lock
-
-    def detach(self, lock) -> None:
-        """It is about to be given back."""
-        for output in self._outputs:
-            if output.lock is lock:
-                output.rest()
-                output.lock = None
-        self.enforce()
+                return GuardedTaking(self, node, key, ttl_s)
+        return Taking(node, key, ttl_s)
 
     def step(self) -> None:
         """Feed the watchdog if the node's clock runs."""
@@ -191,13 +219,14 @@ class Guard:
         self._tick = now
         if self._calls >= STOPPED_CALLS:
             self._reset_for_clock()
-        for output in self._outputs:
-            if output.lock:
+        for output in self.outputs:
+            if output.is_active:
+                output.taking.on_ms += TIMER_MS
                 return self.enforce()
 
     def _reset_for_clock(self) -> None:
         """Without a clock no lock would ever seem lost, and the watchdog stops along with it."""
-        for output in self._outputs:
+        for output in self.outputs:
             output.rest()
         self.tasks.lives.reset_for_clock()
 
@@ -207,13 +236,15 @@ class Guard:
         The timer calls this in the middle of any task, so it must not touch asyncio.
         """
         ms = self._allowed_ms - ticks_diff(ticks_ms(), self._fed)
-        for output in self._outputs:
+        for output in self.outputs:
             if output.is_active:
-                lock = output.lock
-                left_ms = lock.left_ms()
-                if left_ms <= 0:
-                    lock.loss = lock.loss or lock.problem  # a late renewal must not undo this
-                if lock.loss or self.tasks.is_stopped:
+                left_ms = output.taking.left_ms()
+                if MAY_LIMIT:
+                    if output.limits:
+                        left_ms = output.limits.shorten(left_ms)
+                for former in output.taking.formers:
+                    left_ms = min(left_ms, former.left_ms())
+                if left_ms <= 0 or self.tasks.is_stopped:
                     output.rest()
                 else:
                     ms = min(ms, left_ms + GRACE_MS)

@@ -35,10 +35,17 @@ class Agent:
         if kind == UNKNOWN:
             status, result = messages.STALE, gate.challenge
         elif kind == messages.STATUS:
-            status, result = messages.OK, json.dumps(node.describe()).encode()
+            status, result = messages.OK, _packed(node.describe())
         elif kind == messages.ADMIN and payload[:1] == UPDATE and node.on_update:
             status, result = messages.OK, node.on_update(payload)
             if result is None:
                 return
         size = gate.reply(guest, number, status, 0, result)
         node.connection.endpoint.send(gate.frame(size), sender)
+
+
+def _packed(status: dict) -> bytes:
+    for name in "jobs", "outputs":  # their names are the app's, and may be long
+        if len(json.dumps(status).encode()) > messages.MAX_REPLY:
+            status.pop(name, None)
+    return json.dumps(status).encode()

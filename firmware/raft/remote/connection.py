@@ -19,18 +19,74 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+TIMEOUT_MS = 5000
 POLL_MS = 5  # between two checks for a reply
 FIRST_WAIT_MS, MAX_WAIT_MS = 200, 800  # for a reply, doubled with each copy
 REFUSED_MS = 100  # at most, before a refused request is sent again
 UNANSWERED = 2  # copies, until the leader is looked for
 
 # What `saved` returns: session, its last command, seconds that it may still be used, whether that
-# command is in doubt, `_renewals`; the leader's id and challenge. Its address follows as text.
+# command is in doubt, `renewals`; the leader's id and challenge. Its address follows as text.
 SAVED = "<IIIBBB8s"
 SAVED_BYTES = 23
 # After a session has expired early, so many wake-ups open a new one without trying the old one.
 # Other clients probably evict it during each sleep, and to try costs a round trip.
 RENEWALS = 30
+
+
+class Session:
+    """Applies commands once each, and one at a time. It is opened by its first command."""
+
+    def __init__(self, connection) -> None:
+        self._connection = connection
+        self._queue: list = []  # a session has one command under way: the first of these
+        self.id = self.number = self.usable_ms = self.renewals = 0
+        self.used = ticks_ms()
+        self.in_doubt = False  # whether the last command may still take effect
+
+    async def command(self, payload: bytes, timeout_ms: int = TIMEOUT_MS) -> bytes:
+        """Apply a command once, and return its result. Raises NotCommitted or Unknown."""
+        ticket = object()
+        self._queue.append(ticket)
+        try:
+            while self._queue[0] is not ticket:
+                await self._connection.pause(POLL_MS)
+            began, result = ticks_ms(), None
+            while result is None:
+                result = await self._try_command(payload, began, timeout_ms)
+            return result
+        finally:
+            self._queue.remove(ticket)
+
+    async def _try_command(self, payload: bytes, began, timeout_ms: int):
+        """The result; None if the session has expired, and the command has had no effect."""
+        is_old = not 0 <= ticks_diff(began, self.used) < self.usable_ms
+        # A command in doubt can take effect until a later one of the same session is done.
+        if not self.id or is_old and not self.in_doubt:
+            opened = await self._connection.call(messages.WRITE, OPEN, began, timeout_ms)
+            self.id, life_s = struct.unpack_from("<II", opened, 1)
+            # Half its life, because the cluster's clock may run faster.
+            self.usable_ms = 500 * life_s
+            self.used, self.number = began, 0
+        self.number += 1  # never used again: a copy may still be on its way
+        request = command(self.id, self.number, payload)
+        doubts: list = []
+        was_in_doubt, self.in_doubt = self.in_doubt, True  # also if the caller is cancelled
+        try:
+            result = await self._connection.call(messages.WRITE, request, began, timeout_ms, doubts)
+        except NotCommitted:
+            if not doubts:
+                self.in_doubt = was_in_doubt
+                raise
+        else:
+            self.in_doubt = False
+            if result[0] == DONE:
+                self.used = began
+                return result[1:]
+            self.id, self.renewals = 0, RENEWALS
+            if not doubts:
+                return None
+        raise Unknown("the write may have happened, or still may: read the key")
 
 
 class Connection:
@@ -48,16 +104,13 @@ class Connection:
         self._caller = Caller([credential], draw, config.get("secrecy", False), self.buffer)
         places = {(node["host"], node["client_port"]) for node in config["nodes"].values()}
         self._places = sorted(places)  # a set's order differs from run to run
-        self._pause = pause
+        self.pause = pause
         self.leader = 0
         self.addresses: dict = {}
         self.on_request: Callable | None = None
         self._replies: dict = {}  # the number of a request that waits -> its reply, or None
         self._request = draw(0, messages.MAX_NUMBER)
-        self._queue: list = []  # a session has one command under way: the first of these
-        self._session = self._number = self._usable_ms = self._renewals = 0
-        self._used = ticks_ms()
-        self._in_doubt = False  # whether the last command may still take effect
+        self.session = Session(self)
 
     def open(self, port=None) -> None:
         """port: its own; None for any. Raises OSError."""
@@ -83,49 +136,9 @@ class Connection:
         """A linearizable read. Raises NotCommitted."""
         return await self.call(messages.READ, read(payload), ticks_ms(), timeout_ms)
 
-    async def command(self, payload: bytes, timeout_ms: int) -> bytes:
-        """Apply a command once, and return its result. Raises NotCommitted or Unknown."""
-        ticket = object()
-        self._queue.append(ticket)
-        try:
-            while self._queue[0] is not ticket:
-                await self._pause(POLL_MS)
-            began, result = ticks_ms(), None
-            while result is None:
-                result = await self._try_command(payload, began, timeout_ms)
-            return result
-        finally:
-            self._queue.remove(ticket)
-
-    async def _try_command(self, payload: bytes, began, timeout_ms: int):
-        """The result; None if the session has expired, and the command has had no effect."""
-        is_old = not 0 <= ticks_diff(began, self._used) < self._usable_ms
-        # A command in doubt can take effect until a later one of the same session is done.
-        if not self._session or is_old and not self._in_doubt:
-            opened = await self.call(messages.WRITE, OPEN, began, timeout_ms)
-            self._session, life_s = struct.unpack_from("<II", opened, 1)
-            # Half its life, because the cluster's clock may run faster.
-            self._usable_ms = 500 * life_s
-            self._used, self._number = began, 0
-        self._number += 1  # never used again: a copy may still be on its way
-        request = command(self._session, self._number, payload)
-        doubts: list = []
-        was_in_doubt, self._in_doubt = self._in_doubt, True  # also if the caller is cancelled
-        try:
-            result = await self.call(messages.WRITE, request, began, timeout_ms, doubts)
-        except NotCommitted:
-            if not doubts:
-                self._in_doubt = was_in_doubt
-                raise
-        else:
-            self._in_doubt = False
-            if result[0] == DONE:
-                self._used = began
-                return result[1:]
-            self._session, self._renewals = 0, RENEWALS
-            if not doubts:
-                return None
-        raise Unknown("the write may have happened, or still may: read the key")
+    def command(self, payload: bytes, timeout_ms: int):
+        """Await it: see `Session.command`."""
+        return self.session.command(payload, timeout_ms)
 
     async def call(self, kind: int, payload: bytes, began, timeout_ms: int, doubts=None):
         """The leader's result (bytes). Raises NotCommitted.
@@ -165,7 +178,7 @@ class Connection:
             if status == messages.BUSY:
                 why = "the leader has too many requests, or too many clients"
             if status != messages.STALE and self.leader in (leader, 0):
-                await self._pause(draw(POLL_MS, REFUSED_MS))
+                await self.pause(draw(POLL_MS, REFUSED_MS))
         raise NotCommitted(why)
 
     async def ask(self, node: int, kind: int, payload: bytes, wait_ms: int, poll_ms: int, number=0):
@@ -176,7 +189,7 @@ class Connection:
             self._send(node, kind, number, payload, self.addresses[node])
             sent = ticks_ms()
             while ticks_diff(ticks_ms(), sent) < wait_ms:
-                await self._pause(poll_ms)
+                await self.pause(poll_ms)
                 reply = self._replies[number]
                 if reply and reply[0] == node:
                     return reply[2], reply[4]
@@ -202,7 +215,7 @@ class Connection:
                         pass  # no network, or no such name now
             sent = ticks_ms()
             while ticks_diff(ticks_ms(), sent) < wait_ms:
-                await self._pause(POLL_MS)
+                await self.pause(POLL_MS)
                 if self.leader in self.addresses and not everybody:
                     return
         finally:
@@ -222,22 +235,23 @@ class Connection:
             return b""
         address = self.addresses[self.leader]  # bytes on MicroPython's Unix port
         port = address[1] if isinstance(address, tuple) else address[2] << 8 | address[3]
-        left_ms = self._usable_ms - ticks_diff(ticks_ms(), self._used) - sleep_ms
+        session = self.session
+        left_ms = session.usable_ms - ticks_diff(ticks_ms(), session.used) - sleep_ms
         challenge = self._caller.knows(self.leader).challenge
-        left_s = 0 if self._renewals else max(0, left_ms) // 1000
+        left_s = 0 if session.renewals else max(0, left_ms) // 1000
         facts = struct.pack(
-            SAVED, self._session, self._number, left_s, self._in_doubt, max(0, self._renewals - 1),
-            self.leader, challenge,
+            SAVED, session.id, session.number, left_s, session.in_doubt,
+            max(0, session.renewals - 1), self.leader, challenge,
         )  # fmt: skip
         return facts + ("%s:%d" % (udp.host_of(address), port)).encode()
 
     def restore(self, saved: bytes) -> None:
         """Continue a session. The same bytes must never be restored twice: the cluster would take
         a new command for a copy of an earlier one, and acknowledge it without any effect."""
-        facts = struct.unpack_from(SAVED, saved)
-        self._session, self._number, left_s, in_doubt = facts[:4]
-        self._renewals, self.leader, challenge = facts[4:]
-        self._usable_ms, self._in_doubt = 1000 * left_s, bool(in_doubt)
+        session, facts = self.session, struct.unpack_from(SAVED, saved)
+        session.id, session.number, left_s, in_doubt = facts[:4]
+        session.renewals, self.leader, challenge = facts[4:]
+        session.usable_ms, session.in_doubt = 1000 * left_s, bool(in_doubt)
         self._caller.knows(self.leader).challenge = challenge
         host, port = saved[SAVED_BYTES:].decode().split(":")
         self.addresses[self.leader] = resolve(host, int(port))

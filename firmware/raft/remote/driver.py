@@ -8,7 +8,7 @@ from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
 from raft.kv import DELETE
-from raft.remote.connection import Connection
+from raft.remote.connection import Connection, Session
 from raft.server.events import Events
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER
 
@@ -142,6 +142,10 @@ class Driver:
             if result != b"\0" or payload[1] == DELETE and cache.store.record(payload[2:]):
                 await cache.catch_up()
         return result
+
+    def new_session(self):
+        """A board that sleeps has only the one that it keeps through its sleep."""
+        return self.connection.session if self.sleeps else Session(self.connection)
 
     def is_wanted(self, ms: int) -> bool:
         """Whether raftctl has spoken to this board within that time."""

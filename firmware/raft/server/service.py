@@ -4,8 +4,8 @@ import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, WAKES_LATE, ticks_diff, unload
-from raft.kv import GET, MAX_KEY
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, WAKES_LATE, forget, ticks_diff, unload
+from raft.kv import CAS, GET, MAX_KEY, PUT
 from raft.limits import CLIENT_CODE_BYTES, LAST_INDEX, MAX_WAITING, MAX_WAITING_BYTES
 from raft.refusals import Full
 from raft.server.memory import make_room
@@ -24,6 +24,7 @@ MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a v
 NODES_REQUEST = 1
 
 _GET = bytes((0, GET))  # how a query for a key's value begins
+_IN_EXPIRING = 9  # where the store's command begins in one for fsm/expiry.py
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
     Busy: messages.BUSY,
@@ -314,15 +315,25 @@ class Service:
 
     def admit(self, data: bytes) -> None:
         """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
-        self.check_index()
+        self.check(memoryview(data)[STAMP_BYTES + HEADER_BYTES :])
         if not self._machine.room_for(memoryview(data)[STAMP_BYTES:]):
             raise Full
         if HAS_PSRAM:
             self.node.admission.check(data)
 
-    def check_index(self) -> None:
-        if self._core.log.last >= LAST_INDEX:
-            raise Refused("the log has reached its last index: `raftctl status` says what to do")
+    def check(self, payload) -> None:
+        """Raises Refused at the log's last index, and for a write that would break a lock."""
+        is_suspect, locks, at = self._core.log.last >= LAST_INDEX, self.node.own_kv.locks, 0
+        if locks and payload:
+            at = _IN_EXPIRING if payload[0] else 1
+            if len(payload) > at + 1 and payload[at] in (PUT, CAS):
+                is_suspect |= bytes(payload[at + 1 : at + 2 + payload[at + 1]]) in locks
+        if is_suspect:
+            from raft.server.vetoes import check
+
+            if self._core.log.last < LAST_INDEX:  # else every command needs it
+                forget("raft.server", "vetoes")
+            check(self.node, payload, at)
 
     def refuse(self, client, error):
         status, why = _STATUS[type(error)], b""

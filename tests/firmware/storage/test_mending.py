@@ -85,7 +85,7 @@ def started(flash):
 
 
 class Cutting:
-    """A flash whose power fails in a chosen operation, so that erases are hit as often as writes."""
+    """A flash whose power fails in a chosen operation, so that erases are hit often too."""
 
     def __init__(self, flash, dice):
         self.readblocks = flash.readblocks

@@ -11,11 +11,15 @@ import machine
 import probe
 
 from raft import Node
-from raft.lock import LockLost
+from raft.lock import GiveWay, LockLost
+from raft.requests import ClusterError
 
 node = Node.from_config()
-safe, ttl_s = node.settings["safe"], node.settings["ttl_s"]
-relay = node.output(26, lock="pump", safe=safe)
+settings = node.settings
+safe, ttl_s, name = settings["safe"], settings["ttl_s"], settings["lock"]
+relay = node.output(26, lock=name, safe=safe, **settings["options"])
+if settings["options"].get("active_low"):
+    safe = 0
 
 
 async def works():
@@ -48,6 +52,14 @@ async def loops():
 
 async def raises():
     raise OSError("the flow sensor doesn't answer")
+
+
+async def gives_way():
+    raise GiveWay("the tank is empty")
+
+
+async def awaits_for_ever():
+    await asyncio.sleep(1 << 20 if settings["options"].get("max_on_s") else 20)
 
 
 async def nests():
@@ -94,15 +106,47 @@ async def goes_to_sleep():
         await node.deep_sleep(2000)
 
 
-@node.exclusive("pump", ttl_s)
 async def pump(number):
     try:
         while True:
             relay.value(not safe)
+            if settings["options"].get("min_off_s"):
+                await relay.rested()
             await works()
             await globals()[probe.next_deed()]()
+            if settings["options"].get("max_on_s"):
+                relay.value(safe)
     finally:
         relay.value(safe)
 
+
+async def pump_by_hand():
+    """Two tasks do this with the same object, as they might with an `asyncio.Lock`."""
+    while True:
+        try:
+            async with lock as number:
+                await pump(number)
+        except (OSError, GiveWay, LockLost):
+            pass
+
+
+async def write():
+    """Long values, which a poor link loses, so that the app's session is often busy."""
+    while True:
+        try:
+            await node.client().put(b"log", bytes(700))
+        except ClusterError:
+            pass
+        await asyncio.sleep(3)
+
+
+if settings["reuses_lock"]:
+    lock = node.lock(name, ttl_s)
+    node.task(pump_by_hand)
+    node.task(pump_by_hand)
+else:
+    node.exclusive(name, ttl_s)(pump)
+if settings["writes"]:
+    node.task(write)
 
 node.run()

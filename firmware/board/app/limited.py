@@ -1,0 +1,65 @@
+"""An output that protects its load by `max_on_s` and `min_off_s`. Loaded if the app has one.
+
+The rest needs no shared state: another board may have had the load on until the lock came to this
+one, so the rest counts from then.
+"""
+
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.lock import HELD, LOST
+
+MAX_S = 5 * 24 * 3600  # a difference of ticks ends at 6.2 days
+POLL_MS = 100
+
+
+class Limits:
+    """Of one outputs.Output. Raises ValueError."""
+
+    def __init__(self, node, output, max_on_s, min_off_s) -> None:
+        for seconds in max_on_s, min_off_s:
+            if not isinstance(seconds, (int, float)) or not 0 <= seconds <= MAX_S:
+                raise ValueError("max_on_s and min_off_s are seconds, up to 5 days: %r" % seconds)
+        self._output = output
+        self._max_on_ms, self._min_off_ms = int(1000 * max_on_s), int(1000 * min_off_s)
+        self._switched_at = ticks_ms()
+        self._taking = None  # the last that this board has had
+        self._is_resting = self._is_wanted = False
+        if min_off_s:
+            node.beside("min_off_s", self._end_rests)
+
+    def may_switch_on(self) -> bool:
+        """Call while it is off. If it may not, it is switched on when its rest is over."""
+        self._is_wanted = self.is_resting()
+        if not self._is_wanted:
+            self._switched_at = ticks_ms()
+        return not self._is_wanted
+
+    def switched_off(self, was_on: bool) -> None:
+        self._is_wanted = False
+        if was_on:
+            self._switched_at, self._is_resting = ticks_ms(), True
+
+    def is_resting(self) -> bool:
+        taking = self._output.taking
+        if taking and taking is not self._taking:
+            if not self._taking or taking.number != self._taking.number + 1:
+                self._switched_at, self._is_resting = ticks_ms(), True
+            self._taking = taking
+        if not 0 <= ticks_diff(ticks_ms(), self._switched_at) < self._min_off_ms:
+            self._is_resting = False
+        return self._is_resting
+
+    def shorten(self, left_ms: int) -> int:
+        """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
+        taking = self._output.taking
+        if self._max_on_ms:
+            left_ms = min(left_ms, self._max_on_ms - ticks_diff(ticks_ms(), self._switched_at))
+        if left_ms <= 0 and taking.state == HELD:
+            taking.state, taking.has_overrun = LOST, True
+            taking.loss = "pin %d was on for longer than max_on_s" % self._output.number
+        return left_ms
+
+    async def _end_rests(self) -> None:
+        while True:
+            await sleep_ms(POLL_MS)
+            if not self.is_resting() and self._is_wanted and self.may_switch_on():
+                self._output.activate()
