@@ -5,7 +5,6 @@ starts is waited for, a REPL waits anyway, any other program is stopped and star
 a board is reset, by esptool, whose program can't be stopped, or that has no MicroPython.
 """
 
-import re
 import time
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -47,6 +46,7 @@ from host_tools.device.repl import (
     ReplError,
     Unstoppable,
 )
+from host_tools.device.stopping import NOTHING_TO_START
 from host_tools.raftlib import CLIENT, LEARNER, OUT
 from host_tools.terminal import is_somebody_there
 
@@ -55,8 +55,6 @@ PROMPT_S = 0.5  # for a prompt to come
 LOAD_S = 20.0  # for one that starts, and is silent while its code is loaded
 READ_S = 0.1
 MOST_HEARD = 4096  # bytes that are kept of what a board says
-# What the boot loaders say where there is nothing to start
-NOTHING_TO_START = re.compile(rb"invalid header: 0x|invalid magic|waiting for download|No bootable")
 AT_REPL, OTHER, NOTHING = "REPL", "another program", "no MicroPython"
 STUBBORN = "a program that can't be stopped"
 JOINING = "joining"  # a node that waits for its network (firmware/board/serial/console.py)

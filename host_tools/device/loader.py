@@ -17,7 +17,7 @@ from esptool.loader import DEFAULT_CONNECT_ATTEMPTS, DEFAULT_TIMEOUT
 from esptool.logger import TemplateLogger, log
 from esptool.util import FatalError, flash_size_bytes
 
-from host_tools.device import ports, usb
+from host_tools.device import ports, stopping, usb
 from host_tools.device.ports import PortAbsent, PortError
 from host_tools.terminal import is_somebody_there
 
@@ -39,6 +39,7 @@ class Garbled(FlashError):
 class Loader:
     """The ROM loader of the board at `port`; a context manager.
 
+    What runs on the board is stopped first, so that its outputs are safe.
     Unless `start` is called, the board is left as it was found: in its loader if it was waiting
     there, since it may take a person to get it back in, and else reset.
     may_ask: if the port can't reset the board, a person on the terminal is asked to.
@@ -57,10 +58,13 @@ class Loader:
         self._has_left = False  # the bus, at any time
         self._is_lost = False  # the port, in the last attempt to connect
         self._has_written = False
+        self._has_stopped = False  # what ran on the board
 
     def __enter__(self) -> Self:
         try:
+            self._stop()
             self._connect()
+            self._has_stopped = False  # the reset at the end starts it again
             with self._explained():
                 self._prepare()
         except BaseException:
@@ -73,6 +77,8 @@ class Loader:
             self._restore_baud()
         elif self._esp:
             self._reset()
+        elif self._has_stopped:
+            self._resume()
         self._close()
 
     def read(self, at: int, size: int) -> bytes:
@@ -117,6 +123,23 @@ class Loader:
         if may_change and esp.USB_OTG_SUPPORTED and usb.is_native(self.port):
             usb.wait_for_change(self.port)
         return not self.was_waiting or bool(esp.WATCHDOG_RESET_SUPPORTED)
+
+    def _stop(self) -> None:
+        self._open()
+        assert self._line
+        try:
+            self._has_stopped = stopping.stop(self._line)
+        except OSError:
+            self._has_left = True
+        finally:
+            self._close()
+
+    def _resume(self) -> None:
+        """The loader wasn't reached, so no reset will start what was stopped."""
+        self._close()
+        with suppress(PortError, OSError):
+            self._line = ports.open_port(self.port)
+            stopping.resume(self._line)
 
     def _connect(self) -> None:
         slow = min(self._baud, ports.BAUD)
