@@ -31,7 +31,15 @@ def marked(client: Client, prefix: bytes) -> set[bytes] | None:
     return client._run(_marked(client._asks, prefix))
 
 
-def _marked(asks: Exchange, prefix: bytes) -> Steps[set[bytes] | None]:
+def is_marked(client: Client, key: bytes) -> bool:
+    """Whether that key is a lock, by one read. Raises NotCommitted."""
+    if not 0 < len(key) <= kv.MAX_KEY:
+        return False
+    # A key sorts before all others that start with it.
+    return key in (client._run(_marked(client._asks, key, first_page=True)) or ())
+
+
+def _marked(asks: Exchange, prefix: bytes, first_page: bool = False) -> Steps[set[bytes] | None]:
     keys: list[bytes] = []
     has_more = True
     while has_more:
@@ -44,4 +52,5 @@ def _marked(asks: Exchange, prefix: bytes) -> Steps[set[bytes] | None]:
             return None
         page, has_more = listing.keys_answer(bytes(reply))
         keys += page
+        has_more = has_more and not first_page
     return set(keys)

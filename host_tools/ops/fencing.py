@@ -31,6 +31,12 @@ def owner(value: bytes | None) -> bytes:
     return match and match[2] or b""
 
 
+def board(value: bytes | None) -> int | None:
+    """The id of the board whose app holds the lock with that value."""
+    match = re.fullmatch(rb"(\d{1,3})-\d{1,10}", owner(value))
+    return int(match[1]) if match else None
+
+
 def has_generated_owner(value: bytes | None) -> bool:
     """Whether it is the value of a lock that an app or `raftctl lock` holds."""
     if match := _APP_OWNER.fullmatch(owner(value)):

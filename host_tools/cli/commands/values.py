@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from host_tools.cli import completion
+from host_tools.cli import completion, lock_warnings
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -66,7 +66,10 @@ def about(key: str) -> Iterator[None]:
 def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: float) -> None:
     """Store VALUE under KEY; `-` reads the value from stdin."""
     with connected(cluster_file, timeout) as client:
-        client.put(key, value_bytes(value), ttl)
+        data = value_bytes(value)
+        warning = lock_warnings.for_write(client, key)
+        client.put(key, data, ttl)
+    lock_warnings.show(warning)
 
 
 @click.command(cls=TakesValues)
@@ -204,12 +207,14 @@ def delete(key: str, prefix: bool, cluster_file: Path, timeout: float) -> None:
     """Remove KEY.
 
     With --prefix, keys are removed one at a time, and KEY must not be empty. The exit status is 1
-    if there is no such key.
+    if there is no such key. A held lock is removed too, with a warning.
     """
     if prefix:
         return delete_all(key, cluster_file, timeout)
     with connected(cluster_file, timeout) as client:
+        warning = lock_warnings.for_delete(client, os.fsencode(key))
         existed = client.delete(key)
+    lock_warnings.show(warning)
     if not existed:
         answer_no(f"no such key: {key}")
 
@@ -220,9 +225,11 @@ def delete_all(prefix: str, cluster_file: Path, timeout: float) -> None:
     with connected(cluster_file, timeout) as client:
         matching = client.keys(os.fsencode(prefix))
         for done, key in enumerate(matching):
+            warning = lock_warnings.for_delete(client, key)
             with resumable(done, len(matching)):
                 client.delete(key)
             click.echo(key)
+            lock_warnings.show(warning)
     if not matching:
         answer_no(f"no key begins with {prefix}")
 
@@ -259,9 +266,11 @@ def cas(
         raise click.UsageError("give KEY EXPECTED NEW, or KEY NEW and --absent")
     expected = None if absent else value_bytes(values[0])
     with connected(cluster_file, timeout) as client:
+        warning = lock_warnings.for_write(client, key)
         stored = client.cas(key, expected, value_bytes(values[-1]))
     if not stored:
         answer_no(f"{key} exists" if absent else f"{key} has another value")
+    lock_warnings.show(warning)
 
 
 @click.command(cls=TakesValues)
