@@ -13,7 +13,7 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
-from host_tools.toolchain import app_folder, building, conflicts, sharing
+from host_tools.toolchain import app_folder, building, conflicts, outputs, sharing
 from host_tools.toolchain.app_folder import (
     CODE,
     DATA_LIST,
@@ -137,6 +137,8 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
         for conflict in conflicts.find(sources, sharing.ALL):
             if conflict.applies(member.is_client, is_small=False):
                 print(f"warning: on a board, {conflict.line}", file=sys.stderr)
+        for warning in outputs.Declared(app, config["app"], member.id).warnings():
+            print(f"warning: {warning}", file=sys.stderr)
         config.setdefault("desk", {}).update(
             apps=str(app.resolve().parent), main=app.name, hardware=str(hardware.resolve())
         )

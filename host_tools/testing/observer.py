@@ -148,9 +148,12 @@ class Observer:
             leader_only(own, self._watched(boot, function, "", 0))
             return function
 
-        def watch_output(own: Any, pin: int, lock: str, safe: int = 0) -> Any:
-            made = output(own, pin, lock, safe)
-            self.guarded.setdefault((pin, 1 - safe, lock), set()).add(own.id)
+        def watch_output(
+            own: Any, pin: int, lock: str, safe: int = 0, *more: Any, **options: Any
+        ) -> Any:
+            made = output(own, pin, lock, safe, *more, **options)
+            active_low = more[0] if more else options.get("active_low")
+            self.guarded.setdefault((pin, 0 if active_low else 1 - safe, lock), set()).add(own.id)
             return made
 
         node.exclusive, node.leader_only = watch_exclusive, watch_leader_only

@@ -15,6 +15,7 @@ from host_tools.toolchain import (
     conflicts,
     features,
     jobs,
+    outputs,
     pins,
     sharing,
     short_names,
@@ -98,6 +99,13 @@ def pins_of(settings: Mapping[str, Any], chip: str) -> frozenset[pins.Use]:
 @lru_cache(maxsize=64)
 def _pins(main: Path, numbers: frozenset[tuple[str, Hashable]], chip: str) -> frozenset[pins.Use]:
     return pins.uses(_loaded(main, MACHINE_CODES[chip]), numbers, chip)
+
+
+def declared(
+    settings: Mapping[str, Any], board: int, project: Path | None = None
+) -> outputs.Declared:
+    """The outputs of that app on the board with that id. Compiles nothing. Raises BuildError."""
+    return outputs.Declared(main_file(settings["name"], project), settings, board)
 
 
 def jobs_of(app: str, machine_code: str) -> jobs.Jobs:

@@ -90,7 +90,7 @@ def sources_beside(main: Path) -> dict[str, Path]:
     """The app's file and those that it imports, by their paths in its folder. Compiles nothing."""
     found, waiting = {main.name: main}, [main]
     while waiting:
-        for node in ast.walk(_parsed(waiting.pop())):
+        for node in ast.walk(parsed(waiting.pop())):
             for stem in _imported(node):
                 for end in (".py", "/__init__.py"):
                     for path in (stem + end, f"{LIB}/{stem}{end}"):
@@ -102,7 +102,7 @@ def sources_beside(main: Path) -> dict[str, Path]:
 
 def find(sources: Mapping[str, Path], shared: Collection[str]) -> tuple[Conflict, ...]:
     """The first of each sort in each file. shared: what the board shares (sharing.py)."""
-    trees = {path: _parsed(file) for path, file in sources.items() if path.endswith(".py")}
+    trees = {path: parsed(file) for path, file in sources.items() if path.endswith(".py")}
     modules = {PurePosixPath(path).name for path in trees}
     has_outputs = any(_is_call(n, "output") for tree in trees.values() for n in ast.walk(tree))
     found: dict[tuple[str, str], Conflict] = {}
@@ -113,7 +113,7 @@ def find(sources: Mapping[str, Path], shared: Collection[str]) -> tuple[Conflict
     return tuple(found.values())
 
 
-def _parsed(file: Path) -> ast.Module:
+def parsed(file: Path) -> ast.Module:
     """Empty if it can't be read, which compiling it reports."""
     try:
         with warnings.catch_warnings(action="ignore"):

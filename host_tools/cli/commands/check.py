@@ -80,6 +80,8 @@ def _builds(
             for conflict in built.conflicts
             if conflict.applies(member.is_client, is_small)
         ]
+        if app:
+            notes += building.declared(described.app_of(member), member.id).warnings()
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
         found[title, *sorted(board), *notes] = title, built, is_small, notes

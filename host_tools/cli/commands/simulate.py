@@ -18,6 +18,7 @@ from host_tools.testing import schedule, seeds
 from host_tools.testing.schedule import Options, Outcome
 from host_tools.testing.seeds import Summary
 from host_tools.text import duration
+from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.ui import progress, tables
 from host_tools.virtual.hardware.pins import PINS
@@ -94,6 +95,7 @@ def simulate(
         )
     options = Options(cluster_file, minutes, pins, values)
     try:
+        _warn(config)
         if seed is None:
             summary = _gather(options, seeds.outcomes(options, range(1, count + 1)), count, as_json)
         else:
@@ -108,6 +110,15 @@ def simulate(
         _print_end(summary, undriven)
     if summary.findings or set(undriven) & set(pins):
         raise SystemExit(NEGATIVE)
+
+
+def _warn(config: cluster.Cluster) -> None:
+    warnings = []
+    for member in config.everyone.values():
+        if app := config.running_app(member):
+            warnings += building.declared(app, member.id, config.path.resolve().parent).warnings()
+    for warning in dict.fromkeys(warnings):
+        click.echo(f"warning: {warning}", err=True)
 
 
 def _gather(options: Options, outcomes: Iterable[Outcome], count: int, as_json: bool) -> Summary:
