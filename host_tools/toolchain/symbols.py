@@ -9,7 +9,7 @@ by a mark what was deployed to it, and they are used where that is theirs.
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -89,12 +89,20 @@ class Symbols:
         return f"  File {' or '.join(told)}" if told else line
 
 
-def save(folder: Path, node: int, deployed: str, symbols: Symbols, has_run: bool = True) -> None:
+def save(
+    folder: Path,
+    node: int,
+    deployed: str,
+    symbols: Symbols,
+    has_run: bool = True,
+    outputs: Iterable[Sequence[object]] = (),
+) -> None:
     """Keep them for that deployment of the node, and no older ones: whole, or not at all.
 
     folder: where cluster.toml is. has_run: whether its program was seen to run, or there is none.
+    outputs: (pin, lock, safe level) of each, for the next deployment to compare.
     """
-    content = {"deployed": deployed, **symbols.to_json()}
+    content = {"deployed": deployed, "outputs": sorted(outputs, key=str), **symbols.to_json()}
     _write(folder, node, content | {"has_run": has_run})
 
 
@@ -108,6 +116,12 @@ def has_run(folder: Path, node: int, deployed: str) -> bool:
     """Whether the program of that deployment has run, as far as it is known here."""
     content = _read(folder, node)
     return content.get("deployed") != deployed or bool(content.get("has_run", True))
+
+
+def outputs(folder: Path, node: int, deployed: str = "") -> list[list[Any]] | None:
+    """As given to `save` for that deployment, by default the last; None if they weren't kept."""
+    content = _read(folder, node)
+    return content.get("outputs") if deployed in ("", content.get("deployed")) else None
 
 
 def exist(folder: Path, node: int) -> bool:

@@ -37,7 +37,7 @@ force_option = click.option(
     "--force",
     is_flag=True,
     help="Check the files even of nodes that seem up to date, and deploy an app that seems too "
-    "large.",
+    "large, or that changes an output's lock or safe level.",
 )
 at_once_option = click.option(
     "--at-once", is_flag=True, help="Restart all running nodes at the same time."
@@ -126,6 +126,8 @@ def deploy(
     the figures. If it fails in its first seconds on one board, the others don't get it. That
     board also leads for a moment if the app has a leader_only job. At the end, the app's jobs are
     watched; if one keeps failing, the exit status is 2.
+
+    A change of an output's lock or safe level is refused if it could close two relays at once.
     """
     if only_check:
         return check.report(cluster.load(cluster_file), as_json)

@@ -18,6 +18,7 @@ from host_tools.ops.deploy.plan import (
     check_imports,
     contents,
     files,
+    record,
     too_large,
 )
 from host_tools.raftlib import CLIENT
@@ -104,7 +105,7 @@ def _bring(
     wanted = _placed(wanted, facts.rom, "small_heap" in config["board"])
     report("comparing files", None)
     done = synchronise(repl, wanted, report)
-    symbols.save(folder, config["id"], deployed, built(config).symbols, "app" not in config)
+    record(folder, config, deployed, "app" not in config)
     return done
 
 

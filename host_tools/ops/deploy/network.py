@@ -15,7 +15,6 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
 from host_tools.ops.deploy.transfer import Transfer, room_for
 from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, Reached, UpdateError, Updater
-from host_tools.toolchain import symbols
 from host_tools.toolchain.linked_firmware import MAIN
 
 LOOK_S = 3.0  # for its status
@@ -100,7 +99,7 @@ def deploy(
         return Deployed(sent, (), True, "", told)
     except UpdateError as e:
         raise DeployError(str(e)) from e
-    symbols.save(folder, node, mark, plan.built(config).symbols)
+    plan.record(folder, config, mark)
     heap = Heap(*status["start_heap"]) if "start_heap" in status else None
     return Deployed(sent, (), True, "", heap=heap)
 

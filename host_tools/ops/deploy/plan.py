@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from threading import Lock
 from typing import Any
 
@@ -22,9 +23,10 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import budget, building, libraries, tls
+from host_tools.toolchain import budget, building, libraries, symbols, tls
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.outputs import Output
 from host_tools.toolchain.usage import Need
 
 CLIENT_WATCHDOG_MS = 60_000
@@ -47,6 +49,20 @@ def built(config: Mapping[str, Any]) -> Built:
             return building.build(app, frozenset(config.get("board", {})))
         except BuildError as e:
             raise DeployError(f"{e}: correct it, and deploy again") from e
+
+
+def outputs(app: Mapping[str, Any], board: int) -> frozenset[Output]:
+    """app: its name and settings; empty for none."""
+    with _compiling, suppress(BuildError):  # `built` reports that
+        if app:
+            return building.declared(app, board).outputs
+    return frozenset()
+
+
+def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool = True) -> None:
+    """Keep the symbols and outputs of that deployment; see `symbols.save`."""
+    guarded = outputs(config.get("app", {}), config["id"])
+    symbols.save(folder, config["id"], deployed, built(config).symbols, has_run, guarded)
 
 
 def secrets_of(described: Cluster) -> Secrets:

@@ -1,6 +1,7 @@
 """Makes boards the nodes of a cluster: flashed if need be, deployed, up.
 
-1. Survey every board, and make its plan (survey.py). Refuse one that would have too little room.
+1. Refuse an unsafe change of outputs (output_changes.py). Survey every board, and make its plan
+   (survey.py). Refuse one that would have too little room.
 2. Bring up the boards on which no node runs, all at the same time.
 3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
 4. Bring up the client boards, and watch the app's jobs (job_check.py).
@@ -29,7 +30,17 @@ from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
 from host_tools.ops import capacity, client_boards, ota, quorum
-from host_tools.ops.deploy import cable, install, job_check, measure, network, order, plan
+from host_tools.ops.deploy import (
+    cable,
+    install,
+    job_check,
+    measure,
+    network,
+    order,
+    output_changes,
+    output_survey,
+    plan,
+)
 from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.deploy.survey import survey
@@ -46,8 +57,8 @@ class Rollout:
     """secrets: with keys and Wi-Fi. firmwares: images of MicroPython to flash where they differ
     from the board's, beside those that were downloaded; None flashes nothing.
 
-    force: also deploy to boards that seem up to date, and an app that seems too large. at_once:
-    restart all running nodes at the same time.
+    force: also deploy to boards that seem up to date, an app that seems too large, and an unsafe
+    change of outputs. at_once: restart all running nodes at the same time.
     """
 
     def __init__(
@@ -79,9 +90,17 @@ class Rollout:
             if member.mac in asked:
                 self._note_address(member, asked[member.mac].address)
         wanted = list(dict.fromkeys(nodes))
+        outputs = output_survey.survey(self._cluster, wanted, asked)
+        danger = next(output_changes.dangers(outputs), "")
+        if danger and not self._force:
+            return [self._refused(node, asked, danger) for node in wanted]
         members = [node for node in wanted if node in self._cluster.nodes]
         jobs = self._run_nodes(members, asked) if members else []
         jobs += self._run_clients([i for i in wanted if i not in members], asked)
+        warnings = {board.id: tuple(output_changes.warnings(board)) for board in outputs}
+        for job in jobs:
+            if job.written:
+                job.notes += warnings.get(job.member.id, ())
         if not any(job.problem for job in jobs):
             self._watch_jobs([job for job in jobs if not (job.is_stranger or job.member.sleeps)])
         return jobs
@@ -169,6 +188,12 @@ class Rollout:
         member = self._cluster.everyone[node]
         return Job(member, self._cluster.app_of(member).get("name", ""), asked.get(member.mac))
 
+    def _refused(self, node: int, asked: Mapping[str, Asked], danger: str) -> Job:
+        job = self._job(node, asked)
+        job.port = job.asked.port if job.asked else ""
+        job.problem, job.was_tried = f"it was left as it is: {danger}", False
+        return job
+
     def _survey(self, job: Job) -> None:
         survey(job, self._cluster, self._secrets, self._firmwares, self._force)
 
@@ -216,6 +241,7 @@ class Rollout:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
+            self._check_levels(job, repl)
             measure.measure(repl, facts, self._cluster, job.member, self._force)
             job.config = self._config(job.member)
             return job.config
@@ -236,6 +262,13 @@ class Rollout:
         job.room_kb = job.config.get("room_kb")
         if done.failure:
             raise job.fail(done.failure)
+
+    def _check_levels(self, job: Job, repl: Repl) -> None:
+        """NVS has the safe levels even if the board's status doesn't. Raises DeployError."""
+        outputs = plan.outputs(self._cluster.app_of(job.member), job.member.id)
+        for old in output_survey.recorded(repl) if outputs and not self._force else ():
+            if danger := output_changes.level_change(old, outputs):
+                raise DeployError(f"it was left as it is: {danger}")
 
     # The app's jobs
 

@@ -82,5 +82,5 @@ def _is_up(job: Job, asked: Asked, folder: Path) -> bool:
     if not symbols.has_run(folder, job.member.id, asked.deployed):
         return False  # its app has failed, which another deployment should report again
     # It may have been deployed from another computer.
-    symbols.save(folder, job.member.id, asked.deployed, plan.built(job.config).symbols)
+    plan.record(folder, job.config, asked.deployed)
     return True

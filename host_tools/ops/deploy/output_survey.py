@@ -1,0 +1,94 @@
+"""Finds out which guarded outputs each board has, and which it would get."""
+
+from collections.abc import Collection, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from host_tools.client import Client, ClusterError, locks
+from host_tools.config import boards
+from host_tools.config.cluster import Cluster, Member
+from host_tools.config.tomlfile import FileError
+from host_tools.device.detect import NOTHING, Asked
+from host_tools.device.repl import Repl
+from host_tools.ops import client_boards, fencing, ota, quorum
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.output_changes import Board
+from host_tools.toolchain import building, symbols
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.outputs import Output
+
+# The record of firmware/board/levels.py
+LEVELS = """
+import esp32
+record = bytearray(32)
+try:
+    esp32.NVS("raft").get_blob("outputs", record)
+except OSError:
+    pass
+print([(entry & 127, None, entry >> 7) for entry in record[1 : 1 + record[0]]])
+"""
+
+
+def survey(described: Cluster, targets: Collection[int], asked: Mapping[str, Asked]) -> list[Board]:
+    """All boards, or none if no pin is concerned. asked: those on USB, by MAC. None is stopped."""
+    members = [member for member in described.everyone.values() if member.mac]
+    planned = [_planned(described, member, member.id in targets) for member in members]
+    folder = described.path.parent
+    if not any(b.new or b.unguarded or symbols.outputs(folder, b.id) for b in planned):
+        return []
+    with ThreadPoolExecutor(len(members)) as pool:
+        olds = list(pool.map(lambda one: _running(described, one, asked.get(one.mac)), members))
+    surveyed = [replace(board, old=old) for board, old in zip(planned, olds, strict=True)]
+    if any(board.old is None and board.new for board in surveyed):
+        holders = _holders(described)
+        return [_with_abandoned(described, board, holders) for board in surveyed]
+    return surveyed
+
+
+def recorded(repl: Repl) -> list[Output]:
+    """The pins and safe levels in a stopped board's NVS. Raises ReplError."""
+    return [Output(*row) for row in repl.value(LEVELS)]
+
+
+def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
+    app, unguarded = described.app_of(member), frozenset[int]()
+    with suppress(BuildError, FileError):  # the board's job reports it
+        uses = building.pins_of(app, boards.load(member.board).chip) if app else ()
+        unguarded = frozenset(use.pin for use in uses if not use.by.startswith("output"))
+    return Board(member.id, None, plan.outputs(app, member.id), is_target, unguarded)
+
+
+def _running(described: Cluster, member: Member, asked: Asked | None) -> frozenset[Output] | None:
+    """By its status, or else by what was deployed from this folder; None if neither says."""
+    if asked and asked.node is None and (asked.micropython or asked.runs == NOTHING):
+        return frozenset()
+    status = _status(described, member) if not asked or asked.takes_part else {}
+    mark = asked.deployed if asked else status.get("deployed", "")
+    rows = status.get("outputs") or symbols.outputs(described.path.parent, member.id, mark)
+    return None if rows is None else frozenset(Output(*row[:3]) for row in rows)
+
+
+def _status(described: Cluster, member: Member) -> Mapping[str, Any]:
+    if member.is_client:
+        return {} if member.sleeps else client_boards.status(described, member.id) or {}
+    reached = ota.reach(described, [member.id]).get(member.id)
+    return reached.status if reached else {}
+
+
+def _holders(described: Cluster) -> dict[str, int | None]:
+    """The board that holds each lock, as far as the cluster answers."""
+    holders = {}
+    with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
+        for key in locks.marked(client, b"") or ():
+            holders[key.decode(errors="replace")] = fencing.board(client.get(key))
+    return holders
+
+
+def _with_abandoned(described: Cluster, board: Board, holders: Mapping[str, int | None]) -> Board:
+    if board.old is not None or all(holders.get(output.lock or "") for output in board.new):
+        return board
+    named = building.declared(described.app_of(described.everyone[board.id]), board.id).locks()
+    held = {lock for lock, holder in holders.items() if holder == board.id}
+    return replace(board, abandoned=frozenset(held - named))

@@ -1,0 +1,86 @@
+"""Which changes of guarded outputs a rollout refuses."""
+
+import pytest
+
+from host_tools import folders
+from host_tools.client import Client
+from host_tools.config.cluster import Cluster, Member
+from host_tools.config.secrets_file import Secrets, Wifi
+from host_tools.ops import quorum
+from host_tools.ops.deploy import output_survey
+from host_tools.ops.deploy.output_changes import Board, dangers, warnings
+from host_tools.ops.deploy.rollout import Rollout
+from host_tools.toolchain import symbols
+from host_tools.toolchain.outputs import Output
+from tests.support.clusters import KEYS
+from tests.support.fake import fake_cluster, leads
+
+PUMP, RENAMED, FAN = (26, "pump", 0), (26, "pump-lock", 0), (27, "fan", 0)
+
+
+def board(id, old, new, **more):
+    return Board(id, *(frozenset(map(Output._make, rows)) for rows in (old, new)), **more)
+
+
+@pytest.mark.parametrize(
+    "old, new, words",
+    [
+        ([PUMP], [RENAMED], "lock changes"),
+        ([PUMP], [FAN], "lock changes"),
+        ([PUMP], [(None, "pump-lock", 0)], "lock changes"),
+        ([PUMP, FAN], [(26, "fan", 0), (27, "pump", 0)], "lock changes"),
+        ([PUMP], [(26, "pump", 1)], "safe level of pin 26"),
+        ([(2, "pump", 0)], [], "without a guard"),
+    ],
+)
+def test_unsafe_changes(old, new, words):
+    assert words in next(dangers([board(id, old, new, unguarded={2}) for id in (1, 2)]))
+
+
+@pytest.mark.parametrize(
+    "old, new, words",
+    [
+        ([PUMP], [PUMP, FAN], ""),
+        ([], [RENAMED], ""),
+        ([PUMP], [], "pin 26 is no longer guarded"),
+        ([PUMP], [(25, "pump", 1), FAN], "pin 26 is no longer guarded"),
+        ([PUMP], [(26, None, None)], "computes"),
+    ],
+)
+def test_other_changes_get_a_warning_at_most(old, new, words):
+    boards = [board(id, old, new) for id in (1, 2)]
+
+    assert not list(dangers(boards))
+    assert [words in line for line in warnings(boards[0])] == [True] * bool(words)
+
+
+def test_a_board_that_is_left_out_counts_and_the_last_one_may_follow():
+    assert list(dangers([board(1, [], [RENAMED]), board(2, [PUMP], [RENAMED], is_target=False)]))
+    assert not list(dangers([board(1, [RENAMED], [RENAMED]), board(2, [PUMP], [RENAMED])]))
+
+
+@pytest.mark.parametrize("source", ["status", "record", "held lock"])
+def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, source):
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "pump.py").write_text("node.output(26, 'pump-lock')\n")
+    status = {"deployed": "old"} | ({"outputs": [PUMP]} if source == "status" else {})
+    if source == "record":
+        symbols.save(tmp_path, 2, "old", symbols.Symbols({}, []), outputs=[PUMP])
+    started = []
+    monkeypatch.setattr(folders, "work", tmp_path)
+    monkeypatch.setattr(quorum, "ASK_S", 20)
+    monkeypatch.setattr(output_survey, "_status", lambda described, member: status)
+    monkeypatch.setattr(Rollout, "_run_nodes", lambda *args: started.append(True) or [])
+    nodes = {i: Member(i, "auto", 1, 2, f"02:00:00:00:00:0{i}", "esp32_generic") for i in (1, 2)}
+    with fake_cluster(tmp_path / "cluster.toml", leads(1)) as fake, Client(fake.file, 20) as client:
+        if source == "held lock":
+            client.lock("pump", "2-123456789", 600)
+        described = Cluster(fake.file, "home", nodes, app={"name": "pump"})
+        secrets = Secrets(KEYS, Wifi("home", ""))
+
+        jobs = Rollout(described, secrets, None, False, True, print).run(nodes, [])
+
+        assert ['from "pump" to "pump-lock"' in job.problem for job in jobs] == [True, True]
+        assert not started
+        Rollout(described, secrets, None, True, False, print).run(nodes, [])
+        assert started
