@@ -243,23 +243,24 @@ class Client:
         """Submit the wish for a session as any command; whether that has opened one in time."""
         node, sessions = self.node, self.node.sessions
         life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
-        sessions.wanted = wanted = command(0, draw(1, messages.MAX_NUMBER), b"")
-        sessions.found = passed_ms = due_ms = 0
-        begun = ticks_ms()
-        while passed_ms < min(OPENING_MS, self.timeout_ms // 3):  # and time is left to ask
-            if passed_ms >= due_ms:
-                node.do(node.core.submit, entry(0, wanted, life_s))
-                due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
-            await sleep_ms(LISTEN_MS)
-            if sessions.found:
-                self.used = began
-                # A late copy of what is in doubt could have its effect behind another session's.
-                if not (self.in_doubt and sessions.is_alive(self.session)):
-                    self.session = sessions.found
-                    self.number = 0
-                return True
-            passed_ms = ticks_diff(ticks_ms(), begun)
-        return False
+        wanted = command(0, draw(1, messages.MAX_NUMBER), b"")
+        sessions.wanted[wanted] = passed_ms = due_ms = 0
+        begun, limit_ms = ticks_ms(), min(OPENING_MS, self.timeout_ms // 3)  # time is left to ask
+        try:
+            while passed_ms < limit_ms and not sessions.wanted[wanted]:
+                if passed_ms >= due_ms:
+                    node.do(node.core.submit, entry(0, wanted, life_s))
+                    due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
+                await sleep_ms(LISTEN_MS)
+                passed_ms = ticks_diff(ticks_ms(), begun)
+        finally:
+            opened = sessions.wanted.pop(wanted)
+        if opened:
+            self.used = began
+            # A late copy of what is in doubt could have its effect behind another session's.
+            if not (self.in_doubt and sessions.is_alive(self.session)):
+                self.session, self.number = opened, 0
+        return opened
 
     async def _ask_for_session(self, began):
         """As other clients do. Leaders of earlier versions want that. Raises NotCommitted."""

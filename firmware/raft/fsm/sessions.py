@@ -124,9 +124,7 @@ class Sessions:
         # longest. In a snapshot DONE is between them, unless there was no command: here that would
         # often be one byte too much for a block of heap.
         self._sessions = {}
-        # The head of a command that opens one for this node's own program, and what that has opened
-        self.wanted = None
-        self.found = 0
+        self.wanted = {}  # the head of a command that opens one for this node's app -> its id, or 0
         if HAS_PSRAM:
             self.many = MANY_SESSIONS  # fewer while a member has a small heap (admission.py)
 
@@ -237,8 +235,8 @@ class Sessions:
         elif len(self._sessions) >= MAX_SESSIONS:
             self._forget(min(self._sessions.values()))
         self._sessions[index] = _known(self.time, index, 0, credential)
-        if head_of(data) == self.wanted:
-            self.found = index
+        if head_of(data) in self.wanted:
+            self.wanted[head_of(data)] = index
         return self.opened(index)
 
     def opened(self, session):
