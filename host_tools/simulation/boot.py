@@ -278,6 +278,9 @@ class Boot:
     def _on_load(self, module: ModuleType) -> None:
         if module.__name__ == "raft.interpreter":
             vars(module).update(self._interpreter())
+        elif module.__name__ == "board":
+            # The linker puts these constants in line, so those of another version can't linger.
+            self.importer.modules.pop("board.record", None)
         elif module.__name__ == "board.start":
             module.Board.serve = self._noting_node(module.Board.serve)
         elif module.__name__ == "raft.program" and self.board.on_program:

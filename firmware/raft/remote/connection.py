@@ -19,6 +19,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+IN_DOUBT = "the write may have happened, or still may: read the key"
 TIMEOUT_MS = 5000
 POLL_MS = 5  # between two checks for a reply
 FIRST_WAIT_MS, MAX_WAIT_MS = 200, 800  # for a reply, doubled with each copy
@@ -74,10 +75,11 @@ class Session:
         was_in_doubt, self.in_doubt = self.in_doubt, True  # also if the caller is cancelled
         try:
             result = await self._connection.call(messages.WRITE, request, began, timeout_ms, doubts)
-        except NotCommitted:
+        except NotCommitted as e:
             if not doubts:
                 self.in_doubt = was_in_doubt
                 raise
+            raise Unknown("%s (%s)" % (IN_DOUBT, e))
         else:
             self.in_doubt = False
             if result[0] == DONE:
@@ -86,7 +88,7 @@ class Session:
             self.id, self.renewals = 0, RENEWALS
             if not doubts:
                 return None
-        raise Unknown("the write may have happened, or still may: read the key")
+        raise Unknown(IN_DOUBT)
 
 
 class Connection:

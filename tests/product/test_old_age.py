@@ -1,0 +1,194 @@
+"""Single scenes of an old cluster, some of which begin with the firmware of a release."""
+
+import re
+from contextlib import contextmanager, suppress
+
+import pytest
+
+from host_tools.client import ClusterError
+from host_tools.folders import FIRMWARE
+from host_tools.simulation import Simulation
+from raft.version import STATE_VERSION
+from tests.product.mutants import edited
+from tests.product.pump import cluster
+from tests.support.release import checked_out
+
+VALUES = {b"table/%d" % i: b"%04d" % i * 250 for i in range(28)}
+
+
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    return checked_out(tmp_path_factory.mktemp("release"), "55cf48d") / "firmware"
+
+
+class Plain:
+    """Boards without an app."""
+
+    def __init__(self, simulation, client):
+        self.simulation = simulation
+        self.client = client
+        self.boards = list(simulation.boards.values())
+        self.lines = []
+        for board in self.boards:
+            board.on_line = lambda board, line, time: self.lines.append(line)
+
+    def version(self, board, firmware=FIRMWARE):
+        config = self.simulation.config(board.id) | {"room_kb": 8, "flash_kb": 32}
+        config |= {} if board.has_small_heap else {"state_kb": 40}
+        del config["app"]
+        return config, None, firmware
+
+    def until(self, condition, seconds=30):
+        assert self.simulation.run(seconds, condition), "\n".join(self.lines[-30:])
+
+    def store_values(self):
+        self.simulation.run(4)
+        for key, value in VALUES.items():
+            self.client.put(key, value)
+
+    def write(self):
+        self.client.put(b"table/0", VALUES[b"table/0"])
+
+    def has_values(self):
+        return {key: self.client.get(key) for key in VALUES} == VALUES
+
+    def leader(self):
+        return next((b for b in self.boards if b.node and b.node.core.leading), None)
+
+    def outage(self):
+        for board in self.boards:
+            board.cut_power()
+            board.restore_power()
+
+    def cut_a_snapshot(self):
+        def is_ending():
+            nodes = [b.node for b in self.boards if b.node and b.node.compaction.writer]
+            return any(node.store.coming.next > 20_000 for node in nodes)
+
+        with suppress(ClusterError):
+            while not self.simulation.run(0.05, is_ending):
+                if not any(board.node and board.node.store.coming for board in self.boards):
+                    self.write()
+                elif not self.simulation.run(10, is_ending):
+                    break
+        self.outage()
+        self.simulation.run(0.5)
+
+
+@contextmanager
+def plain(nodes=3, firmware=FIRMWARE, has_psram=False):
+    with Simulation(cluster(nodes), 1) as simulation, simulation.computer().client(10) as client:
+        scene = Plain(simulation, client)
+        for board in scene.boards:
+            board.has_small_heap = not has_psram
+            board.deploy(*scene.version(board, firmware))
+            board.restore_power()
+        yield scene
+
+
+@pytest.mark.parametrize("how, has_psram", [("deploy", False), ("update", False), ("update", True)])
+def test_rings_that_a_release_has_filled_recover_and_stay_readable(released, how, has_psram):
+    with plain(firmware=released, has_psram=has_psram) as scene:
+        scene.store_values()
+        for _ in range(8):
+            scene.cut_a_snapshot()
+        assert not any(board.node.store.has_room(0) for board in scene.boards)
+        with pytest.raises(ClusterError):
+            scene.client.get(b"table/1")
+
+        for board in scene.boards:
+            getattr(board, how)(*scene.version(board))
+        assert scene.has_values()
+
+        for board in scene.boards:
+            board.deploy(*scene.version(board, released))
+        scene.write()
+        assert scene.has_values()
+
+
+def test_a_hundred_power_cuts_in_snapshots_fill_no_ring():
+    with plain(nodes=1) as scene:
+        scene.store_values()
+        for _ in range(100):
+            scene.cut_a_snapshot()
+
+        assert sum(" reclaimed " in line for line in scene.lines) > 90
+        scene.write()
+        assert scene.has_values()
+
+
+def test_members_take_their_snapshots_at_different_times():
+    with plain() as scene:
+        scene.store_values()
+        while not all(board.node.store.snapshot.index for board in scene.boards):
+            scene.write()
+
+        assert len({board.node.store.snapshot.index for board in scene.boards}) == 3
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_flipped_bit_in_a_long_value_of_every_node_loses_nothing(nodes):
+    with plain(nodes) as scene:
+        scene.store_values()
+        for board in scene.boards:
+            board.node.compaction.wanted = board.node.applied
+        scene.until(lambda: all(board.node.store.snapshot.index for board in scene.boards))
+        for board in scene.boards:
+            board.flash.data[board.flash.data.rindex(b"0007" * 20)] ^= 4
+
+        assert scene.has_values()
+        scene.outage()
+
+        assert scene.has_values()
+        assert sum(" repaired " in line for line in scene.lines) == nodes
+        assert any(re.search(" crash .*damaged", line) for line in scene.lines)
+
+
+def test_the_status_names_a_member_that_lags_and_one_whose_log_is_full():
+    with plain(nodes=5) as scene:
+        scene.store_values()
+        full = scene.leader()
+        lagging = next(board for board in scene.boards if board is not full)
+        scene.simulation.network.max_bytes = {(b.host, lagging.host): 600 for b in scene.boards}
+        full.node.store.has_room = lambda *arguments: False
+
+        scene.write()
+        scene.simulation.run(4)
+
+        statuses = scene.client.statuses()
+        assert {id for id in statuses if "log_full" in statuses[id]} == {full.id}
+        assert {id for id in statuses if "behind" in statuses[id]} == {full.id, lagging.id}
+
+
+def test_a_feature_waits_until_every_member_has_its_version_for_good(released):
+    """Here, keys that expire stand for the next feature."""
+    gated = edited([("raft.fsm.expiry", "< WITH_EXPIRY", f"< {STATE_VERSION}")])
+
+    def assert_refused():
+        scene.simulation.run(4)
+        if scene.leader() is last:
+            scene.client.transfer(1)
+        with pytest.raises(ClusterError, match="node 3 has not announced"):
+            scene.client.put("alive", "1", ttl_s=1)
+
+    with plain(firmware=released) as scene:
+        *others, last = scene.boards
+        scene.simulation.run(4)
+        for board in others:
+            board.edit = gated
+            board.deploy(*scene.version(board))
+        assert_refused()
+        assert scene.client.statuses()[1]["state_version"] == [STATE_VERSION, 3, 3]
+        assert len({board.node.own_kv.get(b"\0") for board in scene.boards}) == 1
+
+        last.update(*scene.version(last))
+        assert_refused()  # on trial
+
+        scene.until(lambda: others[0].node.own_kv.version == STATE_VERSION)
+        scene.outage()
+        last.cut_power()  # the log knows the version of a member that is down
+        scene.client.put("alive", "1", ttl_s=1)
+
+        last.deploy(*scene.version(last, released))
+        last.restore_power()
+        assert_refused()
