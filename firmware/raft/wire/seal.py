@@ -119,7 +119,8 @@ def _machine_code():
     except Exception:  # an ImportError, SyntaxError or ValueError
         return None
     forget("raft.wire", "native")
-    return found.is_same, found.number
+    # By texts, so that the linker keeps these names: native.py isn't linked.
+    return getattr(found, "is_same"), getattr(found, "number")  # noqa: B009
 
 
 is_same, number = _machine_code() or (_is_same, _number)

@@ -17,6 +17,7 @@ from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
 ARGUMENTS = 16  # names for arguments, which all functions share
+BUILTINS = frozenset(("bytearray", "int", "len", "max", "memoryview", "min", "sorted", "type"))
 
 # What MicroPython itself asks objects of any class for (py/runtime.c, py/stream.c, extmod/asyncio)
 ASKED_FOR = frozenset(
@@ -68,14 +69,28 @@ class Names:
             name for name, _ in found.attributes.most_common() if name not in self.attributes
         ]
         numbers = _numbered(waiting, owners)
-        new = dict(zip(sorted(set(numbers.values())), free, strict=False))
+        # Behind those that arguments get too come names of builtins that the code has in any case.
+        used = {*found.attributes, *found.in_classes, *kept_attributes(program, public), *asked}
+        borrowed = sorted(BUILTINS & rom & found.variables() - used - set(reserved))
+        new: dict[int, str] = {}
+        are_globals = {numbers[name] for name in of_modules & numbers.keys()}
+        for number in sorted(set(numbers.values())):
+            may_borrow = borrowed and number >= ARGUMENTS and number not in are_globals
+            new[number] = borrowed.pop() if may_borrow else next(free)
         self.attributes |= {name: new[number] for name, number in numbers.items()}
         # Attributes, arguments and globals are looked for in different places: what isn't read in
         # the body of a class may be called like an attribute.
         self.globals: dict[str, str] = {}
-        shared = list(new.values())
+        shared = [name for name in new.values() if name not in BUILTINS]
         self.arguments, shared = shared[:ARGUMENTS], shared[ARGUMENTS:]
-        again = iter(shared)
+        # Frequent globals get the names of frequent attributes, which take one byte in any case.
+        uses: Counter[str] = Counter()
+        for name, count in found.attributes.items():
+            uses[self.attributes[name]] += count
+        unusable = found.variables() | self.keywords | {*dir(builtins), *reserved, "const"}
+        usable = {*shared, *(name for name in rom - unusable if name.islower() and name[0] != "_")}
+        usable -= set(self.arguments)
+        again = (name for name, _ in uses.most_common() if name in usable)
         told = exceptions(program)  # which people read
         for symbol, _ in found.globals.most_common():
             module, _, name = symbol.partition(":")
@@ -86,6 +101,24 @@ class Names:
             else:
                 is_alone = symbol in found.in_classes
                 self.globals[symbol] = next(free) if is_alone else next(again, "") or next(free)
+        for piece in program.pieces:
+            if piece.is_lazy:
+                own = _Found(program, piece.modules)
+                private = [
+                    symbol for symbol, count in own.globals.items()
+                    if count == found.globals[symbol] and symbol not in public
+                    and symbol not in told and symbol not in found.in_classes
+                ]  # fmt: skip
+                self._reuse_names(own, private, usable)
+
+    def _reuse_names(self, piece: "_Found", private: Iterable[str], usable: set[str]) -> None:
+        """Name a piece's private globals like attributes that it uses, so its table is shorter."""
+        names = {self.attributes[name] for name in piece.attributes} & usable
+        spare = sorted(names - {self.globals[symbol] for symbol in piece.globals})
+        for symbol in private:
+            module, _, name = symbol.partition(":")
+            if spare and not (module in self._program.objects and name in self.attributes):
+                self.globals[symbol] = spare.pop()
 
     def _argument(self, place: int) -> str:
         """Of more arguments than `ARGUMENTS` in functions within functions, each has a new one."""
@@ -109,9 +142,9 @@ class Names:
 
 
 class _Found:
-    """What a program names, and how often."""
+    """What a program names, and how often. modules: only these."""
 
-    def __init__(self, program: Program) -> None:
+    def __init__(self, program: Program, modules: Collection[str] = ()) -> None:
         self._program = program
         self.attributes: Counter[str] = Counter()
         self.own: set[str] = set()  # of these, what its own objects have
@@ -121,8 +154,8 @@ class _Found:
         self._others: set[str] = set()
         self._texts: set[str] = set()
         self._hands_on_words = False
-        for module in program.modules.values():
-            for node in walk(module.tree):
+        for module in modules or program.modules:
+            for node in walk(program.modules[module].tree):
                 self._look_at(node)
         if self._hands_on_words:
             self.keywords |= self._texts  # one of them may be given by `**`
@@ -166,23 +199,27 @@ class _Found:
         else:
             self._others.add(name.rpartition(".")[2].lstrip(":"))
 
+    def variables(self) -> set[str]:
+        return {symbol.partition(":")[2] for symbol in self.globals} | self._others
+
     def all(self) -> set[str]:
-        own = {symbol.partition(":")[2] for symbol in self.globals}
-        return own | set(self.attributes) | self.keywords | self._others | self._texts
+        return self.variables() | set(self.attributes) | self.keywords | self._texts
 
 
 def kept_attributes(program: Program, public: Container[str]) -> set[str]:
-    """Names that stay: what is given by name in calls, for that may become output, what a text asks
-    for, and what classes have that are public with all of that ("module:Class.*"), and don't mark
-    as their own by a "_"."""
+    """Names that stay: what a text asks for, and what classes have that are public with all of
+    that ("module:Class.*"), and don't mark as their own by a "_".
+
+    A computed name may be any text or keyword. In `delattr` it is taken for a module's attribute.
+    """
     found = set(ASKED_FOR)
-    all_texts = texts(program)
+    nodes = (node for module in program.modules.values() for node in walk(module.tree))
+    words = texts(program) | {n.arg for n in nodes if isinstance(n, ast.keyword) and n.arg}
     for module in program.modules.values():
         for node in walk(module.tree):
-            if isinstance(node, ast.keyword) and node.arg:
-                found.add(node.arg)
-            elif isinstance(node, ast.Call):
-                found |= set(asked_by_text(node, all_texts, ASKING + CHANGING))
+            if isinstance(node, ast.Call):
+                deletes = isinstance(node.func, ast.Name) and node.func.id == "delattr"
+                found |= set(asked_by_text(node, () if deletes else words, ASKING + CHANGING))
             elif isinstance(node, ast.ClassDef) and f"{node.name}.*" in public:
                 own = private_names.named(node)
                 found |= {
