@@ -57,6 +57,7 @@ class Function:
     arguments: tuple[int, ...]
     is_generator: bool
     code: tuple[Instruction, ...]
+    end: int  # the offset behind its code
 
 
 class Module:
@@ -121,9 +122,26 @@ class Module:
         head = self._head([*self.names, "__main__", "__name__"])
         return head + _encoded(8 * len(body) + kind) + body + self._data[end:]
 
-    def _head(self, names: Sequence[str | int]) -> bytes:
+    def with_code(self, codes: Mapping[int, bytes], integers: Sequence[int]) -> bytes:
+        """The module's file with other instructions in the functions of these numbers.
+
+        integers: constants that the table gets behind its own.
+        """
+        parts, copied = [self._head(self.names, len(integers))], self._code_at
+        parts += [bytes([INTEGER, len(str(value))]) + b"%d" % value for value in integers]
+        for number, code in sorted(codes.items()):
+            function = self.functions[number]
+            self._at = function.begin
+            kind = self._number() % 8
+            body = self._data[self._at : function.code[0].at] + code
+            parts += self._data[copied : function.begin], _encoded(8 * len(body) + kind), body
+            copied = function.end
+        return b"".join(parts) + self._data[copied:]
+
+    def _head(self, names: Sequence[str | int], more_constants: int = 0) -> bytes:
         """All of the file before its code, with that table."""
-        parts = [self._data[: self._counts_at], _encoded(len(names)), _encoded(self._constants)]
+        constants = self._constants + more_constants
+        parts = [self._data[: self._counts_at], _encoded(len(names)), _encoded(constants)]
         for name in names:
             if isinstance(name, int):
                 parts.append(_encoded(2 * name + 1))
@@ -222,8 +240,9 @@ class Module:
         uses = Counter(arguments) + Counter(i.operand for i in code if has_name(i))
         stays = all(i.code != STORE_NAME for i in code)
         return Function(
-            place, begin, length, around, size, uses, stays, arguments, is_generator, tuple(code)
-        )
+            place, begin, length, around, size, uses, stays, arguments, is_generator, tuple(code),
+            end,
+        )  # fmt: skip
 
     def _instruction(self) -> Instruction:
         at, code, operand = self._at, self._data[self._at], 0

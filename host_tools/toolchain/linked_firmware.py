@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
 from host_tools.folders import FIRMWARE
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import linker, qstr_order
+from host_tools.toolchain import linker, peephole, qstr_order
 from host_tools.toolchain.bytecode import SHORT, Module, apart
 from host_tools.toolchain.compiler import compiled, names_of
 from host_tools.toolchain.errors import BuildError
@@ -28,6 +28,7 @@ LIMITED = "board.app.limited"
 OUTPUTS = "board.app.outputs", LIMITED, "board.app.renamed"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
+AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
 
 NODES = "nodes"  # of a program's node: all that the configuration tells of the others
 # What main.py, node.py by its name, and raftctl ask for
@@ -160,7 +161,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), circles, readable, EXPORTS, known,
-        seldom=SELDOM, outside=outside, joining=JOINING,
+        seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START,
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)
@@ -225,7 +226,7 @@ def told_apart(
     for definition, origin in zip(definitions(tree), origins, strict=True):
         definition.name = NUMBERED % len(numbered)
         numbered[definition.name] = origin
-    module = Module(compiled(name, source))
+    module = Module(peephole.optimize(compiled(name, source)))
     # With other names it has the same functions, in the same order.
     twin = Module(compiled(name, ast.unparse(tree)))
     names = names_of(module)
@@ -249,10 +250,11 @@ def told_apart(
 
 def ordered(name: str, source: str) -> str:
     """The same module with its names in an order in which its functions take less heap."""
-    module = Module(compiled(name, source))
-    texts = names_of(module)
+    data = compiled(name, source)
+    texts = names_of(Module(data))
     if len(texts) <= SHORT:
         return source  # all come first
+    module = Module(peephole.optimize(data))
     return qstr_order.with_first(
         source, [texts[at] for at in qstr_order.first(module) if texts[at]]
     )

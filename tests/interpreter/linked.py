@@ -11,7 +11,7 @@ from pathlib import Path
 
 from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import linked_firmware, linker
+from host_tools.toolchain import compiler, linked_firmware, linker, peephole
 from host_tools.toolchain.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
 from host_tools.toolchain.linker import LinkError
 from tests.support.board_folder import STAND_INS
@@ -58,9 +58,9 @@ def _written(tests: frozenset[str]) -> tempfile.TemporaryDirectory[str] | str:
         return str(e)
     folder = tempfile.TemporaryDirectory(prefix="raft-linked-")
     for name, text in sources.items():
-        file = Path(folder.name, *name.split(".")).with_suffix(".py")
+        file = Path(folder.name, *name.split(".")).with_suffix(".mpy")
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(text, encoding="utf-8")
+        file.write_bytes(peephole.optimize(compiler.as_written(name, text.encode())))
     return folder
 
 

@@ -29,6 +29,7 @@ from host_tools.toolchain.linker.passes import (
     relocate,
     shared_names,
     slots,
+    tail_calls,
 )
 from host_tools.toolchain.linker.passes.externals import Outside, export
 from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes
@@ -76,6 +77,7 @@ def link(
     seldom: Container[str] = (),
     outside: Outside | None = None,
     joining: Container[str] = (),
+    at_start: Container[str] = (),
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
@@ -83,7 +85,8 @@ def link(
     others ask for; public: those that keep their names where they are needed. circles: see
     `dead_code.drop`. told: modules whose errors keep their texts. names: in the firmware's ROM.
     seldom: modules whose functions are called so seldom that a call may take a piece of heap.
-    outside: what code that isn't linked uses of it. Raises LinkError.
+    outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
+    Raises LinkError.
     """
     outside = outside or Outside()
     program = Program(folders, heads, known, dict(exports or {}), outside.imports, joining)
@@ -98,13 +101,15 @@ def link(
     private_names.tell_apart(program, kept)
     devirtualize.tell_apart(program, kept, rom | asked)
     owners = shared_names.owners(program, rom | asked)
+    tail_calls.shorten(program, rom | roots | asked, only_wrappers=True)
     inline_expr.shorten(program, rom | roots | asked)
-    relocate.relocate(program, rom | roots | asked)
+    relocate.relocate(program, rom | roots | asked, at_start)
     inline.inline(program, rom | roots | asked, seldom)
     comprehensions.unroll(program)
     dead_code.drop(program, roots, circles, asked)
     errors, raised = error_codes.take_out(program)
     slots.share(program)
+    tail_calls.shorten(program, rom | roots | asked)
     reserved = outside.reserved.union(*outside.imports.values())
     found = Names(program, rom, public, asked, outside.keywords, reserved, owners)
     sources = emit.write(program, found)

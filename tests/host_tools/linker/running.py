@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from host_tools.toolchain import linker
+from host_tools.toolchain import compiler, linker, peephole
 from tests.interpreter import portable
 
 TIMEOUT_S = 60
@@ -22,6 +22,14 @@ def write(folder: Path, sources: Mapping[str, str]) -> None:
         file = folder.joinpath(*name.split(".")).with_suffix(".py")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(textwrap.dedent(text), encoding="utf-8")
+
+
+def to_bytecode(folder: Path) -> None:
+    """Replace the sources there with what a board would get."""
+    for file in list(folder.rglob("*.py")):
+        data = compiler.as_written(file.name, file.read_bytes())
+        file.with_suffix(".mpy").write_bytes(peephole.optimize(data))
+        file.unlink()
 
 
 def commands() -> Iterable[list[str]]:
@@ -57,6 +65,8 @@ def compare(folder: Path, sources: Mapping[str, str], **how: object) -> tuple[st
     said = ""
     for command in commands():
         said = printed(command, as_written)
+        if command[0] != sys.executable:
+            to_bytecode(as_linked)
         now = printed(command, as_linked)
         if now != said:
             code = "\n".join(f"# {name}\n{text}" for name, text in linked.sources.items())

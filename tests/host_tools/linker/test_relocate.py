@@ -36,3 +36,11 @@ def test_a_method_and_its_helper_move_and_what_others_call_too_stays(tmp_path):
     moved, resident = linked.sources["later"], linked.sources["main"]
     assert "marker" in moved and "helper" in moved and "stays" in resident
     assert "marker" not in resident and "helper" not in resident
+
+
+def test_each_lazy_caller_gets_a_copy(tmp_path):
+    main = MAIN + "def again():\n    from other import use\n    print(use(Pump()))\nagain()\n"
+    _, linked = running.compare(tmp_path, {"main": main, "later": LATER, "other": LATER})
+
+    for text in ("marker", "helper"):
+        assert {name for name, code in linked.sources.items() if text in code} == {"later", "other"}

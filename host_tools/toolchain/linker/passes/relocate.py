@@ -1,9 +1,10 @@
-"""Moves a function or method that only one piece calls into that piece, if it is loaded on demand.
+"""Moves a function or method that only pieces loaded on demand call into those pieces.
 
-It then takes heap only as long as its callers do. A method becomes a function.
+It then takes heap only as long as its callers do. Each gets a copy; a method becomes a function.
 """
 
 import ast
+import copy
 from collections.abc import Container, Iterable
 
 from host_tools.toolchain.linker.candidates import Candidate, candidates
@@ -11,31 +12,41 @@ from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.traversal import walk
 
 # Of a piece, so that its dict of globals and its table of names take at most 256 bytes each
-MAX_GLOBALS, MAX_NAMES = 27, 90
+MAX_GLOBALS, MAX_NAMES = 27, 100
 
 
-def relocate(program: Program, kept: Container[str]) -> None:
-    """kept: as in `inline.inline`."""
+def relocate(program: Program, kept: Container[str], at_start: Container[str] = ()) -> None:
+    """kept: as in `inline.inline`. at_start: modules whose tables may have any size."""
     count = 0
     while True:
         before = count
-        # A function that moves is still called from one piece, so the others' callers stay valid.
+        # What a moved function calls still seems to have a resident caller, until the next round.
         for found in candidates(program, kept).values():
-            if _belongs_to_caller(program, found):
-                (caller,) = found.callers
-                _move(program, found, caller, f"{caller}:moved_{count}")
+            limited = (caller for caller in found.callers if caller not in at_start)
+            if _may_move(program, found) and all(_fits(program, to, found) for to in limited):
+                found.forget()
+                for caller in sorted(found.callers):
+                    _copy(program, found, caller, f"{caller}:moved_{count}")
                 count += 1
         if count == before:
             return
 
 
-def _belongs_to_caller(program: Program, found: Candidate) -> bool:
-    caller, *others = found.callers
+def _is_lazy(program: Program, module: str) -> bool:
+    return program.pieces[program.home[module]].is_lazy
+
+
+def _may_move(program: Program, found: Candidate) -> bool:
+    if _is_lazy(program, found.module) or not all(_is_lazy(program, to) for to in found.callers):
+        return False
+    defaults = found.function.args.defaults  # copies wouldn't share a mutable one
+    if len(found.callers) > 1 and not all(isinstance(value, ast.Constant) for value in defaults):
+        return False
+    return not found.is_method or all(isinstance(call.func, ast.Attribute) for call in found.calls)
+
+
+def _fits(program: Program, caller: str, found: Candidate) -> bool:
     piece = program.pieces[program.home[caller]]
-    if others or not piece.is_lazy or program.pieces[program.home[found.module]].is_lazy:
-        return False
-    if found.is_method and not all(isinstance(call.func, ast.Attribute) for call in found.calls):
-        return False
     statements = [*program.statements(piece), found.function]
     own = _globals(program, statements)
     return len(own) <= MAX_GLOBALS and len(own | _attributes_and_texts(statements)) <= MAX_NAMES
@@ -57,12 +68,12 @@ def _globals(program: Program, statements: Iterable[ast.stmt]) -> set[str]:
     return names - {""}
 
 
-def _move(program: Program, found: Candidate, caller: str, name: str) -> None:
-    found.forget()
-    found.function.name = name
-    program.modules[caller].tree.body.insert(0, found.function)
+def _copy(program: Program, found: Candidate, caller: str, name: str) -> None:
+    function, tree = copy.deepcopy(found.function), program.modules[caller].tree
+    function.name = name
+    tree.body.insert(0, function)
     program.move(found.module, caller)
-    for call in found.calls:
+    for call in set(found.calls).intersection(walk(tree)):
         if found.is_method:
             assert isinstance(call.func, ast.Attribute)
             call.args.insert(0, call.func.value)

@@ -1,0 +1,54 @@
+"""Shortened bytecode does what its source does. `running.compare` checks that for every program."""
+
+from host_tools.toolchain import compiler, peephole
+from tests.host_tools.linker import running
+
+MAIN = """
+class Box:
+    count = 0
+def branches(box, a, b):
+    from math import ceil, floor
+    box.count += a & 1073741823
+    box.count -= (b or 1073741823) & 1073741823 | -1073741823 & 1073741823
+    if a:
+        flag = True
+    else:
+        flag = b
+    if flag:
+        print("first", ceil(a))
+        return box.count, a
+    for step in (0, 1, 2):
+        if step == a:
+            continue
+        if step > b:
+            print("second", floor(b))
+            return box.count, a
+def blocks(box, a, b):
+    for step in (0, 1, 2):
+        try:
+            if step == a:
+                continue
+            if step == b:
+                break
+            return box.count // b
+        except ZeroDivisionError:
+            print("caught")
+        finally:
+            print("finally", step)
+    return box.count // b
+for function in (branches, blocks):
+    for number in range(9):
+        try:
+            print(function(Box(), number // 3, number % 3))
+        except ZeroDivisionError:
+            print("raised")
+"""
+MAIN += "".join(f"print('name{number}')\n" for number in range(128))  # so it gets constants
+
+
+def test_branches_loops_and_handlers_get_shorter_and_do_the_same(tmp_path):
+    said, _ = running.compare(tmp_path, {"main": MAIN})
+    data = compiler.compiled("main", MAIN)
+
+    assert all(word in said for word in ("first", "second", "caught", "raised"))
+    assert len(peephole.optimize(data)) <= len(data) - 20
