@@ -92,13 +92,13 @@ class Members:
 
     def with_member(self, new):
         """The same configuration with one more member, or another record of one: its bytes."""
-        data = self.without(new[0])
+        data = self.without_member(new[0])
         at = 0
         while at < len(data) and data[at] < new[0]:
             at += RECORD_BYTES + data[at + 7]
         return data[:at] + new + data[at:]
 
-    def without(self, node):
+    def without_member(self, node):
         """The same configuration without one member: its bytes."""
         at = self._find(node)
         if at is None:

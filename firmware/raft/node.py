@@ -687,5 +687,6 @@ def forget_start():  # noqa: F811
         made.__init__ = None  # type: ignore[assignment, method-assign]
     Node.open = Node._use_blobs = Snapshot.copy = None  # type: ignore[assignment, method-assign]
     Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
+    Log.configurations = None  # type: ignore[assignment, method-assign]
     Sessions.max_bytes = Machines.max_bytes = None  # type: ignore[assignment, method-assign]
     forget_start = None  # type: ignore[assignment]

@@ -100,9 +100,9 @@ class LeaseOfTwoTimeouts(Leading):
 class LeaseAfterTheWordToStand(Leading):
     """A leader that hands over still trusts its lease."""
 
-    def transfer(self, node: int = 0) -> None:
+    def start_transfer(self, node: int = 0) -> None:
         before = self._gives_leases, self._has_lease
-        super().transfer(node)
+        super().start_transfer(node)
         self._gives_leases, self._has_lease = before
 
 

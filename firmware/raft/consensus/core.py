@@ -119,7 +119,7 @@ class Core(Following):
 
     def transfer(self, node=NOBODY):
         """Make another voter the leader, NOBODY: whoever is fit. Raises NotLeader, Refused."""
-        self._as_leader().transfer(node)
+        self._as_leader().start_transfer(node)
 
     def _as_leader(self):
         if not self.leading:

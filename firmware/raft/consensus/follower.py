@@ -170,7 +170,7 @@ class Following(Voting):
         if coming and m.offset == coming.next:
             if not self._can_take(m):
                 return
-            if not log.add_to_snapshot(m.data):
+            if not log.receive_chunk(m.data):
                 coming = None  # from the beginning once more
             elif log.installed:
                 self._accept_snapshot(m)
@@ -187,7 +187,7 @@ class Following(Voting):
         ):  # fmt: skip
             if m.offset:
                 return None
-            log.begin_snapshot(m.index, m.log_term, m.size, m.crc)
+            log.expect_snapshot(m.index, m.log_term, m.size, m.crc)
         return log.coming
 
     def _can_take(self, m) -> bool:
@@ -215,7 +215,7 @@ class Following(Voting):
         """
         self.doubt = self._saved_doubt = self.log.store.doubt
         self._doubt_number = self._draw(1, MAX_NUMBER)
-        self.log.clear(self.log.snapshot())
+        self.log.restart_behind(self.log.snapshot())
         self.members_index = 0
         self._take_members()
 

@@ -332,6 +332,6 @@ class Leading(Reconfiguring):
     def _leave(self):
         """It has led to the end what takes its own vote away (dissertation 4.2.2)."""
         try:
-            self.transfer()
+            self.start_transfer()
         except Refused:
             return  # at the next commit, or when it isn't heard any more

@@ -148,7 +148,7 @@ class Progress:
 
     # SNAPSHOT
 
-    def install(self, snapshot):
+    def start_install(self, snapshot):
         """It has to be sent this snapshot; the first piece leaves when it has answered."""
         known = self.snapshot
         self.snapshot = snapshot
@@ -182,7 +182,7 @@ class Progress:
             self._held_round = number
         self._paused = False
 
-    def beat(self):
+    def snapshot_beat(self):
         """A heartbeat leaves: if nothing has come of the pieces since the last one, they are
         lost, and leave again when it answers."""
         if self.held == self._held_before:

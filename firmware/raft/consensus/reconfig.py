@@ -81,7 +81,7 @@ class Reconfiguring(Sending):
 
     # Handing over (dissertation 3.10)
 
-    def transfer(self, node=0):
+    def start_transfer(self, node=0):
         """Make that voter the leader, or with 0 whoever is fit; proposals wait meanwhile.
 
         Raises Busy, or Refused if there is none that could. Given up after an election timeout.

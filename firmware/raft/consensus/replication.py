@@ -164,9 +164,9 @@ class Sending(Reads):
 
     def _send_snapshot(self, peer, number, must):
         """Pieces of it, and heartbeats."""
-        peer.install(self.log.snapshot())  # the first one, or a newer one
+        peer.start_install(self.log.snapshot())  # the first one, or a newer one
         if must and (self._sent_at == self.clock or not peer.votes):
-            peer.beat()
+            peer.snapshot_beat()
         sent = self._send_pieces(peer, number)
         if must:
             self._append_to(peer, APPEND, number)

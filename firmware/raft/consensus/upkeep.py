@@ -22,7 +22,7 @@ def look_after_members(leading, settled: int):
     core, peers = leading.core, leading.peers
     members = core.members
     if core.node not in members.voters:
-        return leading.transfer()
+        return leading.start_transfer()
     for node in members.others:
         peer = peers.get(node)
         role = members.role(node)
@@ -41,7 +41,7 @@ def look_after_members(leading, settled: int):
     best = leading._best(settled) if members.has_priorities else 0
     if best and members.priority(best) > members.priority(core.node):
         if peers[best].steady >= STEADY:
-            leading.transfer(best)
+            leading.start_transfer(best)
 
 
 def send_to_others(leading) -> None:

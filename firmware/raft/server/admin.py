@@ -98,7 +98,7 @@ def _execute_for(core, op: int, node: int) -> int:
         return 0
     members = core.members
     if op == REMOVE:
-        return _change(core, members.without(node))
+        return _change(core, members.without_member(node))
     role = members.role(node)
     if not role:
         raise Refused("node %d is no member: add it first" % node)
@@ -132,7 +132,7 @@ def _recover(core, survivors):
         raise Refused("node %d would not be one of these itself: ask a survivor" % core.node)
     for node in members.ids:
         if node not in survivors:
-            members = Members(members.without(node))
+            members = Members(members.without_member(node))
         elif members.role(node) in (STANDBY, DEAD):
             members = Members(members.with_role(node, VOTER))
     if not members.voters or len(members.ids) != len(survivors):

@@ -41,7 +41,7 @@ class Waiting:
             if fit and (self._led <= len(fit) or self._led % OFFER_TICKS == 0):
                 self._offers += 1
                 try:
-                    leading.transfer(sorted(fit)[self._offers % len(fit)])
+                    leading.start_transfer(sorted(fit)[self._offers % len(fit)])
                 except Refused:
                     return
 

@@ -15,7 +15,7 @@ def give_way(node) -> None:
     cause = "no_commit" if node.store.has_room(MAX_DATA) else "log_full"
     if core.commit == core.log.last:
         # To each in turn. One whose log is full too ignores that, which costs no entry.
-        leading.transfer(fit[node.stuck % len(fit)])
+        leading.start_transfer(fit[node.stuck % len(fit)])
     elif node.stuck & node.stuck - 1:
         return  # ever more seldom: the followers may be the cause, and elections fill their logs
     else:

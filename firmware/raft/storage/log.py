@@ -61,11 +61,9 @@ class Log:
 
         The index is that of its entry, and 0 of one that the cluster was founded with.
         """
-        found = [self.snapshot_members()] if self.snapshot().index else []
-        for index in self.store.configurations:
-            if index > self.snapshot().index:
-                found.append((index, self.store.live(index, 0)[0][2]))
-        return found[-2:]
+        from raft.storage.recovery import configurations_of  # only a start needs them
+
+        return configurations_of(self)
 
     def snapshot_members(self):
         """(index, bytes) of the configuration that the newest whole snapshot begins with.
@@ -193,12 +191,12 @@ class Log:
         self.last = index - 1
         self.last_term = last_term
 
-    def begin_snapshot(self, index, term, size, crc):
+    def expect_snapshot(self, index, term, size, crc):
         """One begins to come; what has come of another is void."""
         self.coming = Snapshot(index, term, size, crc)
         self.chunks.clear()
 
-    def add_to_snapshot(self, data):
+    def receive_chunk(self, data):
         """The next of its bytes have come. Returns False if it is whole and not sound."""
         coming = self.coming
         self.chunks.append((coming, coming.next, data))
@@ -219,9 +217,9 @@ class Log:
         self.keeps = snapshot.index <= self.durable and self.matches(snapshot.index, snapshot.term)
         self.installed = snapshot
         if not self.keeps:  # entries that conflict with it, or end before it, go on with nothing
-            self.clear(snapshot)
+            self.restart_behind(snapshot)
 
-    def clear(self, snapshot) -> None:
+    def restart_behind(self, snapshot) -> None:
         """The log has no entries, and goes on behind that snapshot."""
         self._entries.clear()
         self._used = 0

@@ -64,6 +64,15 @@ def identify(store, memory, draw):
     return what
 
 
+def configurations_of(log) -> list:
+    """See `Log.configurations`."""
+    found = [log.snapshot_members()] if log.snapshot().index else []
+    for index in log.store.configurations:
+        if index > log.snapshot().index:
+            found.append((index, log.store.live(index, 0)[0][2]))
+    return found[-2:]
+
+
 def needs_mending(store) -> bool:
     """Whether mending.py may have something to do."""
     is_wasteful = has_broken_snapshot(store) or is_short_of_room(store)

@@ -68,9 +68,9 @@ def test_another_configuration_differs_in_one_member() -> None:
     members = founders(THREE)
 
     assert members.with_member(record(4, VOTER)) == founders((1, 2, 3, 4)).data
-    assert Members(members.without(1)).with_member(record(1, VOTER)) == members.data
-    assert members.without(2) == founders((1, 3)).data
-    assert members.without(9) == members.data
+    assert Members(members.without_member(1)).with_member(record(1, VOTER)) == members.data
+    assert members.without_member(2) == founders((1, 3)).data
+    assert members.without_member(9) == members.data
     assert Members(members.with_role(2, STANDBY)).others == (2,)
     moved = Members(members.with_member(record(2, VOTER, 5, "192.168.1.20", 1, 2)))
     assert (moved.ids, moved.place(2)) == (THREE, ("192.168.1.20", 1, 2))
@@ -119,7 +119,7 @@ def test_only_a_leader_changes_the_members() -> None:
 def test_a_change_takes_effect_when_it_is_appended() -> None:
     node = settled_leader((1, 2, 3, 4))
 
-    index = node.core.change(node.core.members.without(4))
+    index = node.core.change(node.core.members.without_member(4))
 
     assert (node.core.members.voters, node.core.members_index) == (THREE, index)
     node.work()
@@ -165,7 +165,7 @@ def test_the_last_voter_stays() -> None:
     node = settled_leader((1,))
     with_members(node, LEARNER, 2)
 
-    for data in (node.core.members.without(1), node.core.members.with_role(1, LEARNER)):
+    for data in (node.core.members.without_member(1), node.core.members.with_role(1, LEARNER)):
         raises(Refused, node.core.change, data)
 
 
@@ -175,10 +175,10 @@ def test_a_voter_stays_if_no_majority_would_be_heard_without_it() -> None:
     pass_checks(node, 3, 2, 3)
 
     # then none of the others can go, and those two can
-    error = raises(Refused, node.core.change, node.core.members.without(3))
+    error = raises(Refused, node.core.change, node.core.members.without_member(3))
     assert "no majority is heard" in str(error)
-    raises(Refused, node.core.change, node.core.members.without(1))
-    node.core.change(node.core.members.without(5))
+    raises(Refused, node.core.change, node.core.members.without_member(1))
+    node.core.change(node.core.members.without_member(5))
 
 
 def test_a_voter_stays_if_another_one_cannot_trust_its_flash() -> None:
@@ -186,7 +186,7 @@ def test_a_voter_stays_if_another_one_cannot_trust_its_flash() -> None:
     node = settled_leader()
     node.hear(DOUBT_REPLY, 2, 1, index=1, commit=77, ctx=2)
 
-    raises(Refused, node.core.change, node.core.members.without(3))
+    raises(Refused, node.core.change, node.core.members.without_member(3))
 
 
 # Members without a vote

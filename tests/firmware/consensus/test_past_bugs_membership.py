@@ -94,7 +94,7 @@ def test_a_single_server_change_before_an_entry_of_the_current_term_is_committed
     group.isolate(4)
     group.deliver_all()  # its first entry, to node 3 alone
 
-    error = raises(Busy, second.core.change, second.core.members.without(1))
+    error = raises(Busy, second.core.change, second.core.members.without_member(1))
     assert "under way" in str(error)
 
     # so it was not too much that the others elect node 1: nothing is lost
@@ -116,7 +116,7 @@ def test_once_that_entry_is_committed_the_change_is_safe() -> None:
     group.deliver_all()  # its first entry, to 3 and 4
     assert second.core.commit == second.log.last
     group.isolate(4)
-    change(group, 2, second.core.members.without(1))
+    change(group, 2, second.core.members.without_member(1))
     assert second.core.commit == second.core.members_index  # by 2 and 3
 
     group.heal()
@@ -243,7 +243,7 @@ def test_a_new_node_has_no_vote_until_it_has_all_that_its_leader_had() -> None:
 def test_a_leader_that_removes_itself_does_not_count_itself_and_hands_over() -> None:
     """dissertation 4.2.2"""
     node = settled_leader()
-    index = node.core.change(node.core.members.without(1))
+    index = node.core.change(node.core.members.without_member(1))
     node.work()
     sent = node.take()
     assert [m.dst for m in sent] == [2, 3]
@@ -275,7 +275,7 @@ def test_a_leader_that_removed_itself_is_gone_and_says_so() -> None:
 
 def test_a_leader_that_removed_itself_and_finds_no_successor_tries_again() -> None:
     node = settled_leader()
-    index = node.core.change(node.core.members.without(1))
+    index = node.core.change(node.core.members.without_member(1))
     node.work()
     for peer in (2, 3):
         node.core.peers[peer].silent = HIGH_MS  # just now none of them was heard
@@ -294,7 +294,7 @@ def test_a_leader_that_removed_itself_and_finds_no_successor_tries_again() -> No
 
 def test_a_leader_that_removed_itself_and_gives_up_if_no_successor_is_elected() -> None:
     node = settled_leader()
-    index = node.core.change(node.core.members.without(1))
+    index = node.core.change(node.core.members.without_member(1))
     node.work()
     for peer in (2, 3):
         node.hear(APPEND_REPLY, peer, 1, index=index, ctx=3)
@@ -478,7 +478,7 @@ def test_a_vote_of_one_that_is_no_voter_is_not_counted() -> None:
 def test_a_node_in_doubt_is_not_vouched_for_while_a_change_is_not_committed() -> None:
     """It may have voted for one who has a voice in the last configuration only."""
     node = settled_leader(FOUR)
-    index = node.core.change(node.core.members.without(4))
+    index = node.core.change(node.core.members.without_member(4))
     node.work()
     for _ in range(5):
         ctx = node.tick(HEARTBEAT_MS)[0].ctx

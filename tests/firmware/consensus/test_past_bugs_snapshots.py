@@ -237,7 +237,7 @@ def test_a_snapshots_membership_that_overrides_the_real_one() -> None:
     leader = group.members[1]
     leader.compact(MAX_PIECE + 1)
     data = read_snapshot(leader.store)
-    leader.core.change(leader.core.members.without(3))
+    leader.core.change(leader.core.members.without_member(3))
     group.work(1)
     group.deliver_all()
     node = group.members[2]

@@ -663,7 +663,7 @@ def test_a_node_looks_for_a_member_from_when_it_is_added_until_it_is_removed() -
     assert node.clients[2] == resolve("127.0.0.9", CLIENT_PORT)
 
     # and when it is removed, no more; but it can still be told
-    node.core.change(node.core.members.without(2))
+    node.core.change(node.core.members.without_member(2))
     node._drive()
     assert node.others() == []
     assert node.addresses[2]
