@@ -20,6 +20,7 @@ from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
     WAKES_LATE,
+    forget,
     sleep_ms,
     ticks_diff,
     ticks_ms,
@@ -165,7 +166,7 @@ class Node:
         if needs_mending(self.store):
             from raft.storage.mending import mend
 
-            interpreter.forget("raft.storage", "mending")
+            forget("raft.storage", "mending")
             mended = mend(self.store, partition, "trial" not in self.about)
         stranger = identify(self.store, memory, self.draw) if memory else None
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
@@ -437,7 +438,7 @@ class Node:
             if core.leading:
                 from raft.server.stuck import give_way
 
-                interpreter.forget("raft.server", "stuck")
+                forget("raft.server", "stuck")
                 give_way(self)
                 self._drive()
 

@@ -16,7 +16,7 @@ from host_tools.toolchain.bytecode import Module
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
 FUNCTION = 32  # beside its code
-REST = 18_100  # of the firmware: neither code nor keys and values
+REST = 18_700  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects

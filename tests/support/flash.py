@@ -76,7 +76,7 @@ class RamFlash:
         self._sectors[block] = sector
 
     def rot(self, dice: Dice, block: int | None = None) -> bool:
-        """Turn one bit of what was programmed before the last program; whether there is any.
+        """Turn two bits of what was programmed before the last program; whether there is any.
 
         One of the last program itself, or of what was cut since, would look as if the power had
         failed in it. block: the sector; by default any one.
@@ -94,7 +94,9 @@ class RamFlash:
             and not any(block == b and start <= i < end for b, start, end in self.newest)
         ]
         if at:
-            self.flip(block, dice.pick(at), dice.below(8))
+            offset, bit = dice.pick(at), dice.below(8)
+            self.flip(block, offset, bit)
+            self.flip(block, offset, bit ^ 1)  # a start would repair one
         return len(at) > 0
 
     def fill(self, block: int, contents: bytes | bytearray) -> None:

@@ -10,8 +10,7 @@ lie one behind the other.
 from raft.interpreter import SMALL_HEAP, forget
 from raft.members import MAX_BYTES
 from raft.storage.ring import RESERVE
-from raft.storage.sector import SECTOR_BYTES
-from raft.storage.store import SLICED_BYTES
+from raft.storage.sector import SECTOR_BYTES, SLICED_BYTES
 from raft.wire.messages import MAX_NUMBER, MAX_PIECE
 
 # Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a

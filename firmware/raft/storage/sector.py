@@ -48,6 +48,10 @@ RECORD_BYTES = 16  # a record without its data
 DATA_AT = 12  # in a record
 MAX_RECORD_BYTES = 1220
 BUFFER_BYTES = FLASH_BUFFER_BYTES
+MIN_PIECE_BYTES = 64  # of a snapshot's data, to fill a sector's end with
+# So much of a snapshot fits into a sector at least: less each record's own bytes, and what a
+# piece that is too small for a record leaves at the end.
+SLICED_BYTES = SECTOR_BYTES - HEADER_BYTES - 10 * RECORD_BYTES - MIN_PIECE_BYTES
 
 VERSION = 4
 ENTRY = 1

@@ -33,6 +33,7 @@ from raft.storage.sector import (
     KEEP,
     LOOK_BYTES,
     MAX_RECORD_BYTES,
+    MIN_PIECE_BYTES,
     NONE,
     RECORD_BYTES,
     SECTOR_BYTES,
@@ -49,10 +50,6 @@ from raft.storage.sector import (
 PAGE_BYTES = 256  # what flash programs at once (W25Q32 datasheet, "Page Program")
 ERASED_AHEAD = 2  # sectors kept erased, so that none is erased while a command waits
 MOST_LEFT_OUT = 4  # a fourth of the sectors
-MIN_PIECE_BYTES = 64  # of a snapshot's data, to fill a sector's end with
-# So much of a snapshot fits into a sector at least: less each record's own bytes, and what a
-# piece that is too small for a record leaves at the end.
-SLICED_BYTES = SECTOR_BYTES - HEADER_BYTES - 10 * RECORD_BYTES - MIN_PIECE_BYTES
 
 
 class Store(Ring):

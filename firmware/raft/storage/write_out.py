@@ -7,8 +7,7 @@ import struct
 
 from raft.blobs import size_of
 from raft.storage.ring import RESERVE
-from raft.storage.sector import DATA_AT, HEADER_BYTES
-from raft.storage.store import SLICED_BYTES
+from raft.storage.sector import DATA_AT, HEADER_BYTES, SLICED_BYTES
 from raft.wire.messages import MAX_PIECE
 
 

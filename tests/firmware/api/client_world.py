@@ -58,7 +58,7 @@ class World:
     opening_ms: until sessions that were submitted are asked for; 0: at once.
     """
 
-    is_offline = False
+    is_offline = leading = stuck = False
     is_mixed = True  # its leader may be of an earlier version
     endpoint = None  # of a node without a second link
 
@@ -111,6 +111,12 @@ class World:
 
     def do(self, call, *args):
         call(*args)
+
+    def goal(self):
+        return self.commit
+
+    def check(self, payload):
+        """No lock is held here."""
 
     def submit(self, data):
         if not self.leader:

@@ -26,7 +26,7 @@ def test_datagrams_that_count_twice(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_starts_that_are_all_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(seal, "nonce", lambda draw, mark: b"at start")
+    monkeypatch.setattr(seal, "nonce", lambda draw: b"at start")
     assert found()
 
 
