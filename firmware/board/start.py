@@ -146,7 +146,8 @@ class Board:
         if not node.make_taking:
             from board.app.outputs import Guard
 
-            self._watchdog = Guard(self._tasks, self._settings)
+            deployed = self._settings.get("deployed", "")
+            self._watchdog = Guard(self._tasks, deployed, self._around.get("watchdog_ms", 0))
             node.make_taking = self._watchdog.make_taking
         return self._watchdog
 

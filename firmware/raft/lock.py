@@ -136,7 +136,9 @@ class Taking:
         self.owner = b"%d-%d" % (node.id, draw(1, (1 << 30) - 1))
         self.state = WAITING
         self.loss = "the board stood still, or no leader answered"
-        self.job = node.about.get("jobs", {}).get(key.decode())
+        # Not by `get`: for that name the linker would keep the reads of dicts and of the client.
+        is_job = "jobs" in node.about and key.decode() in node.about["jobs"]
+        self.job = job_of(node, key) if is_job else None
         self.helpers: list = []
         # From a renewal on, the lock is certainly its own for so long. Less a second, because the
         # cluster counts whole ones.

@@ -107,9 +107,8 @@ async def _ask(node, caller, endpoint, number: int, request: bytes) -> bytes:
     while True:
         if due_ms <= 0:
             due_ms = RESEND_MS
-            for peer in node.others():
-                address = node.clients.get(peer)
-                if address:
+            for peer in node.others():  # no `get` here: see `Taking.__init__`
+                if peer in node.clients and (address := node.clients[peer]):
                     size = caller.request(peer, WRITE, number, request)
                     endpoint.send(caller.frame(size), address)
         await sleep_ms(POLL_MS)

@@ -41,7 +41,7 @@ REASONS = {
 # Events that say little to whoever watches an app
 ROUTINE_EVENTS = (
     "stat", "start", "boot", "recovered", "members", "found", "address", "follower", "precandidate",
-    "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed",
+    "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed", "reclaimed",
 )  # fmt: skip
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 UNPRINTABLE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")

@@ -2,6 +2,9 @@
 
 - Each applied entry and snapshot: All nodes have the same keys, announcements, locks, deadlines,
   sessions and time at that index. The store stays within its capacity and 3 KB.
+- Each command: Its result and its effect are those of model.py.
+- Each step of a node: It keeps to the bounds of limits.py (bounds.py), and announces only what is
+  durable. A start recovers what was written (durability.py).
 - Each change that a watch reports: It is the next one of its log, unless the watch has raised
   `Gone`.
 - Each write of an app: The local copy has it when the call returns.
@@ -11,6 +14,8 @@
 - After the faults: Every caller, watch and job makes progress; keys expire; `on_change` has
   reported the true dict; a dead board's job moves on in a full store; an expired lock stays
   expired; an overfull node isn't made leader.
+- Without faults: No leader changes and no lock is lost. Beside a sick minority, writes, reads and
+  the job go on within a bound (liveness.py).
 - At the end: No two relays were closed at once. The history of all callers is linearizable. An
   expiry counts as an operation that may happen no earlier than its time allows.
 """

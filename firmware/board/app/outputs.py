@@ -146,17 +146,18 @@ class GuardedTaking(Taking):
 class Guard:
     """A board's outputs. It takes the place of watchdog.Watchdog, because a chip has only one.
 
-    tasks: the board's tasks.Tasks. settings: its configuration. node: None until it is open.
+    tasks: the board's tasks.Tasks. deployed, watchdog_ms: of its configuration. node: None until
+    it is open.
     """
 
     NAME = "watchdog"
     EVERY = 1  # step: while a long log is applied, steps are far apart
 
-    def __init__(self, tasks, settings) -> None:
+    def __init__(self, tasks, deployed: str, watchdog_ms: int) -> None:
         self.tasks = tasks
         self.node = None
-        self._deployed = settings.get("deployed", "")
-        self._timeout_ms = settings.get("board", {}).get("watchdog_ms", UNWATCHED_MS)
+        self._deployed = deployed
+        self._timeout_ms = watchdog_ms or UNWATCHED_MS
         self._allowed_ms = START_MS  # from the time of `_fed` on
         self._fed = ticks_ms()
         self.outputs: list = []
