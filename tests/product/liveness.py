@@ -8,6 +8,7 @@ from contextlib import suppress
 from host_tools.client import ClusterError
 from tests.product.age import CHURNED
 from tests.product.plan import SLEEPER
+from tests.product.replicas import model_of
 
 SETTLE_S = 60
 CALM_S = 8
@@ -15,6 +16,7 @@ SICK_S = 12
 # The longest time without a write or a read. A leader that can't commit gives way after 2.4 s, an
 # election follows, and another sick node may win that.
 STALL_S = 10
+LAGGING_S = 5
 TURN_S = 2  # between two holders that take turns
 LONG_BYTES = 400  # of a datagram that a poor link loses
 
@@ -82,6 +84,7 @@ def _keep_working(run, has_job):
     # A sick holder's lock expires in the cluster's time, which stands still without a leader.
     job_s = STALL_S + 2 * run.plan.ttl_s + TURN_S
     began, end = run.simulation.now, run.simulation.now + 1000 * SICK_S
+    lagging = {}
     with run.computer.client(timeout=STALL_S) as client:
         with suppress(ClusterError):  # a sick leader may never get it
             run.admin.cas(CHURNED, b"never", b"c" * LONG_BYTES)
@@ -92,9 +95,29 @@ def _keep_working(run, has_job):
             except ClusterError as e:
                 run.fail(f"beside a sick minority, a call fails: {e}")
             run.wait(1)
+            _check_laggards(run, lagging)
     if has_job:
         idle_s = (run.simulation.now - max(began, run.job.worked_at)) / 1000
         _expect_work(run, job_s - idle_s)
+
+
+def _check_laggards(run, lagging):
+    """A node that applies nothing gets no command into the log, since it couldn't see the result.
+
+    lagging: by id, (applied index, since when it is behind, its commands up to LAGGING_S later).
+    """
+    leader, now = run.leader(), run.simulation.now
+    for node in [board.node for board in run.nodes() if board.node and leader]:
+        sessions = model_of(leader.node).sessions
+        clients = [client for client in (node._client, node._lock_session) if client]
+        commands = {sessions[c.session][1:3] for c in clients if c.session in sessions}
+        applied, since, before = lagging.get(node.id, (-1, now, commands))
+        if applied != node.applied or applied >= leader.node.applied:
+            since = now
+        if now < since + 1000 * LAGGING_S:
+            lagging[node.id] = node.applied, since, commands
+        elif commands - before:
+            run.fail(f"node {node.id} lags, and takes locks or writes without seeing the result")
 
 
 class Sickness:
