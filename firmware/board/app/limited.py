@@ -1,7 +1,7 @@
 """An output that protects its load by `max_on_s` and `min_off_s`. Loaded if the app has one.
 
-The rest needs no shared state: another board may have had the load on until the lock came to this
-one, so the rest counts from then.
+The rest needs no shared state: another board may have had the load on until the lock was taken,
+so the rest counts from then.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
@@ -41,9 +41,7 @@ class Limits:
     def is_resting(self) -> bool:
         taking = self._output.taking
         if taking and taking is not self._taking:
-            if not self._taking or taking.number != self._taking.number + 1:
-                self._switched_at, self._is_resting = ticks_ms(), True
-            self._taking = taking
+            self._taking, self._switched_at, self._is_resting = taking, ticks_ms(), True
         if not 0 <= ticks_diff(ticks_ms(), self._switched_at) < self._min_off_ms:
             self._is_resting = False
         return self._is_resting
