@@ -4,7 +4,7 @@ import struct
 from bisect import bisect_right
 from collections import deque
 
-from host_tools.raftlib import kv
+from host_tools.raftlib import kv, messages
 from tests.product import model
 
 GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes
@@ -77,6 +77,7 @@ class Replicas:
                 self._compare(node)
             if before:
                 self._note(node, index, *before)
+                self._check_history(node)
             return result
 
         def checked_restore():
@@ -87,6 +88,52 @@ class Replicas:
 
         node._apply_one, node._restore = checked_apply, checked_restore
         node.sessions.apply = modelled_apply
+
+    def watch_reads(self, node):
+        """A linearizable read sees all that any node had applied when it was asked for."""
+        read, answer, asked = node.core.read, node.service._answer, {}
+
+        def noting_read(token):
+            asked.setdefault(token[0][1], (self.logs[-1], self.logs[-1].last, token))
+            read(token)
+
+        def checked_answer(client, *more):
+            log, last, _ = asked.pop(client[1], (None, 0, None))
+            if log is self.logs[-1] and node.applied < last:
+                self._fail(f"node {node.id} answers a read at index {node.applied}, after {last}")
+            answer(client, *more)
+
+        node.core.read, node.service._answer = noting_read, checked_answer
+
+    def watch_replies(self, node):
+        """A command whose leader was deposed while it was in the log may still take effect."""
+        service, in_doubt = node.service, []
+        hold, settle, reply = service.hold, service.settle, service.reply
+
+        def noting_hold(client, command):
+            if command is None:
+                in_doubt.append(client)
+            hold(client, command)
+
+        def noting_reply(client, status, *more):
+            if status == messages.LOST and client in in_doubt:
+                in_doubt.remove(client)
+            reply(client, status, *more)
+
+        def checked_settle():
+            settle()
+            if in_doubt and not service.held:
+                self._fail(f"node {node.id} doesn't tell a client that its command is in doubt")
+
+        service.hold, service.settle, service.reply = noting_hold, checked_settle, noting_reply
+
+    def _check_history(self, node):
+        """A watch that is behind the history's floor is told so; any other must miss nothing."""
+        if node.changes and node.applied == self.logs[-1].last:
+            true = self.logs[-1].next_change(node.changes.floor, b"")
+            known = [abs(index) for index, _ in node.changes._changes]
+            if true and true[0] not in known:
+                self._fail(f"node {node.id} has forgotten change {true[0]}, and doesn't know that")
 
     def _compare(self, node):
         own = state_of(node)

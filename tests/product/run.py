@@ -169,6 +169,8 @@ class Run:
         def open_and_watch(*arguments):
             open_(*arguments)
             self.durability.watch(board, node)
+            self.replicas.watch_reads(node)
+            self.replicas.watch_replies(node)
             bounds.watch(board, node, self.fail, self.count)
 
         node.open = open_and_watch
