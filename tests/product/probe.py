@@ -79,6 +79,12 @@ class Probe:
         if number == self._pumped[0] and ticks < self._pumped[1]:
             self._run.count("ticks wrapped under a lock")
         self._pumped = number, ticks
+        # The holder must count its time from before the cluster does.
+        loop, run = self._boot.loop, self._run
+        most_ms = 900 * (run.plan.ttl_s - 1) - (loop.now() - run.replicas.renewed_at) * loop.rate
+        for taking in getattr(self._boot.importer.module("raft.lock"), "takings", ()):
+            if taking.holder is asyncio.current_task():
+                self.expect(taking.left_ms() <= max(0, most_ms + 2), "counts on its lock too long")
 
     def lost_lock(self):
         self._run.count("locks lost")

@@ -34,6 +34,7 @@ class Replicas:
 
     def __init__(self, fail, count):
         self.logs = [Log()]
+        self.renewed_at = 0  # when the latest change of the job's lock was first applied
         self._fail = fail
         self._count = count
         self._limits = deque(maxlen=LIMITS)
@@ -78,6 +79,8 @@ class Replicas:
             if before:
                 self._note(node, index, *before)
                 self._check_history(node)
+                if self.logs[-1].next_change(index - 1, b"pump"):
+                    self.renewed_at = board.boot.loop.now()
             return result
 
         def checked_restore():

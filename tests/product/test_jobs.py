@@ -151,6 +151,23 @@ def test_a_task_that_is_cancelled_while_it_asks_leaves_no_lock_behind(tmp_path):
         until(pump, lambda: len(said(pump, "through")) == 3)
 
 
+def test_a_board_that_stops_keeps_the_lock_of_a_job_that_has_not_ended(tmp_path):
+    program = """
+    @node.exclusive("pump")
+    async def water(number):
+        try:
+            relay.on()
+            await asyncio.sleep(3600)
+        finally:
+            await asyncio.sleep(2)
+    """
+    with running(tmp_path, program) as pump:
+        settled_holder(pump).interrupt()
+
+        until(pump, lambda: len(periods(pump)) == 2)
+        assert rests_s(pump)[0] > 7
+
+
 def test_no_kind_of_client_can_write_to_a_held_lock(tmp_path):
     program = """
 @node.task
