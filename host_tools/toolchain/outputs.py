@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from host_tools.toolchain import conflicts, switching
+from host_tools.toolchain import conflicts, cpython_only, switching
 from host_tools.toolchain.app_folder import APPS
 from host_tools.toolchain.expressions import Evaluator, Scope
 
@@ -51,6 +51,9 @@ class Declared:
             conflicts.Conflict(f"{APPS}/{path}", call.lineno, INVERTED).line
             for call, path in self._inverted.items()
             if switching.is_switched(call, self._trees.values())
+        ] + [
+            conflicts.Conflict(f"{APPS}/{use.path}", use.number, use.advice).line
+            for use in cpython_only.find(self._trees)
         ]
 
     def _calls(self, *methods: str) -> Iterator[tuple[str, ast.Call, Scope]]:
