@@ -39,6 +39,8 @@ class I2C(Peripheral):
         return sorted(self.chip.circuit.i2c)
 
     def readfrom(self, addr, nbytes, stop=True) -> bytes:
+        if not self.chip.circuit.sensor_replies():
+            raise OSError(ENODEV, "ENODEV")
         return bytes(self._device(addr).read(nbytes))
 
     def readfrom_into(self, addr, buf, stop=True) -> None:

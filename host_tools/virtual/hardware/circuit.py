@@ -72,6 +72,13 @@ class Circuit:
         self.uart: dict = {}
         self.chip = None  # while the board runs
         self.clock_s = 0.0  # what the board's calendar is ahead of `Chip.real_time`
+        self.has_sensors = False  # the app has read one that can fail
+        self.are_sensors_failing = False
+
+    def sensor_replies(self) -> bool:
+        """Called at each request to a DHT, 1-Wire or I2C sensor."""
+        self.has_sensors = True
+        return not self.are_sensors_failing
 
     def attach_i2c(self, address: int, device=None):
         """Returns the device. By default, and for a dict of first contents, that is `Registers`."""

@@ -4,6 +4,7 @@ from host_tools.virtual.hardware.chip import Peripheral
 from host_tools.virtual.hardware.circuit import NotImitated
 from host_tools.virtual.hardware.pins import number_of
 
+ETIMEDOUT = 116
 DS18B20 = 0x28  # the first byte of its address
 CONVERSION_MS = 750
 POWER_ON_CELSIUS = 85.0  # which a DS18B20 gives until its first conversion is done
@@ -16,7 +17,8 @@ class DHT22(Peripheral):
 
     def __init__(self, pin) -> None:
         self.pin = pin
-        self.measure()  # so that its readings are known to be in use
+        for name in "temperature", "humidity":
+            self._read(name)  # so that it is known to be in use
         self._temperature = self._humidity = round(0.0, self._DIGITS) if self._DIGITS else 0
 
     def _read(self, name: str):
@@ -24,6 +26,8 @@ class DHT22(Peripheral):
         return round(float(value), self._DIGITS) if self._DIGITS else round(value)
 
     def measure(self) -> None:
+        if not self.chip.circuit.sensor_replies():
+            raise OSError(ETIMEDOUT, "ETIMEDOUT")
         self._temperature, self._humidity = self._read("temperature"), self._read("humidity")
 
     def temperature(self):
@@ -55,9 +59,14 @@ class OneWire(Peripheral):
         self.pin = pin
 
     def reset(self, required=False) -> bool:
-        return True
+        is_present = self.chip.circuit.sensor_replies()
+        if required and not is_present:
+            raise OneWireError("no sensor replies")
+        return is_present
 
     def scan(self) -> list:
+        if not self.reset():
+            return []
         rom = bytearray((DS18B20, number_of(self.pin), self.chip.circuit.id, 0, 0, 0, 0))
         return [rom + bytes((self.crc8(rom),))]
 
@@ -87,6 +96,7 @@ class DS18X20(Peripheral):
         return self.ow.scan()
 
     def convert_temp(self) -> None:
+        self.ow.reset(True)
         self._finish()
         # It mostly needs less than its data sheet allows; half as long for each bit less.
         ms = CONVERSION_MS * 4 // 5 >> 3 - (self._settings[2] >> 5 & 3)
@@ -98,6 +108,7 @@ class DS18X20(Peripheral):
             self._celsius, self._converting = self._converting[1], None
 
     def read_temp(self, rom) -> float:
+        self.ow.reset(True)
         if bytes(rom) != bytes(self.scan()[0]):
             raise OneWireError("the one sensor at that pin has the address %r" % self.scan()[0])
         self._finish()
