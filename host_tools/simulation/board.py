@@ -71,6 +71,7 @@ class Board:
         self.on_error: Callable[[Board, BaseException], None] | None = None
         self.fakes: Path | None = None
         self.on_node: Callable[[Board, Any], None] | None = None
+        self.on_boot: Callable[[Boot], None] | None = None  # before it runs any code
         self.on_program: Callable[[Boot, Any], None] | None = None
         self.after_step: Callable[[], None] | None = None
         self.files = Files(folder)
@@ -271,6 +272,8 @@ class Board:
             if "nvs" in self.habits:
                 self.nvs.clear()
             self.boot = Boot(self, cause)
+            if self.on_boot:
+                self.on_boot(self.boot)
             self.boot.start()
 
     def _end_boot(self) -> None:
