@@ -11,10 +11,11 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
+from host_tools.simulation import instrument
 from host_tools.virtual.hardware.modules import MISSING_MODULES, missing_module
 
 FIRMWARE_PACKAGES = ("raft", "board")
-TURN = "__turn__"  # the built-in function that each turn of an app's `while` loop calls
+TURN = instrument.TURN
 
 
 class Importer:
@@ -41,6 +42,7 @@ class Importer:
         self.main = ""  # the module that runs as `__main__`
         self.on_main: Callable[[], None] | None = None  # called before it does
         self.fakes: list[Path] = []  # folders of the host, which go before the board's own
+        self.has_probes = False  # whether the app calls all functions of instrument.py
         self._stand_ins = stand_ins
         self._locate = locate
         self._firmware = firmware
@@ -78,7 +80,8 @@ class Importer:
         is_firmware = name.partition(".")[0] in FIRMWARE_PACKAGES
         text = _firmware_text(file) if is_firmware else file.read_text("utf-8-sig", "replace")
         shown = str(file) if is_firmware else variables.get("__file__", file.name)
-        exec(_compiled(self._edit(name, text), shown, not is_firmware), variables)
+        has_probes = self.has_probes and not is_firmware and shown.startswith("/apps/")
+        exec(_compiled(self._edit(name, text), shown, not is_firmware, has_probes), variables)
 
     def _load(self, name: str) -> None:
         package, _, own = name.rpartition(".")
@@ -168,11 +171,11 @@ def _firmware_text(file: Path) -> str:
 
 
 @cache
-def _compiled(text: str, file: str, counts_turns: bool) -> CodeType:
+def _compiled(text: str, file: str, counts_turns: bool, has_probes: bool) -> CodeType:
     if not counts_turns:
         return compile(text, file, "exec")
     tree = ast.parse(text, file)
-    for loop in [node for node in ast.walk(tree) if isinstance(node, ast.While)]:
-        call = ast.Expr(ast.Call(ast.Name(TURN, ast.Load()), [], []))
-        loop.body.insert(0, ast.copy_location(call, loop))
+    if has_probes:
+        instrument.add_probes(tree, file)
+    instrument.add_turns(tree)
     return compile(ast.fix_missing_locations(tree), file, "exec")

@@ -10,6 +10,9 @@ from typing import Any, cast
 from host_tools.simulation.timeline import Timeline
 
 CALLBACKS_PER_MS = 400  # so that time passes while a task loops on `sleep(0)`
+# With `slows_polling`: after FREE_POLLING_MS at that rate, a burst of callbacks ends at MAX_BURST,
+# and goes on with POLLS more every POLL_MS.
+FREE_POLLING_MS, MAX_BURST, POLLS, POLL_MS = 25, 60, 2, 10
 UNWIND_TRIES = 20  # for a coroutine that catches everything, and awaits again
 
 
@@ -36,6 +39,13 @@ class Handle:
         return self.callback is None
 
 
+class KeptTask(asyncio.Task[Any]):
+    """Cancelling it after it has failed doesn't count as retrieving its exception."""
+
+    def cancel(self, msg: Any = None) -> bool:
+        return not self.done() and super().cancel(msg)
+
+
 class Loop:
     """As much of an event loop as tasks, futures and the firmware use.
 
@@ -44,6 +54,8 @@ class Loop:
     then runs at that later time, and no other callback does before it. is_running_code: whether
     callbacks run at all. on_error: gets what a callback or a forgotten task has raised.
     after_step: called after each callback. is_clock_stopped: no delay ends any more.
+    on_task_error: gets each task that has raised, awaited or not. slows_polling: tasks that keep
+    looping on `sleep(0)` get a few hundred turns a second.
     """
 
     def __init__(self, timeline: Timeline, on_error: Callable[[BaseException], None]) -> None:
@@ -53,6 +65,10 @@ class Loop:
         self.is_running_code = True
         self.is_clock_stopped = False
         self.after_step: Callable[[], None] | None = None
+        self.on_task_error: Callable[[asyncio.Task[Any]], None] | None = None
+        self.slows_polling = False
+        self._polled_ms = self._next_poll = 0
+        self._is_polling = False
         self._timeline = timeline
         self._on_error = on_error
         self._began = timeline.now
@@ -97,9 +113,10 @@ class Loop:
         return asyncio.Future(loop=self.as_asyncio())
 
     def create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
-        task = asyncio.Task(coro, loop=self.as_asyncio(), **named)
+        make = KeptTask if self.on_task_error else asyncio.Task
+        task = make(coro, loop=self.as_asyncio(), **named)
         self._tasks[task] = None
-        task.add_done_callback(self._tasks.pop)
+        task.add_done_callback(self._on_done)
         return task
 
     def add_reader(self, fd: Any, callback: Any, *arguments: Any) -> None:
@@ -160,6 +177,12 @@ class Loop:
                 if not task.done():
                     _unwind(task.get_coro())
 
+    def _on_done(self, task: Any) -> None:
+        del self._tasks[task]
+        # Not `exception()`, which would mark it as retrieved.
+        if self.on_task_error and isinstance(task._exception, Exception):
+            self.on_task_error(task)
+
     def _expire(self, handle: Handle) -> None:
         if not self.is_clock_stopped:
             self._fire(handle)
@@ -173,8 +196,11 @@ class Loop:
     def _run(self) -> None:
         ready, now, count = self._ready, self._timeline.now, 0
         self._is_scheduled = True
+        limit = -1
+        if self._polled_ms > FREE_POLLING_MS:
+            limit = len(ready) + (POLLS if self._is_polling else MAX_BURST)
         with Running(self):
-            while ready and self.is_running_code and self.busy_until <= now:
+            while ready and self.is_running_code and self.busy_until <= now and count != limit:
                 handle = ready.popleft()
                 if handle.callback:
                     try:
@@ -186,8 +212,14 @@ class Loop:
                 count += 1
                 if count == CALLBACKS_PER_MS:
                     self.stall(1)
+                    self._polled_ms += self.slows_polling
         self._is_scheduled = False
-        if ready and self.is_running_code:
+        self._is_polling = count == limit and bool(ready)
+        if self._is_polling:
+            if self._next_poll <= now:
+                self._next_poll = now + POLL_MS
+                self._timeline.at(self._next_poll, self.wake)
+        elif ready and self.is_running_code:
             self.wake()
 
 

@@ -1,0 +1,66 @@
+"""Adds calls to an app's code, by which the simulation sees what it does."""
+
+import ast
+from typing import Any
+
+# The built-in functions that are called. A place is (file, line).
+TURN = "__turn__"  # (): at each turn of a `while` loop
+LINE = "__line__"  # (place): before each statement
+RESULT = "__result__"  # (value, place) -> value: around each call that isn't awaited
+CAUGHT = "__caught__"  # (place): first in each handler that catches all and doesn't raise
+
+
+def add_turns(tree: ast.Module) -> None:
+    for loop in [node for node in ast.walk(tree) if isinstance(node, ast.While)]:
+        loop.body.insert(0, _statement(TURN, loop))
+
+
+def add_probes(tree: ast.Module, file: str) -> None:
+    _Probes(file).visit(tree)
+
+
+def lines(tree: ast.Module) -> set[int]:
+    """Those that LINE reports, if all of the code runs."""
+    return {node.lineno for node in ast.walk(tree) if isinstance(node, ast.stmt) and _counts(node)}
+
+
+def _counts(node: ast.stmt) -> bool:
+    """Docstrings and imports from `__future__` must stay first."""
+    is_text = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    return not is_text and getattr(node, "module", "") != "__future__"
+
+
+def _call(name: str, at: ast.AST, *arguments: ast.expr) -> ast.Call:
+    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), [*arguments], []), at)
+
+
+def _statement(name: str, at: ast.AST, *arguments: ast.expr) -> ast.stmt:
+    return ast.copy_location(ast.Expr(_call(name, at, *arguments)), at)
+
+
+class _Probes(ast.NodeTransformer):
+    def __init__(self, file: str) -> None:
+        self._file = file
+
+    def visit(self, node: ast.AST) -> Any:
+        if isinstance(node, ast.Await):
+            self.generic_visit(node.value)
+            return node
+        self.generic_visit(node)
+        if isinstance(node, ast.Call):
+            return _call(RESULT, node, node, self._place(node.lineno))
+        if isinstance(node, ast.stmt) and _counts(node):
+            return [_statement(LINE, node, self._place(node.lineno)), node]
+        if isinstance(node, ast.ExceptHandler) and _swallows_all(node):
+            node.body.insert(0, _statement(CAUGHT, node, self._place(node.lineno)))
+        return node
+
+    def _place(self, line: int) -> ast.expr:
+        return ast.Tuple([ast.Constant(self._file), ast.Constant(line)], ast.Load())
+
+
+def _swallows_all(handler: ast.ExceptHandler) -> bool:
+    is_broad = not handler.type or any(
+        getattr(node, "id", "") in ("Exception", "BaseException") for node in ast.walk(handler.type)
+    )
+    return is_broad and not isinstance(handler.body[-1], ast.Raise)
