@@ -1,9 +1,12 @@
 """One simulated board, as a test sees it."""
 
+import json
 from collections import deque
+from functools import cached_property
 from typing import Any
 
 from host_tools import simulation
+from host_tools.simulation.board import CONFIG_FILES
 from host_tools.simulation.hardware import FOR_EVER_MS
 from host_tools.testing.journal import Journal
 from host_tools.virtual.hardware.circuit import Circuit
@@ -85,6 +88,21 @@ class Board:
         """Its code stands still, as in a blocking call. After 8 s its watchdog resets it."""
         self._note(f"stands still for {seconds:.1f} s")
         self._inner.stall(round(1000 * seconds))
+
+    def fail_sensors(self) -> None:
+        """Its DHT and 1-Wire sensors no longer reply, and reads from I2C devices raise OSError."""
+        self._note("its sensors fail")
+        self.circuit.are_sensors_failing = True
+
+    def restore_sensors(self) -> None:
+        self._note("its sensors work again")
+        self.circuit.are_sensors_failing = False
+
+    @cached_property
+    def _firmware_pins(self) -> set[str]:
+        """The status LED and the button for safe mode, as the circuit names them."""
+        config = json.loads(self._inner.files.locate("/" + CONFIG_FILES[0]).read_bytes())["board"]
+        return {str(config[key]) for key in ("led", "button") if key in config}
 
     def _set_router(self, is_on: bool) -> None:
         self._has_router = is_on

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from host_tools.device.log_parser import MAX_LINE, UNPRINTABLE
 
+NETWORK, INPUTS = 0, -1  # in place of a board's id
 KEPT_ENTRIES = 2000
 SHOWN_ENTRIES = 14
 SHOWN_PRINTS = 4  # of those, so that a talkative app doesn't hide the faults
@@ -13,7 +14,7 @@ SHOWN_CHARACTERS = 160
 
 
 class Entry(NamedTuple):
-    """ms: of virtual time. board: 0 for the network. is_printed: the app has printed the text."""
+    """ms: of virtual time. board: or NETWORK or INPUTS. is_printed: the app has printed it."""
 
     ms: int
     board: int
@@ -21,7 +22,7 @@ class Entry(NamedTuple):
     is_printed: bool = False
 
     def __str__(self) -> str:
-        subject = f"board {self.board}" if self.board else "network"
+        subject = {NETWORK: "network", INPUTS: "input"}.get(self.board, f"board {self.board}")
         text = printable(self.text[:SHOWN_CHARACTERS])
         return f"{clock(self.ms):>10}  {subject:<9} {'prints: ' * self.is_printed}{text}"
 

@@ -1,5 +1,6 @@
 """Watches a simulation's apps: their exceptions, resets, jobs and outputs."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
@@ -10,9 +11,12 @@ from host_tools.device import healing
 from host_tools.device.log_parser import ROUTINE_EVENTS, parse, split_line
 from host_tools.simulation import Board, Simulation, pins
 from host_tools.simulation.boot import Boot
+from host_tools.simulation.instrument import TURN
 from host_tools.testing import findings
-from host_tools.testing.findings import OVERLAP, RESET, TRACEBACK, Finding
-from host_tools.testing.journal import Entry, Journal, printable
+from host_tools.testing.findings import OVERLAP, RESET, STUCK, TRACEBACK, Finding
+from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
+from host_tools.testing.probe import Probe
+from host_tools.testing.sources import Place, Sources
 from host_tools.text import listed
 
 MAX_FINDINGS = 100
@@ -33,7 +37,8 @@ class Job:
     """A function under `exclusive` or `leader_only`.
 
     ttl_s: of its lock. boards: whose apps have it. running: on which it runs. starts: how often
-    it has begun. has_returned: it has come to its end by itself, so it isn't meant to run always.
+    it has begun. returned: on which it has come to its end by itself. has_loop: it has a `while`.
+    broken_off: by board, the start and end in ms of its last run, if that raised or was cancelled.
     """
 
     name: str
@@ -41,13 +46,16 @@ class Job:
     boards: set[int] = field(default_factory=set)
     running: list[int] = field(default_factory=list)
     starts: int = 0
-    has_returned: bool = False
+    returned: set[int] = field(default_factory=set)
+    has_loop: bool = False
+    broken_off: dict[int, tuple[int, int]] = field(default_factory=dict)
 
 
 class Observer:
     """findings: the first of each subject. guarded: the boards by (pin, active level, lock).
 
     apps: the file of each board's. on_line: gets each line that a board prints, and its id.
+    warnings: by subject, what may be a mistake. overruns: by lock, the first one of `max_on_s`.
     """
 
     def __init__(
@@ -60,17 +68,49 @@ class Observer:
         self.findings: dict[str, Finding] = {}
         self.jobs: dict[str, Job] = {}
         self.guarded: dict[tuple[int, int, str], set[int]] = {}
+        self.warnings: dict[str, str] = {}
+        self.overruns: dict[str, Finding] = {}
+        self.sources = Sources(app for app in apps.values() if app)
+        self._failed_tasks: dict[str, tuple[Any, Finding]] = {}  # that nothing awaited, by subject
         self._simulation = simulation
         self._apps = apps
         self._journal = journal
         self._on_line = on_line
         for board in simulation.boards.values():
             board.on_line, board.on_error = self._read_output, self._read_error
-            board.on_program = self._watch_program
+            board.on_boot, board.on_program = self._watch_boot, self._watch_program
 
     def report(self, finding: Finding) -> None:
         if len(self.findings) < MAX_FINDINGS:
             self.findings.setdefault(finding.subject, finding)
+
+    def report_now(
+        self, type: str, subject: str, message: str, detail: tuple[str, ...] = ()
+    ) -> None:
+        if subject not in self.findings:
+            ms = self._simulation.now
+            self.report(Finding(type, subject, message, ms, self._journal.before(ms), detail))
+
+    def report_line(self, type: str, place: Place, message: str) -> None:
+        """A mistake that the line itself shows, so it needs no timeline."""
+        places = [(*place, "")]
+        where, lines = findings.stack(places, self.app_of(places))
+        self.report(Finding(type, where, message, self._simulation.now, (), lines))
+
+    def warn(self, subject: str, text: str) -> None:
+        if len(self.warnings) < MAX_FINDINGS:
+            self.warnings.setdefault(subject, printable(text[: 2 * SHOWN_CHARACTERS]))
+
+    def app_of(self, places: list[tuple[str, int, str]]) -> Path | None:
+        """The main file of the app that those frames belong to."""
+        apps = (self.sources.apps.get(file) for file, _, _ in places)
+        return next(filter(None, (*apps, *self._apps.values())), None)
+
+    def all_findings(self) -> list[Finding]:
+        """By time. A task's exception no longer counts once the app has awaited that task."""
+        self.check_guarded()
+        lost = {key: one for key, (task, one) in self._failed_tasks.items() if _is_unread(task)}
+        return sorted((lost | self.findings).values(), key=lambda finding: finding.ms)
 
     def periods(self, pin: int, level: int, ids: set[int] | None = None) -> list[pins.Period]:
         """In which boards have driven that level. ids: of the boards; by default all."""
@@ -114,6 +154,11 @@ class Observer:
             self._journal.add(ms, board.id, "becomes the leader")
         elif event.what not in ROUTINE_EVENTS:
             self._journal.add(ms, board.id, line.split(" ", 3)[3])
+        if event and event.what == "gave_way" and "max_on_s" in event.facts.get("reason", ""):
+            lock = event.facts["name"]
+            message = f"board {board.id} kept an output of {lock} on for longer than max_on_s"
+            finding = Finding(STUCK, f"max_on_s of {lock}", message, ms, self._journal.before(ms))
+            self.overruns.setdefault(lock, finding)
         if event and event.what == "restarted" and ms > board.stalled_at + STALL_EXCUSES_MS:
             if event.facts["after"] in (*healing.LINK_CAUSES, "app"):
                 return  # a fault of the network, or an exception that is a finding already
@@ -122,14 +167,42 @@ class Observer:
             self.report(Finding(RESET, f"reset by {cause}", message, ms, self._journal.before(ms)))
 
     def _read_error(self, board: Board, error: BaseException) -> None:
-        ms = board.boot.loop.now() if board.boot else self._simulation.now
-        subject, summary, lines = findings.describe(error, self._apps[board.id])
-        if subject not in self.findings:
-            message = f"board {board.id}: {summary}"
-            self.report(Finding(TRACEBACK, subject, message, ms, self._journal.before(ms), lines))
+        finding = self._as_finding(board, error)
+        if findings.is_missed_renewal(error):
+            advice = "restarts its task in an outage: catch raft.requests.ClusterError"
+            self.warn(finding.subject.partition(" ")[2], f"{finding.subject} {advice}")
+        else:
+            self.report(finding)
+        self.print_error(board, error, "raises")
+
+    def check_task(self, board: Board, task: Any) -> None:
+        """It has failed. MicroPython prints that at once; CPython only when the task is freed."""
+        if _is_unread(task):
+            finding = self._as_finding(board, task._exception)
+            earlier = self._failed_tasks.get(finding.subject)
+            if earlier and _is_unread(earlier[0]):
+                task.exception()  # or it would be printed again when it is freed
+            else:
+                self._failed_tasks[finding.subject] = task, finding
+            self.print_error(board, task._exception, "raises")
+
+    def print_error(self, board: Board, error: BaseException, verb: str) -> None:
+        _, summary, lines = findings.describe(error, self._apps[board.id])
         for line in ("Traceback (most recent call last):", *(f"  {one}" for one in lines), summary):
             self._on_line(board.id, line)
-        self._journal.add(ms, board.id, f"raises {summary}")
+        self._journal.add(self._now(board), board.id, f"{verb} {summary}")
+
+    def _as_finding(self, board: Board, error: BaseException) -> Finding:
+        subject, summary, lines = findings.describe(error, self._apps[board.id])
+        ms, message = self._now(board), f"board {board.id}: {summary}"
+        known = self.findings.get(subject)
+        return known or Finding(TRACEBACK, subject, message, ms, self._journal.before(ms), lines)
+
+    def _now(self, board: Board) -> int:
+        return board.boot.loop.now() if board.boot else self._simulation.now
+
+    def _watch_boot(self, boot: Boot) -> None:
+        Probe(boot, self)
 
     # What apps declare
 
@@ -164,6 +237,7 @@ class Observer:
         name = printable(getattr(function, "__name__", "task")) + "()"
         job = self.jobs.setdefault(lock or name, Job(name, ttl_s))
         job.boards.add(boot.board.id)
+        job.has_loop |= hasattr(function, "__code__") and TURN in function.__code__.co_names
 
         def note(text: str) -> None:
             if not boot.loop.is_closed():
@@ -173,13 +247,30 @@ class Observer:
         async def run(*arguments: object) -> object:
             job.running.append(boot.board.id)
             job.starts += 1
+            job.broken_off.pop(boot.board.id, None)
+            start = boot.loop.now()
             note("starts")
             try:
                 result = await function(*arguments)
-                job.has_returned = True
+                if not _is_cancelled(boot):
+                    job.returned.add(boot.board.id)
                 return result
+            except BaseException:
+                job.broken_off[boot.board.id] = start, boot.loop.now()
+                raise
             finally:
                 job.running.remove(boot.board.id)
                 note("ends")
 
         return run
+
+
+def _is_unread(task: Any) -> bool:
+    """Whether nothing has retrieved its exception."""
+    return bool(task._log_traceback)
+
+
+def _is_cancelled(boot: Boot) -> bool:
+    """Whether the running task is; a job may catch that, and return."""
+    task = None if boot.loop.is_closed() else asyncio.current_task()
+    return not task or task.cancelling() > 0

@@ -120,9 +120,8 @@ class Project:
 
     @property
     def findings(self) -> list[Finding]:
-        """So far: exceptions of the apps, resets that they caused, overlaps of guarded outputs."""
-        self._observer.check_guarded()
-        return sorted(self._observer.findings.values(), key=lambda finding: finding.ms)
+        """So far: mistakes in the apps, resets that they caused, overlaps of guarded outputs."""
+        return self._observer.all_findings()
 
     # Keys and values, as `node.dict` has them. These raise what `host_tools.client` does.
 

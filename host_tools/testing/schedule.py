@@ -8,81 +8,141 @@ from random import Random
 
 from host_tools.config.model import WIFI
 from host_tools.testing.board import Board
-from host_tools.testing.findings import IDLE, Finding
+from host_tools.testing.findings import Finding
+from host_tools.testing.inputs import Inputs
+from host_tools.testing.jobs import Jobs
+from host_tools.testing.outputs import Output, Outputs, Usage
 from host_tools.testing.project import Project
+from host_tools.testing.sources import Place
 
 CALM_S = 5, 30  # before each fault
 BRIEF_S, LONG_S = (0.2, 15), (15, 120)  # that a fault lasts
 LONG_SHARE = 0.25
 STALL_S = 0.3, 2  # as in a request to a slow server
 SECOND_FAULT_SHARE = 0.2  # of faults, during which another board loses its power
-IDLE_S = 45  # beside its lock's time to live, for which a job may go undone
+HANG_S = 10
 
 
 @dataclass(frozen=True)
 class Options:
-    """pins: (number, level) that no two boards may drive at once. values: stored at the start."""
+    """pins: (number, level) that no two boards may drive at once. values: stored at the start.
+
+    hang_s: the processor time that a simulated second may take.
+    """
 
     file: Path
     minutes: float
     pins: tuple[tuple[int, int], ...] = ()
     values: tuple[tuple[str, str], ...] = ()
+    has_faults: bool = True
+    moves_inputs: bool = True
+    hang_s: float = HANG_S
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """driven: whether any board has driven it, for each named or guarded (pin, level)."""
+    """driven: whether any board has driven it, for each named or guarded (pin, level).
+
+    warnings: by subject. inputs: those that were moved. coverage: whether each statement has run.
+    """
 
     seed: int
+    has_faults: bool
     seconds: float
     faults: int
     findings: list[Finding]
     jobs: list[str]
-    driven: dict[tuple[int, int], bool]
+    driven: dict[Output, bool]
+    warnings: dict[str, str]
+    usage: dict[Output, Usage]
+    have_outputs_moved: bool
+    inputs: set[str]
+    coverage: dict[Place, bool]
 
 
 class _Over(Exception):
     """The seed's time has passed."""
 
 
-def run(options: Options, seed: int, trace: Callable[[str], None] | None = None) -> Outcome:
-    """trace: gets each line of the timeline."""
-    with Project(options.file, seed, check=False) as project:
+class Run:
+    """One seed, with or without its faults."""
+
+    def __init__(self, options: Options, seed: int, has_faults: bool) -> None:
+        self.project = project = Project(options.file, seed, check=False)
+        self._options, self._seed, self._has_faults = options, seed, has_faults
+        self._inputs = Inputs(project, seed, has_faults and options.moves_inputs)
+        self._outputs = Outputs(project, options.pins)
+        self._jobs = Jobs(project)
+        self._schedule = Schedule(project, Random(seed), 60 * options.minutes, self._check)
+
+    def complete(self, trace: Callable[[str], None] | None = None) -> Outcome:
+        """trace: gets each line of the timeline."""
+        with self.project as project:
+            if trace:
+                project._journal.on_entry = lambda entry: trace(str(entry))
+            for key, value in self._options.values:
+                project._client.put(key, value)
+            self._schedule.run(self._has_faults)
+            return self.outcome()
+
+    def outcome(self) -> Outcome:
+        """So far."""
+        project, outputs, inputs = self.project, self._outputs, self._inputs
         observer = project._observer
-        if trace:
-            project._journal.on_entry = lambda entry: trace(str(entry))
-        for key, value in options.values:
-            project._client.put(key, value)
-        schedule = Schedule(project, Random(seed), 60 * options.minutes)
-        schedule.run()
-        for pin, level in options.pins:
+        for pin, level in self._options.pins:
             if finding := project.overlap(pin, level):
                 observer.report(finding)
-        watched = [*options.pins, *(key[:2] for key in observer.guarded)]
-        driven = {pin: bool(observer.periods(*pin)) for pin in watched}
-        jobs = sorted(job.name for job in observer.jobs.values())
-        return Outcome(seed, project.now, schedule.faults, project.findings, jobs, driven)
+        for finding in observer.overruns.values():
+            if self._has_faults or inputs.are_read():
+                observer.warn(finding.subject, finding.message)  # the limit is there for such cases
+            else:
+                observer.report(finding)
+        return Outcome(
+            seed=self._seed,
+            has_faults=self._has_faults,
+            seconds=project.now,
+            faults=self._schedule.faults + inputs.sensor_faults,
+            findings=project.findings,
+            jobs=sorted(job.name for job in observer.jobs.values()),
+            driven={pin: bool(observer.periods(*pin)) for pin in outputs.loads()},
+            warnings=observer.warnings,
+            usage=outputs.usage(),
+            have_outputs_moved=outputs.have_moved(),
+            inputs=inputs.moved,
+            coverage=observer.sources.coverage(),
+        )
+
+    def _check(self) -> None:
+        if self._options.moves_inputs:
+            self._inputs.discover()
+        self._outputs.check()
+        self._jobs.check(self._schedule.able())
 
 
 class Schedule:
-    """Calm and faults in turn, mostly for boards that matter. faults: how many there were."""
+    """Calm and faults in turn, mostly for boards that matter.
 
-    def __init__(self, project: Project, random: Random, seconds: float) -> None:
+    faults: how many there were. check: called at least once a second.
+    """
+
+    def __init__(
+        self, project: Project, random: Random, seconds: float, check: Callable[[], None]
+    ) -> None:
         self.faults = 0
         self._project = project
         self._random = random
         self._end = seconds
+        self._check = check
         self._apart: list[Board] = []
-        self._idle: dict[str, tuple[int, float]] = {}  # by job: its starts, and since when
 
-    def run(self) -> None:
+    def run(self, has_faults: bool) -> None:
         faults = (
             self._cut_power, self._cut_power, self._cut_link, self._partition, self._restart,
             self._stall, self._cut_router, self._cut_all_power,
         )  # fmt: skip
         try:
             while True:
-                self._wait(self._random.uniform(*CALM_S))
+                self._wait(self._random.uniform(*CALM_S) if has_faults else self._end)
                 self.faults += 1
                 self._random.choice(faults)(self._victim())
         except _Over:
@@ -143,27 +203,11 @@ class Schedule:
         end = min(project.now + seconds, self._end)
         while (left := round(end - project.now, 3)) > 0:
             project.run(min(1, left))
-            self._check_jobs()
+            self._check()
         if end == self._end:
             raise _Over
 
-    def _check_jobs(self) -> None:
-        """A job counts as idle only while a board that has it can reach a majority."""
-        project = self._project
-        observer, able = project._observer, self._able()
-        for key, job in observer.jobs.items():
-            starts, since = self._idle.get(key, (-1, 0))
-            if job.running or job.has_returned or job.starts != starts or not job.boards & able:
-                self._idle[key] = job.starts, project.now
-            elif project.now - since > IDLE_S + job.ttl_s and job.name not in observer.findings:
-                ms = round(1000 * project.now)
-                message = (
-                    f"no board has run {job.name} for {project.now - since:.0f} s, though a "
-                    "majority was up"
-                )
-                observer.report(Finding(IDLE, job.name, message, ms, project._journal.before(ms)))
-
-    def _able(self) -> set[int]:
+    def able(self) -> set[int]:
         """The ids of the boards that can reach a majority."""
         project = self._project
         config = project._simulation.cluster

@@ -1,49 +1,67 @@
-"""Runs many seeds on all cores, and gathers their findings."""
+"""Runs many seeds on all cores."""
 
-import multiprocessing
 import os
-import signal
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from functools import partial
+import pickle
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Generator, Sequence
+from contextlib import ExitStack
+from itertools import cycle
+from typing import IO
 
-from host_tools.testing import schedule
-from host_tools.testing.findings import Finding
+from host_tools.testing.findings import HANG
 from host_tools.testing.schedule import Options, Outcome
 
-
-@dataclass
-class Summary:
-    """findings: by subject, the first one and all seeds that show it. driven: see Outcome."""
-
-    seeds: int = 0
-    seconds: float = 0
-    faults: int = 0
-    findings: dict[str, tuple[Finding, list[int]]] = field(default_factory=dict)
-    jobs: set[str] = field(default_factory=set)
-    driven: dict[tuple[int, int], bool] = field(default_factory=dict)
-
-    def add(self, outcome: Outcome) -> list[Finding]:
-        """Returns its findings that are new."""
-        self.seeds += 1
-        self.seconds += outcome.seconds
-        self.faults += outcome.faults
-        self.jobs.update(outcome.jobs)
-        for pin, is_driven in outcome.driven.items():
-            self.driven[pin] = self.driven.get(pin, False) or is_driven
-        new = [finding for finding in outcome.findings if finding.subject not in self.findings]
-        for finding in outcome.findings:
-            self.findings.setdefault(finding.subject, (finding, []))[1].append(outcome.seed)
-        return new
+# Ctrl-C is for the parent alone, which then ends the others.
+WORKER = """\
+import signal
+signal.signal(signal.SIGINT, signal.SIG_IGN)
+from host_tools.testing import worker
+worker.main()
+"""
 
 
-def outcomes(options: Options, seeds: Sequence[int]) -> Iterator[Outcome]:
-    """In the order of the seeds, so that the report is the same on every machine."""
-    processes = min(len(seeds), os.cpu_count() or 1)
-    if processes == 1:
-        yield from map(partial(schedule.run, options), seeds)
-        return
-    # Ctrl-C is for the parent alone, which then ends the others.
-    ignore = signal.SIGINT, signal.SIG_IGN
-    with multiprocessing.get_context("spawn").Pool(processes, signal.signal, ignore) as pool:
-        yield from pool.imap(partial(schedule.run, options), seeds)
+class WorkerError(Exception):
+    """A process has ended without a result."""
+
+
+def outcomes(
+    options: Options, seeds: Sequence[int], trace: Callable[[str], None] | None = None
+) -> Generator[Outcome, None, None]:
+    """In the order of the seeds, so that the report is the same on every machine.
+
+    Last comes the first seed without faults. A hang ends them all. trace: gets each line of the
+    timelines.
+    """
+    runs = [(seed, options.has_faults) for seed in seeds] + [(seeds[0], False)] * options.has_faults
+    count = min(len(seeds), os.cpu_count() or 1)
+    with ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        requests = [(options, runs[first::count], bool(trace)) for first in range(count)]
+        pipes = [_start(request, folder, stack) for request in requests]
+        for (seed, _), pipe in zip(runs, cycle(pipes)):
+            try:
+                while isinstance(message := pickle.load(pipe), str) and trace:
+                    trace(message)
+            except (EOFError, pickle.UnpicklingError):
+                raise WorkerError(f"the process of seed {seed} ended without a result") from None
+            if isinstance(message, Exception):
+                raise message
+            assert isinstance(message, Outcome)
+            yield message
+            if any(finding.type == HANG for finding in message.findings):
+                return
+
+
+def _start(request: object, folder: str, stack: ExitStack) -> IO[bytes]:
+    """Even one seed gets a process: only a fixed hash seed makes the order of sets replay."""
+    own = {"PYTHONHASHSEED": "0", "PYTHONPATH": os.pathsep.join(sys.path), "TMPDIR": folder}
+    command, pipe = [sys.executable, "-P", "-c", WORKER], subprocess.PIPE
+    process = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=os.environ | own)
+    stack.enter_context(process)
+    stack.callback(process.kill)
+    assert process.stdin and process.stdout
+    with process.stdin:
+        pickle.dump(request, process.stdin)
+    return process.stdout

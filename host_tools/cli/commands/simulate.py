@@ -4,6 +4,7 @@ import json
 import shlex
 import subprocess
 from collections.abc import Iterable
+from contextlib import closing
 from dataclasses import asdict
 from pathlib import Path
 
@@ -14,10 +15,9 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, cluster_opti
 from host_tools.config import cluster
 from host_tools.config.model import DEFAULT_FILE
 from host_tools.raftlib import kv
-from host_tools.testing import schedule, seeds
+from host_tools.testing import report, seeds
 from host_tools.testing.schedule import Options, Outcome
-from host_tools.testing.seeds import Summary
-from host_tools.text import duration
+from host_tools.testing.summary import Summary
 from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.ui import progress, tables
@@ -70,6 +70,8 @@ def _values(ctx: click.Context, param: object, given: Iterable[str]) -> tuple[tu
     help="Simulated time of each seed.",
 )  # fmt: skip
 @click.option("--seed", type=int, help="Replay this seed alone, and print its whole timeline.")
+@click.option("--no-faults", is_flag=True, help="Only move the inputs.")
+@click.option("--fixed-inputs", is_flag=True, help="Move no input, and let no sensor fail.")
 @json_option
 def simulate(
     cluster_file: Path,
@@ -78,13 +80,16 @@ def simulate(
     count: int,
     minutes: int,
     seed: int | None,
+    no_faults: bool,
+    fixed_inputs: bool,
     as_json: bool,
 ) -> None:
     """Run the project's apps through simulated faults.
 
-    Needs no board. Each seed cuts power, links and the router at random, in virtual time. Reports
-    exceptions of the apps, resets that they cause, jobs that no board does, and two boards that
-    drive one pin. Exits with 1 if there is any, or if no board ever drives a --pin.
+    Needs no board. Each seed moves the inputs, and fails power, links, sensors and the router at
+    random, in virtual time. Finds mistakes in the apps, resets that they cause, jobs that no board
+    does, and two boards that drive one pin. Exits with 1 if there is any, or if no board ever
+    drives a --pin. Also shows how long each output was on, and the lines that never ran.
     """
     config = cluster.load(cluster_file)
     if not any(map(config.running_app, config.everyone.values())):
@@ -93,22 +98,20 @@ def simulate(
             "`raftctl init --starter` in an empty folder",
             NOT_POSSIBLE,
         )
-    options = Options(cluster_file, minutes, pins, values)
+    options = Options(cluster_file, minutes, pins, values, not no_faults, not fixed_inputs)
+    chosen = range(1, count + 1) if seed is None else [seed]
+    trace = None if seed is None or as_json else click.echo
     try:
         _warn(config)
-        if seed is None:
-            summary = _gather(options, seeds.outcomes(options, range(1, count + 1)), count, as_json)
-        else:
-            outcome = schedule.run(options, seed, None if as_json else click.echo)
-            summary = _gather(options, [outcome], 1, as_json)
-    except BuildError as e:
+        with closing(seeds.outcomes(options, chosen, trace)) as outcomes:
+            summary = _gather(options, outcomes, len(chosen), as_json)
+    except (BuildError, seeds.WorkerError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
-    undriven = [pin for pin, is_driven in summary.driven.items() if not is_driven]
     if as_json:
-        click.echo(json.dumps(_as_json(options, summary, undriven), indent=2))
+        click.echo(json.dumps(_as_json(options, summary), indent=2))
     else:
-        _print_end(summary, undriven)
-    if summary.findings or set(undriven) & set(pins):
+        click.echo("\n".join(report.lines(summary)))
+    if summary.findings or set(report.undriven(summary)) & set(pins):
         raise SystemExit(NEGATIVE)
 
 
@@ -123,49 +126,34 @@ def _warn(config: cluster.Cluster) -> None:
 
 def _gather(options: Options, outcomes: Iterable[Outcome], count: int, as_json: bool) -> Summary:
     """Prints each finding as soon as it is known."""
-    summary, console = Summary(), tables.console()
-    with progress.reporting(console, as_json or count == 1) as report:
-        report("", f"0 of {count} seeds", 0)
+    summary, console = Summary(options.has_faults), tables.console()
+    with progress.reporting(console, as_json or count == 1) as show:
+        show("", f"0 of {count} seeds", 0)
         for outcome in outcomes:
             for finding in summary.add(outcome):
                 if not as_json:
-                    text = f"\n{finding}\n  Replay: {_replay(options, outcome.seed)}\n"
+                    text = f"\n{finding}\n  Replay: {_replay(options, summary, finding.subject)}\n"
                     console.print(text, markup=False, emoji=False, highlight=False, soft_wrap=True)
             found = len(summary.findings)
-            report("", f"{summary.seeds} of {count} seeds, {found} found", summary.seeds / count)
+            show("", f"{summary.seeds} of {count} seeds, {found} found", summary.seeds / count)
     return summary
 
 
-def _print_end(summary: Summary, undriven: list[tuple[int, int]]) -> None:
-    checked = [*sorted(summary.jobs), *(f"pin {pin}" for pin, _ in summary.driven)]
-    click.echo(
-        f"Simulated {duration(round(1000 * summary.seconds))} with {summary.faults} faults"
-        + (f", and checked {', '.join(checked)}." if checked else ".")
-    )
-    for pin, level in undriven:
-        click.echo(
-            f"No board drove pin {pin} to {level}, so no overlap could show: turn the app on with "
-            "--set or desk/wiring.py, or raise --minutes."
-        )
-    for finding, shown in summary.findings.values():
-        click.echo(f"{finding.type}: {finding.subject}, in {len(shown)} of {summary.seeds} seeds")
-    if not summary.findings:
-        click.echo("Nothing found.")
-
-
-def _as_json(options: Options, summary: Summary, undriven: list[tuple[int, int]]) -> object:
+def _as_json(options: Options, summary: Summary) -> object:
     findings = [
-        asdict(finding) | {"seeds": shown, "replay": _replay(options, shown[0])}
+        asdict(finding) | {"seeds": shown, "replay": _replay(options, summary, finding.subject)}
         for finding, shown in summary.findings.values()
     ]
-    return {
-        "seeds": summary.seeds, "seconds": round(summary.seconds), "faults": summary.faults,
-        "findings": findings, "undriven": [{"pin": pin, "level": to} for pin, to in undriven],
-    }  # fmt: skip
+    return report.as_json(summary, findings)
 
 
-def _replay(options: Options, seed: int) -> str:
-    words = ["raftctl", "simulate", "--seed", str(seed)]
+def _replay(options: Options, summary: Summary, subject: str) -> str:
+    _, shown = summary.findings[subject]
+    words = ["raftctl", "simulate", "--seed", str(shown[0])]
+    if subject in summary.only_calm:
+        words.append("--no-faults")
+    if not options.moves_inputs:
+        words.append("--fixed-inputs")
     if options.file != Path(DEFAULT_FILE):
         words += ["--cluster", str(options.file)]
     if options.minutes != MINUTES:

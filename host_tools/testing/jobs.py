@@ -1,0 +1,53 @@
+"""Finds jobs that no board runs, during one seed."""
+
+from typing import Any
+
+from host_tools.testing.findings import ENDED, IDLE
+from host_tools.testing.observer import Job
+from host_tools.testing.project import Project
+
+IDLE_S = 45  # beside its lock's time to live and its pause, for which a job may go undone
+
+
+class Jobs:
+    def __init__(self, project: Project) -> None:
+        self._project = project
+        self._observer = project._observer
+        self._idle: dict[str, tuple[object, float]] = {}  # by job: its state, and since when
+
+    def check(self, able: set[int]) -> None:
+        """able: the ids of the boards that can reach a majority."""
+        for key, job in self._observer.jobs.items():
+            if not job.returned:
+                self._check_idle(key, job, job.boards & able)
+            elif not job.ttl_s or job.returned == job.boards:
+                self._report_end(key, job)
+
+    def _check_idle(self, key: str, job: Job, able: set[int]) -> None:
+        now = self._project.now
+        pause_s = min((self._pause_s(key, id) for id in able), default=0)
+        # A board that was out of reach starts its pause again.
+        state = job.starts, pause_s, pause_s and able
+        before, since = self._idle.get(key, (None, 0))
+        if job.running or state != before or not able:
+            self._idle[key] = state, now
+        elif now - since > IDLE_S + job.ttl_s + pause_s:
+            text = f"no board has run {job.name} for {now - since:.0f} s, though a majority was up"
+            self._observer.report_now(IDLE, job.name, text)
+
+    def _pause_s(self, lock: str, id: int) -> int:
+        """For which that board holds back, since the job has failed there or given way."""
+        boot = self._project._simulation.boards[id].boot
+        jobs: dict[str, Any] = boot.node.about.get("jobs", {}) if boot and boot.node else {}
+        return int(jobs[lock][1]) if lock in jobs else 0
+
+    def _report_end(self, lock: str, job: Job) -> None:
+        """A job without a load may be meant to end; so may one that switches it just once."""
+        observer = self._observer
+        starts = [len(observer.periods(*key[:2])) for key in observer.guarded if key[2] == lock]
+        if starts and (job.has_loop or max(starts) > 1):
+            text = f"{job.name} has run and returned on each board in turn: a lasting job must loop"
+            observer.report_now(ENDED, f"end of {job.name}", text)
+        else:
+            text = f"{job.name} has returned, and no board runs it: a lasting job must loop"
+            observer.warn(f"end of {job.name}", text)

@@ -1,0 +1,49 @@
+"""The lines of a project's apps, and which of them have run."""
+
+from collections.abc import Iterable, Mapping
+from itertools import groupby
+from pathlib import Path
+
+from host_tools.simulation import instrument
+from host_tools.testing.findings import APP_FOLDER
+from host_tools.toolchain import conflicts, cpython_only
+from host_tools.toolchain.app_folder import LIB
+
+Place = tuple[str, int]  # a file's path on a board, and a line
+
+
+class Sources:
+    """apps: by file, the main file of its app. cpython_only: by the place of its statement."""
+
+    def __init__(self, apps: Iterable[Path]) -> None:
+        self.ran: set[Place] = set()
+        self.cpython_only: dict[Place, cpython_only.Use] = {}
+        self.apps: dict[str, Path] = {}
+        self._places: set[Place] = set()
+        for app in dict.fromkeys(apps):
+            files = conflicts.sources_beside(app)
+            trees = {path: conflicts.parsed(file) for path, file in files.items()}
+            for use in cpython_only.find(trees):
+                self.cpython_only[APP_FOLDER + use.path, use.statement] = use
+            for path, tree in trees.items():
+                self.apps[APP_FOLDER + path] = app
+                if not path.startswith(f"{LIB}/"):
+                    self._places |= {(APP_FOLDER + path, line) for line in instrument.lines(tree)}
+
+    def coverage(self) -> dict[Place, bool]:
+        """Whether each statement has run, except those of libraries."""
+        return {place: place in self.ran for place in self._places}
+
+
+def shown(place: Place) -> str:
+    return f"{place[0][1:]}:{place[1]}"
+
+
+def never_ran(coverage: Mapping[Place, bool]) -> dict[str, list[tuple[int, int]]]:
+    """By file, the first and last line of each run of statements."""
+    ranges: dict[str, list[tuple[int, int]]] = {}
+    for (file, has_run), places in groupby(sorted(coverage), lambda one: (one[0], coverage[one])):
+        if not has_run:
+            lines = [line for _, line in places]
+            ranges.setdefault(file[1:], []).append((lines[0], lines[-1]))
+    return ranges
