@@ -3,10 +3,14 @@
 from collections.abc import Callable
 from random import Random
 
-from host_tools.virtual.flash import BLOCK_BYTES, ERASE_MS, PAGE_BYTES, PAGE_MS
-
-SLOW = 32  # one operation in so many takes longer than usual
-_BLOCK_COUNT, _BLOCK_SIZE, _ERASE = 4, 5, 6
+from host_tools.virtual.hardware.nor import (
+    BLOCK_BYTES,
+    ERASE_MS,
+    PAGE_BYTES,
+    PAGE_MS,
+    SLOW,
+    NorFlash,
+)
 
 
 class Flash:
@@ -41,31 +45,24 @@ class Flash:
         return usual if self._random.randrange(SLOW) else self._random.randint(usual, longest)
 
 
-class Partition:
+class Partition(NorFlash):
     """A `Flash` as `esp32.Partition` shows it. stall: takes the ms that an operation blocks."""
 
     def __init__(self, flash: Flash, stall: Callable[[int], None]) -> None:
         self._flash = flash
         self._stall = stall
+        self.size = len(flash.data)
 
-    def ioctl(self, op: int, argument: int) -> int:
-        if op == _BLOCK_COUNT:
-            return len(self._flash.data) // BLOCK_BYTES
-        if op == _BLOCK_SIZE:
-            return BLOCK_BYTES
-        if op == _ERASE:
-            self._stall(self._flash.draw_ms(*ERASE_MS))
-            self._flash.write(argument * BLOCK_BYTES, b"\xff" * BLOCK_BYTES)
-        return 0
+    def _erase(self, at: int) -> None:
+        self._stall(self._flash.draw_ms(*ERASE_MS))
+        self._flash.write(at, b"\xff" * BLOCK_BYTES)
 
-    def readblocks(self, block: int, buffer: bytearray, offset: int = 0) -> None:
-        at = block * BLOCK_BYTES + offset
+    def _read(self, at: int, buffer: bytearray) -> None:
         buffer[:] = self._flash.data[at : at + len(buffer)]
 
-    def writeblocks(self, block: int, buffer: bytes, offset: int) -> None:
-        at, size = block * BLOCK_BYTES + offset, len(buffer)
+    def _program(self, at: int, buffer: bytes) -> None:
+        size = len(buffer)
         pages = (at + size - 1) // PAGE_BYTES - at // PAGE_BYTES + 1
         self._stall(sum(self._flash.draw_ms(*PAGE_MS) for _ in range(pages)))
-        # Programming only clears bits.
         new = int.from_bytes(self._flash.data[at : at + size]) & int.from_bytes(buffer)
         self._flash.write(at, new.to_bytes(size))

@@ -4,16 +4,18 @@ import os
 import sys
 import time
 
+from host_tools.virtual.hardware.nor import (
+    BLOCK_BYTES,
+    ERASE_MS,
+    PAGE_BYTES,
+    PAGE_MS,
+    SLOW,
+    NorFlash,
+)
 from host_tools.virtual.system import sync
-
-BLOCK_BYTES = 4096  # an erase sector
-PAGE_BYTES = 256  # what a chip programs at a time
-PAGE_MS = (1, 5)  # what that takes as a rule, and at most
-ERASE_MS = (45, 300)
 
 # Ready: for what its chip does, a board needs no memory
 _ERASED = b"\xff" * BLOCK_BYTES
-_INIT, _DEINIT, _SYNC, _BLOCK_COUNT, _BLOCK_SIZE, _ERASE = 1, 2, 3, 4, 5, 6
 
 if sys.implementation.name == "micropython" or sys.platform == "win32":
     _old = bytearray(PAGE_BYTES)
@@ -44,7 +46,7 @@ else:  # one system call each: a write waits for all of them
         return os.pread(file.fileno(), length, at) == b"\xff" * length
 
 
-class Flash:
+class Flash(NorFlash):
     """The flash of the file at `path` (str): a block device as `esp32.Partition` is one.
 
     start, size: the part of the file that it is (bytes); all of it if no size is given.
@@ -68,44 +70,16 @@ class Flash:
             )
         self._file = open(path, "r+b", buffering=0)  # noqa: SIM115 - stays open
 
-    def ioctl(self, op, arg):
-        """As in a block device of MicroPython: 4 counts blocks, 5 is their size, 6 erases one."""
-        if op == _BLOCK_COUNT:
-            return self.size // BLOCK_BYTES
-        if op == _BLOCK_SIZE:
-            return BLOCK_BYTES
-        if op == _ERASE:
-            at = self._at(arg, 0, BLOCK_BYTES)
-            self._write(at, _ERASED, BLOCK_BYTES, ERASE_MS)
-        elif op not in (_INIT, _DEINIT, _SYNC):
-            return None
-        return 0
+    def _erase(self, at):
+        self._write(at, _ERASED, BLOCK_BYTES, ERASE_MS)
 
-    def readblocks(self, block, buf, offset=0):
-        """Fill `buf` with what lies from `offset` (bytes) of `block` on."""
-        self._read(self._at(block, offset, len(buf)), buf)
-
-    def writeblocks(self, block, buf, offset=None):
-        """Program `buf` from `offset` (bytes) of `block` on; without one, erase it before."""
-        if offset is None:
-            for erased in range(block, block + (len(buf) + BLOCK_BYTES - 1) // BLOCK_BYTES):
-                self.ioctl(_ERASE, erased)
-        at = self._at(block, offset or 0, len(buf))
+    def _program(self, at, buf):
         if not _is_erased(self._file, len(buf), self.start + at):
             self._complain(at, bytearray(len(buf)))
         self._write(at, buf, PAGE_BYTES, PAGE_MS)
 
     def close(self):
         self._file.close()
-
-    def _at(self, block, offset, length):
-        at = block * BLOCK_BYTES + offset
-        if block < 0 or offset < 0 or at + length > self.size:
-            raise OSError(
-                "%d bytes at offset %d of block %d are not within the flash of %d bytes"
-                % (length, offset, block, self.size)
-            )
-        return at
 
     def _complain(self, at, old):
         self._read(at, old)
@@ -155,6 +129,6 @@ def _torn(old, new):
 def _draw_ms(step_ms):
     usual, longest = step_ms
     dice, share = os.urandom(2)
-    if dice % 32:
+    if dice % SLOW:
         return usual
     return usual + (longest - usual) * share / 255

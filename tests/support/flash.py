@@ -3,10 +3,10 @@
 import errno
 import sys
 
+from host_tools.virtual.hardware.nor import BLOCK_BYTES, PAGE_BYTES, NorFlash
 from tests.support.dice import Dice
 
-SECTOR_BYTES = 4096
-PAGE_BYTES = 256  # what a chip programs at a time
+SECTOR_BYTES = BLOCK_BYTES
 # Bytes from one power cut to the next: CPython has one behind each
 CUT_STRIDE = 1 if sys.implementation.name == "cpython" else 13
 _OFF = -1
@@ -21,7 +21,7 @@ class NotErased(Exception):
     """A program onto bytes that aren't erased: on flash, it would spoil them."""
 
 
-class RamFlash:
+class RamFlash(NorFlash):
     """`sectors` erased sectors, with the methods of `esp32.Partition`.
 
     power_bytes: None, or how many more bytes can be programmed until the power fails; an erase
@@ -37,6 +37,7 @@ class RamFlash:
     """
 
     def __init__(self, sectors: int) -> None:
+        self.size = sectors * SECTOR_BYTES
         self.power_bytes: int | None = None
         self.half_erased = 0
         self.torn: Dice | None = None
@@ -103,28 +104,22 @@ class RamFlash:
         """Put `contents` (4,096 bytes) into a sector, as somebody else has left it."""
         self._sectors[block] = bytearray(contents)
 
-    def ioctl(self, op: int, arg: int) -> int:
-        if op == 4:
-            return len(self._sectors)
-        if op == 5:
-            return SECTOR_BYTES
-        if op != 6:
-            raise ValueError("no such ioctl: %d" % op)
+    def _erase(self, at: int) -> None:
+        block = at // SECTOR_BYTES
         if self._powered(1) == 0:
-            sector = self.sector(arg)
+            sector = self.sector(block)
             if self.torn:
                 self._tear(self.torn, sector, 0, _ERASED)
             else:
                 sector[: self.half_erased] = _ERASED[: self.half_erased]
-            self._sectors[arg] = sector
-            raise PowerCut("erase of sector %d" % arg)
-        if arg in self.bad_erases:
-            raise OSError(errno.EIO, "erase of sector %d" % arg)
+            self._sectors[block] = sector
+            raise PowerCut("erase of sector %d" % block)
+        if block in self.bad_erases:
+            raise OSError(errno.EIO, "erase of sector %d" % block)
         self.erases += 1
-        self.erased[arg] += 1
-        self._spoilt = {(block, at) for block, at in self._spoilt if block != arg}
-        self._sectors[arg] = None
-        return 0
+        self.erased[block] += 1
+        self._spoilt = {byte for byte in self._spoilt if byte[0] != block}
+        self._sectors[block] = None
 
     def readblocks(self, block: int, buf: bytearray | memoryview, offset: int = 0) -> None:
         self._check(block, offset, len(buf))

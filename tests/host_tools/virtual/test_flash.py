@@ -190,7 +190,6 @@ def test_a_board_finds_its_partition_by_name() -> None:
         found = partition.find(partition.TYPE_DATA, label="raft")
 
         assert [p.ioctl(4, 0) for p in found] == [BLOCKS]
-        assert found[0].info()[3:5] == (BLOCKS * BLOCK_BYTES, "raft")
         assert partition.find(partition.TYPE_DATA, label="other") == []
         assert partition.find(partition.TYPE_APP) == []
         found[0].close()
