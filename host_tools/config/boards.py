@@ -13,6 +13,7 @@ from host_tools.config.cluster import flash_kb_needed
 from host_tools.config.tomlfile import FileError, Table
 from host_tools.folders import BOARDS
 from host_tools.raftlib import interpreter, limits
+from host_tools.virtual.hardware.specs import Spec
 
 SMALL_HEAP_KB = 512  # below it a board has no PSRAM (firmware/raft/interpreter.py)
 PSRAM_BYTES = SMALL_HEAP_KB * 1024
@@ -52,7 +53,7 @@ MACHINE_CODES = {
 }
 # Those whose console MicroPython has on TinyUSB (CONFIG_USB_OTG_SUPPORTED)
 USB_CONSOLES = ("esp32s2", "esp32s3")
-CPU_MHZ = {"esp32c2": (120,), "esp32c3": (160,), "esp32c6": (160,)}  # those that lack 240 MHz
+MIN_CPU_MHZ = 120
 FLASH_MB = (4, 8, 16, 32)
 # As far as addresses of 24 bits reach, and the loaders in ROMs know no others
 REACHED_BYTES = 16 << 20
@@ -156,6 +157,11 @@ class Board:
         if not self.has_psram:
             return NO_PSRAM
         return OCTAL if self.variant == SPIRAM_OCT else QUAD
+
+    @property
+    def spec(self) -> Spec:
+        """The pins and peripherals of its chip."""
+        return Spec(self.chip, self.psram)
 
     def partition(self, name: str) -> Partition:
         return next(p for p in self.partitions if p.name == name)
@@ -314,7 +320,7 @@ def _read(
 
 def _cpu_mhz(root: Table, chip: str) -> int | None:
     mhz: int | None = root.values.get("cpu_mhz")
-    choices = CPU_MHZ.get(chip, (160, 240))
+    choices = [rate for rate in Spec(chip).mhz if rate >= MIN_CPU_MHZ]
     if mhz is not None and (type(mhz) is not int or mhz not in choices):
         root.fail("cpu_mhz", f"is {mhz!r}: remove it, or set it to one of {_listed(choices)}")
     return mhz

@@ -10,7 +10,7 @@ from typing import Any
 
 from host_tools import compat, micropython
 from host_tools.client.resolver import Names
-from host_tools.config import app_settings, keys, secrets_file
+from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
 from host_tools.toolchain import app_folder, building, conflicts, outputs, sharing
@@ -76,6 +76,8 @@ def become_node(
     config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
     if app and not imitates_board(cluster, member, hardware):
         config["desk"]["computer"] = True
+    elif app:
+        config["desk"]["chip"] = _chip(member, (hardware or cluster.path).parent)
     address = _listens_at(member)
     if address != LOOPBACK:
         config.setdefault("desk", {})["address"] = address
@@ -96,6 +98,17 @@ def become_node(
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
     compat.become([*command, str(RUN), str(state), str(lock), *command], state)
+
+
+def _chip(member: Member, project: Path) -> tuple[str, ...]:
+    """The arguments of its `Spec`."""
+    if not member.board:
+        return ()
+    try:
+        kind = boards.load(member.board, project=project)
+    except boards.BoardFileError as e:
+        raise DeskError(str(e)) from e
+    return kind.chip, kind.psram
 
 
 def imitates_board(cluster: Cluster, member: Member, hardware: Path | None) -> bool:

@@ -13,22 +13,23 @@ from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.flash import Flash
-from host_tools.simulation.hardware import (
-    BEGIN_S,
-    DEEPSLEEP_RESET,
-    HARD_RESET,
-    NO_JOIN,
-    PWRON_RESET,
-)
+from host_tools.simulation.hardware import BEGIN_S
 from host_tools.simulation.loop import Halt
 from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
 from host_tools.toolchain import app_folder
 from host_tools.virtual.habits import BEFORE_WRAP_MS
-from host_tools.virtual.hardware.chip import Chip
+from host_tools.virtual.hardware.chip import (
+    DEEPSLEEP_RESET,
+    HARD_RESET,
+    PIN_WAKE,
+    PWRON_RESET,
+    TIMER_WAKE,
+    Chip,
+)
 from host_tools.virtual.hardware.circuit import Circuit
-from host_tools.virtual.hardware.modules import PIN_WAKE, TIMER_WAKE
+from host_tools.virtual.hardware.specs import Spec
 
 BOOT_MS = 300
 TEAR_MS = 1000  # that a power cut waits for a write to tear
@@ -49,7 +50,8 @@ class Board:
     node, before that is opened. on_program: gets the boot and its module `raft.program`, before the
     app starts. after_step: called after each callback of its event loop. boot_ms: from a reset to
     `main.py`. on_error: gets the board and each exception, in place of a printed traceback.
-    pins: its outputs' levels; circuit: all else that is wired to it.
+    pins: its outputs' levels; circuit: all else that is wired to it. spec: which chip it has.
+    has_router: false while it reaches other boards but no servers.
     """
 
     def __init__(
@@ -62,6 +64,8 @@ class Board:
         self.timeline = network.timeline
         self.random = random
         self.habits: set[str] = set()
+        self.spec = Spec()
+        self.has_router = True
         self.has_small_heap = True
         self.clock_rate = 1.0
         self.wraps_after_ms = BEFORE_WRAP_MS  # from a boot until its ticks do, if it has that quirk
@@ -231,7 +235,7 @@ class Board:
         """Its access point is out of reach for that long."""
         self._unlinked_until = self.timeline.now + ms
         if self.boot:
-            self.boot.has_link = False
+            self.boot.chip.radio.poll()
 
     def regain_link(self) -> None:
         self._unlinked_until = 0
@@ -240,7 +244,7 @@ class Board:
         """fault: one of hardware.RADIO_FAULTS. With all but NO_JOIN, it still seems connected."""
         if self.boot:
             self.boot.radio_faults.add(fault)
-            self.boot.has_link &= fault != NO_JOIN
+            self.boot.chip.radio.poll()
 
     # What the network and the boot ask
 
@@ -249,10 +253,12 @@ class Board:
 
     def is_deaf(self) -> bool:
         boot = self.boot
-        return not boot or not boot.has_link or bool(boot.radio_faults) or boot.idf_free <= 0
+        if not boot or not boot.chip.radio.has_link:
+            return True
+        return bool(boot.radio_faults) or boot.idf_free <= 0
 
     def is_saving(self) -> bool:
-        return bool(self.boot and self.boot.is_saving)
+        return bool("powersave" in self.habits and self.boot and self.boot.chip.radio.saves_power())
 
     def stand_ins(self, boot: Boot) -> dict[str, Callable[[], Any]]:
         return {name: partial(make, boot) for name, make in self.modules.items()}

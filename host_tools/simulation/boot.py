@@ -21,6 +21,7 @@ from host_tools.simulation.loop import Halt, Loop, Running
 from host_tools.simulation.network import Socket
 from host_tools.virtual import habits
 from host_tools.virtual.hardware import modules
+from host_tools.virtual.hardware.chip import WDT_RESET
 from host_tools.virtual.hardware.circuit import NotImitated
 
 if TYPE_CHECKING:
@@ -35,9 +36,8 @@ FREE_TURNS, TURNS_MS = 10_000, 30  # of a loop, and what they take an ESP32
 class Boot:
     """cause: of the reset, as `machine.reset_cause` gives it. node: None until the board has one.
 
-    sockets: that it has opened. is_saving: whether its radio saves power. has_link: whether it has
-    joined the network. watchdog_at: when the watchdog bites, if it isn't fed. chip, peripherals:
-    see virtual/hardware/. is_in_thread: a function runs that the board would run in another thread.
+    sockets: that it has opened. watchdog_at: when the watchdog bites, if it isn't fed. chip: see
+    virtual/hardware/. is_in_thread: a function runs that the board would run in another thread.
     is_interruptible, reads_until_interrupt: for Ctrl-C, see `Board.interrupt`.
     idf_free: bytes of ESP-IDF's heap. radio_faults: some of hardware.RADIO_FAULTS.
     """
@@ -47,7 +47,6 @@ class Boot:
         self.cause = cause
         self.node: Any = None
         self.sockets: list[Socket] = []
-        self.is_saving = self.has_link = False
         self.idf_free = hardware.IDF_BYTES
         self.radio_faults: set[str] = set()
         self.watchdog_at: int | None = None
@@ -62,7 +61,6 @@ class Boot:
         self.loop.is_running_code = False
         self.loop.after_step = board.after_step
         self.chip = hardware.BootChip(self)
-        self.peripherals = modules.attributes(self.chip, board.wake_reason)
         self._turns = self._turned_at = self._spun_ms = 0
         self.importer = Importer(
             system.stand_ins(self) | hardware.stand_ins(self) | board.stand_ins(self),
@@ -169,7 +167,7 @@ class Boot:
             self._wait()
         elif self.watchdog_at is not None and self.watchdog_at < until:
             self.loop.busy_until = self.watchdog_at
-            self.board.reset(hardware.WDT_RESET)
+            self.board.reset(WDT_RESET)
             raise Halt
         else:
             self.loop.busy_until = until

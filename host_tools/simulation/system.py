@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import os
 import random
 import socket
 import sys
@@ -20,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 from host_tools.simulation.network import Address, Socket
 from host_tools.virtual import habits, lwip
 from host_tools.virtual.dialect import ThreadSafeFlag
+from host_tools.virtual.hardware import os_module, time_module
 
 if TYPE_CHECKING:
     from host_tools.simulation.boot import Boot
@@ -41,6 +41,9 @@ class Files:
         for part in PurePosixPath(self.folder, path).parts[1:]:
             parts = parts[:-1] if part == ".." else [*parts, part]
         return "/" + "/".join(parts)
+
+    def enter(self, path: str) -> None:
+        self.folder = self.absolute(path)
 
     def locate(self, path: str) -> Path:
         """The host's file for a path on the board."""
@@ -98,25 +101,9 @@ def _micropython(boot: Boot) -> ModuleType:
 
 def _os(boot: Boot) -> ModuleType:
     files = boot.board.files
-
-    def on_board(function: Callable[..., Any], *paths: str) -> Any:
-        boot.check()
-        return function(*map(files.locate, paths))
-
-    def chdir(path: str) -> None:
-        on_board(os.listdir, path)
-        files.folder = files.absolute(path)
-
-    calls: dict[str, Callable[..., Any]] = {
-        "stat": os.stat, "mkdir": os.mkdir, "rmdir": os.rmdir, "remove": os.remove,
-        "rename": os.replace,
-    }  # fmt: skip
-    return module(
-        "os", sep="/", chdir=chdir, getcwd=lambda: files.folder,
-        listdir=lambda path="": sorted(on_board(os.listdir, path)),
-        urandom=_generator(boot).randbytes,
-        **{name: partial(on_board, call) for name, call in calls.items()},
-    )  # fmt: skip
+    urandom = _generator(boot).randbytes
+    own = os_module.attributes(boot.chip, files.locate, files.enter, lambda: files.folder, urandom)
+    return module("os", **own)
 
 
 def _generator(boot: Boot) -> random.Random:
@@ -185,12 +172,8 @@ def _time(boot: Boot) -> ModuleType:
     def sleep(seconds: float) -> None:
         boot.sleep(math.ceil(seconds * 1000 / loop.rate))
 
-    return module(
-        "time", ticks_ms=ticks_ms, ticks_us=lambda: ticks_ms() * 1000 % period,
-        ticks_diff=habits.ticks_diff, ticks_add=lambda ticks, delta: (ticks + delta) % period,
-        sleep=sleep, sleep_ms=lambda ms: sleep(ms / 1000), sleep_us=lambda us: sleep(us / 1e6),
-        **boot.peripherals["time"],
-    )  # fmt: skip
+    own = time_module.attributes(boot.chip, ticks_ms, lambda: ticks_ms() * 1000 % period, sleep)
+    return module("time", **own)
 
 
 class BoardSocket(lwip.Socket):

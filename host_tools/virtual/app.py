@@ -27,15 +27,16 @@ def main() -> None:
     path = folder + "/" + settings["desk"]["main"]
     hardware = settings["desk"]["hardware"]
     if sys.implementation.name == "micropython":
-        sys.modules["time"] = sys.modules["utime"] = desk.begin(hardware)
+        for name, own in desk.app_modules().items():
+            sys.modules[name] = sys.modules["u" + name] = own
     else:
         from host_tools.virtual import dialect
 
         dialect.install([folder, folder + "/lib"], desk.chip.schedule)
         if not desk.chip.is_computer:
             dialect.explain_missing_modules()
-            dialect.give_apps([folder, hardware], "time", desk.chip.board_time)
-        desk.begin(hardware)
+        dialect.give_apps(folder, hardware, desk.app_modules())
+    desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")
     # As on a board, relative imports need the name of a module in a package.

@@ -11,12 +11,14 @@ import os
 import sys
 import time
 
-from host_tools.virtual import computer, config, system
-from host_tools.virtual.hardware import modules
-from host_tools.virtual.hardware.chip import Chip
+from host_tools.virtual import computer, config, loopback, system
+from host_tools.virtual.habits import TICKS_PERIOD
+from host_tools.virtual.hardware import modules, os_module, time_module
+from host_tools.virtual.hardware.chip import DEEPSLEEP_RESET, PIN_WAKE, TIMER_WAKE, Chip
 from host_tools.virtual.hardware.circuit import Circuit
-from host_tools.virtual.hardware.clocks import EPOCH_S
 from host_tools.virtual.hardware.modules import INPUTS, PINS
+from host_tools.virtual.hardware.specs import COMPUTER, Spec
+from host_tools.virtual.process import ProcessChip
 from raft import interpreter
 
 MAX_INPUTS_BYTES = 16384
@@ -32,14 +34,22 @@ _ticks_ms, _ticks_diff, _sleep = interpreter.ticks_ms, interpreter.ticks_diff, t
 chip: "DeskChip" = None  # type: ignore[assignment] # until `install`
 
 
-class DeskChip(Chip):
-    """board_time: the module `time` as the app gets it. is_computer: see computer.py."""
+class DeskChip(ProcessChip):
+    """settings: the node's configuration. is_computer: see computer.py."""
 
-    def __init__(self, circuit: Circuit, rtc, is_computer: bool) -> None:
-        super().__init__(circuit)
-        self.is_computer = is_computer
-        self.board_time = None
-        self._rtc = rtc
+    def __init__(self, settings: dict) -> None:
+        desk, circuit = settings["desk"], Circuit(settings["id"])
+        self.is_computer = desk.get("computer", False)
+        super().__init__(
+            circuit, Spec(COMPUTER) if self.is_computer else Spec(*desk.get("chip", ()))
+        )
+        power_on: list = [0 if self.is_computer else -self.real_time(), {}, 0]
+        kept = json.loads(os.getenv(_KEPT) or "0") or power_on
+        circuit.clock_s, circuit.outputs, self.wake_reason = kept
+        self._host = ""
+        if "wifi" not in settings:  # the firmware joins no network, so it is in one from the start
+            self._host = desk.get("address", loopback.ADDRESSES[0])
+            self.radio.is_active = self.radio.wants_link = self.radio.has_link = True
         self._thread = _thread.get_ident()
         self._ticks, self._now = _ticks_ms(), 0
         self._looked = -FILES_MS
@@ -50,9 +60,6 @@ class DeskChip(Chip):
         self._now += _ticks_diff(ticks, self._ticks)
         self._ticks = ticks
         return self._now
-
-    def real_time(self) -> float:
-        return time.time() - EPOCH_S
 
     def sleep(self, ms) -> None:
         if _thread.get_ident() != self._thread:  # such as that of `node.in_thread`
@@ -74,12 +81,12 @@ class DeskChip(Chip):
     def print_exception(self, error: BaseException) -> None:
         interpreter.print_exception(error)
 
-    def rtc_memory(self, data):
-        return self._rtc.memory(data)
+    def address(self) -> str:
+        return self._host or super().address()
 
     def input(self, pin: int) -> int:
         self._look()  # for an app that waits for a level in a loop
-        return super().input(pin)
+        return Chip.input(self, pin)
 
     def poll(self) -> None:
         self._look()
@@ -115,73 +122,64 @@ class DeskChip(Chip):
             except OSError:
                 pass  # on Windows while somebody reads it: again at the next look
 
-    def keep(self, wake_reason: int = 0) -> None:
-        """Before a reset."""
+    def reset(self, cause: int, wake_reason: int = 0) -> None:
         outputs = self.circuit.outputs
         levels = {name: outputs[name] for name in outputs if name.isdigit()}
         os.putenv(_KEPT, json.dumps([self.circuit.clock_s, levels, wake_reason]))
+        super().reset(cause)
+
+    def deep_sleep(self, ms: int) -> None:
+        system.kill_after(0)
+        _end_at_signals()
+        self.circuit.outputs.clear()
+        self.alarms.clear()
+        self.handlers.clear()
+        end = self.now() + ms
+        while not self.is_woken() and (not ms or self.now() < end):
+            self.sleep(POLL_MS)
+        self.reset(DEEPSLEEP_RESET, PIN_WAKE if self.is_woken() else TIMER_WAKE)
 
 
 def install(settings: dict) -> None:
-    """Give the node the whole `machine`, before the firmware imports that."""
+    """Give the node its chip and the drivers, before anything imports `machine`."""
     global chip
-    import esp32  # type: ignore[import-not-found]
-    import machine  # type: ignore[import-not-found]
-
-    circuit = Circuit(settings["id"])
-    chip = DeskChip(circuit, machine.RTC(), settings["desk"].get("computer", False))
-    power_on: list = [0 if chip.is_computer else -chip.real_time(), {}, 0]
-    circuit.clock_s, circuit.outputs, wake_reason = json.loads(os.getenv(_KEPT) or "0") or power_on
-    reset = machine.reset
-
-    def restart() -> None:
-        chip.keep()
-        reset()
-
-    def deepsleep(time_ms: int = 0) -> None:
-        system.kill_after(0)
-        _end_at_signals()
-        circuit.outputs.clear()
-        chip.alarms.clear()
-        chip.handlers.clear()
-        end = chip.now() + time_ms
-        while not chip.is_woken() and (not time_ms or chip.now() < end):
-            chip.sleep(POLL_MS)
-        chip.keep(modules.PIN_WAKE if chip.is_woken() else modules.TIMER_WAKE)
-        reset(machine.DEEPSLEEP_RESET)
-
-    found = modules.attributes(chip, wake_reason)
-    found["machine"].update(reset=restart, soft_reset=restart, deepsleep=deepsleep)
-    _update(machine, found.pop("machine"))
-    _update(esp32, found.pop("esp32"))
+    chip = DeskChip(settings)
+    found = modules.of_drivers(chip)
     if chip.is_computer:
-        found["time"] = {"mktime": computer.mktime}
         found["ntptime"]["time"] = computer.network_time
-    chip.board_time = _new_module("time", found.pop("time"))
     for name in found:
         sys.modules[name] = _new_module(name, found[name])
-    sys.modules["umachine"] = machine
+    sys.modules["umachine"] = __import__("machine")
 
 
-def begin(folder: str):
-    """The app is about to start. Returns its module `time`. folder: the project's `desk/`."""
+def app_modules() -> dict:
+    """By name: those that the app gets in place of the interpreter's."""
+    files = os_module.attributes(chip, str, os.chdir, os.getcwd, os.urandom)
+    if not chip.is_computer:
+        clock = time_module.attributes(
+            chip, _wrapping("ticks_ms"), _wrapping("ticks_us"), lambda s: chip.sleep(1000 * s)
+        )
+        return {"time": _new_module("time", clock), "os": _new_module("os", files)}
+    sleeps = {"sleep": 1000, "sleep_ms": 1, "sleep_us": 0.001}
+    clock = dict({name: _sleeping(sleeps[name]) for name in sleeps}, mktime=computer.mktime)
+    if computer.IS_MICROPYTHON:
+        plain = {name: getattr(time, name) for name in dir(time)}
+        return {"time": _new_module("time", dict(plain, **clock))}
+    _update(time, clock)  # no copy, which `tzset` and patches wouldn't reach
+    _update(os, {"ilistdir": files["ilistdir"]})
+    return {}
+
+
+def begin(folder: str) -> None:
+    """The app is about to start. folder: the project's `desk/`."""
     if chip.is_computer:
         computer.prefer_real_drivers()
-        if not computer.IS_MICROPYTHON:  # no copy, which `tzset` and patches wouldn't reach
-            _update(time, {"mktime": computer.mktime})
-            chip.board_time = time  # type: ignore[assignment]
-    board_time = chip.board_time
-    own = dir(board_time)
-    _update(board_time, {name: getattr(time, name) for name in dir(time) if name not in own})
-    sleeps = {"sleep": 1000, "sleep_ms": 1, "sleep_us": 0.001}
-    _update(board_time, {name: _sleeping(sleeps[name]) for name in sleeps})
     _use_own_modules(folder)
     if sys.implementation.name == "micropython":
         asyncio.create_task(_poll())  # noqa: RUF006
     else:
         _poll_in(asyncio.get_event_loop())
     chip.poll()
-    return board_time
 
 
 def _end_at_signals() -> None:
@@ -196,9 +194,12 @@ def _end_at_signals() -> None:
 
 
 def _sleeping(unit_ms: float):
-    if chip.is_computer:
-        return lambda duration: computer.sleep(chip, duration * unit_ms)
-    return lambda duration: chip.sleep(duration * unit_ms)
+    return lambda duration: computer.sleep(chip, duration * unit_ms)
+
+
+def _wrapping(name: str):
+    ticks = getattr(time, name)
+    return lambda: ticks() % TICKS_PERIOD
 
 
 async def _poll() -> None:

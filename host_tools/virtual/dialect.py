@@ -62,19 +62,21 @@ def explain_missing_modules() -> None:
     sys.meta_path.append(_Missing)
 
 
-def give_apps(folders, name: str, module) -> None:
-    """Code from those folders gets that module; CPython's library keeps its own."""
+def give_apps(folder: str, fakes: str, own: dict) -> None:
+    """Code in that folder gets those modules, by name. Of them, the fakes get only `time`."""
     plain = builtins.__import__
-    prefixes = tuple(os.path.join(os.path.normpath(folder), "") for folder in folders)
+    folder, fakes = [os.path.join(os.path.normpath(one), "") for one in (folder, fakes)]
 
-    def import_(wanted, globals=None, locals=None, fromlist=(), level=0):
-        if wanted == name and not level:
-            if os.path.normpath((globals or {}).get("__file__") or "").startswith(prefixes):
-                return module
-        return plain(wanted, globals, locals, fromlist, level)
+    def import_(name, globals=None, locals=None, fromlist=(), level=0):
+        if name in own and not level:
+            file = os.path.normpath((globals or {}).get("__file__") or "")
+            is_app = file.startswith(folder) and "site-packages" not in file[len(folder) :]
+            if name == "time" if file.startswith(fakes) else is_app:
+                return own[name]
+        return plain(name, globals, locals, fromlist, level)
 
     builtins.__import__ = import_
-    sys.modules["u" + name] = module
+    sys.modules.update({"u" + name: own[name] for name in own})
 
 
 def install(folders, schedule) -> None:

@@ -95,6 +95,6 @@ def _wake_by_ticks():
 
 
 def _wipe_nvs():
-    import esp32  # type: ignore[import-not-found]
+    from host_tools.virtual.nvs_file import NvsFile
 
-    esp32.storage.wipe()
+    NvsFile().wipe()

@@ -52,8 +52,8 @@ class Board:
 
     def is_saving(self):
         """Whether its radio sleeps from beacon to beacon."""
-        network = sys.modules.get("network")  # a board without Wi-Fi has none
-        return network is not None and network.saves_power()
+        process = sys.modules.get("host_tools.virtual.process")  # a board has loaded it
+        return process is not None and process.chip().radio.saves_power()
 
     def is_down(self, address):
         """Whether nobody listens at that address of this machine."""

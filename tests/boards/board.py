@@ -40,6 +40,7 @@ POWER_ON = Path(__file__).resolve().parent / "micropython" / "power_on.py"
 HEAP = "256k"  # what power_on.py takes, and all that an ESP32 has for heap and radio (memory.py)
 RELEASED_HEAP = "296k"  # the same with the memory of Bluetooth
 PSRAM_HEAP = "4m"
+MODEL_KB = 74  # on top of each heap, for the model of the chip (host_tools/virtual/hardware/)
 MAC = "24:0a:c4:c0:db:01"  # with the two bytes that SLIP escapes
 PROMPT = "\n>>> "
 
@@ -98,7 +99,8 @@ def _has_32_bits() -> bool:
 
 def command(flash: Path, program: Path = POWER_ON, number: int = 0, heap: str = HEAP) -> list[str]:
     """What starts a board's interpreter. number: of a file that outlives resets; 0: none."""
-    interpreter = [*interpreter_command(MICROPYTHON), "-X", f"heapsize={heap}"]
+    kb = int(heap[:-1]) * {"k": 1, "m": 1024}[heap[-1]] + MODEL_KB
+    interpreter = [*interpreter_command(MICROPYTHON), "-X", f"heapsize={kb}k"]
     return [*interpreter, str(program), str(flash), str(number), *interpreter]
 
 
@@ -109,6 +111,7 @@ def environment(chip: str, mac: str, address: str, reason: str) -> dict[str, str
         "RAFT_DESK_MAC": mac,
         "RAFT_DESK_UNIQUE_ID": f"{mac[:6]}fffe{mac[6:8]}" if chip in boot.LONG_MACS else mac,
         "RAFT_DESK_ADDRESS": address,
+        "BOARD_CHIP": chip,
         "BOARD_MACHINE": boot.MACHINES[chip],
         "BOARD_RESET": boot.reset_line(chip, reason),
         "BOARD_SOFTWARE_RESET": boot.reset_line(chip, boot.SOFTWARE),
@@ -347,7 +350,7 @@ class Board:
         if trouble:
             self._print(boot.LAST_WORDS[trouble].encode())
             return trouble
-        if self._goes_on() and process.returncode != -signal.SIGALRM:  # stubs/machine.py, WDT
+        if self._goes_on() and process.returncode != -signal.SIGALRM:  # the watchdog
             # The unix port raises KeyboardInterrupt from its signal handler, so one of many can
             # escape every `except` and end the process. A real board is at its prompt then.
             if time.monotonic() - self._interrupted_at < INTERRUPT_S:

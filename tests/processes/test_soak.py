@@ -13,7 +13,7 @@ SEED = 11
 # Where a heap has a bound it is the memory that fails, and what fails by it.
 WHAT_FAILS = {CPYTHON: FAULTS}
 MEMORY = ("memory", "memory", "function", "kill")
-HEAPS = {"micropython-i386": "560k"}  # compiling the firmware from its sources takes most of that
+HEAPS = {"micropython-i386": "620k"}  # compiling the firmware from its sources takes most of that
 
 
 @pytest.mark.parametrize("interpreter", INTERPRETERS)

@@ -274,7 +274,7 @@ def test_cleanup_does_not_wait_for_a_network_that_is_gone(tmp_path):
         ("node.lock('pump', ttl_s=9)", "ttl_s_must_be_at_least_10"),
         ("node.output(26, 'other')", "is_an_output_already"),
         ("node.output(machine.Pin(27), 'pump')", "the_number_of_a_pin"),
-        ("[node.output(pin, 'pump') for pin in range(8)]", "at_most_8"),
+        ("[node.output(pin, 'pump') for pin in range(12, 20)]", "at_most_8"),
         ("@node.task\nasync def late():\n    node.output(27, 'pump')", "before_node.run()"),
     ],
 )

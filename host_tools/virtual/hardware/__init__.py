@@ -1,6 +1,6 @@
-"""An ESP32's peripherals, for local nodes and the simulator (host_tools/DESK.md).
+"""The model of an ESP32, for local nodes, the simulator and virtual boards (host_tools/DESK.md).
 
-A `Circuit` is what is wired to a board, and outlives its resets. A `Chip` is one run of the board;
-a local node and the simulator each derive their own, which supplies time and power. `modules.py`
-makes `machine` and the other modules for a chip.
+A `Spec` says which chip it is. A `Circuit` is what is wired to a board, and outlives its resets. A
+`Chip` is one run of the board; each of the three derives its own, which supplies time, storage and
+transport. `modules.py` makes `machine` and the other modules for a chip.
 """

@@ -1,6 +1,6 @@
 """I2C, SPI and UART, which talk to the fake devices of a `Circuit`."""
 
-from host_tools.virtual.hardware.chip import Peripheral
+from host_tools.virtual.hardware.chip import Chip, Peripheral
 from host_tools.virtual.hardware.circuit import NotImitated
 
 ENODEV = 19
@@ -12,6 +12,17 @@ def _bytes(data) -> bytes:
     return data.encode() if isinstance(data, str) else bytes(data)
 
 
+def _check_bus(chip: Chip, name: str, id: int) -> None:
+    if chip.spec.is_board and chip.integer(id) not in chip.spec.buses[name]:
+        raise ValueError("%s(%d) doesn't exist on the %s" % (name, id, chip.spec.title))
+
+
+def _check_pins(chip: Chip, use: str, *pins) -> None:
+    for pin in pins:
+        if chip.spec.is_board and pin is not None and pin != -1:
+            chip.pin(pin, use)
+
+
 def _fill(buffer, data: bytes) -> None:
     memoryview(buffer)[: len(data)] = data
 
@@ -20,6 +31,8 @@ class I2C(Peripheral):
     """All I2C buses of a board are one. As on a real one, an absent device raises ENODEV."""
 
     def __init__(self, id=0, *, scl=None, sda=None, freq=400000, timeout=50000) -> None:
+        _check_bus(self.chip, "I2C", 0 if id == -1 else id)
+        _check_pins(self.chip, "output", scl, sda)
         self._written: bytes | None = None  # of a transfer that `start` has begun
 
     def init(self, *, scl=None, sda=None, freq=400000, timeout=50000) -> None:
@@ -88,7 +101,7 @@ class I2C(Peripheral):
 
 class SoftI2C(I2C):
     def __init__(self, scl, sda, *, freq=400000, timeout=50000) -> None:
-        super().__init__()
+        super().__init__(scl=scl, sda=sda)
 
 
 class SPI(Peripheral):
@@ -97,6 +110,8 @@ class SPI(Peripheral):
     MSB, LSB = 0, 1
 
     def __init__(self, id, baudrate=1000000, **settings) -> None:
+        if id not in ("soft", -1):
+            _check_bus(self.chip, "SPI", id)
         self._id = id
         self.init(baudrate, **settings)
 
@@ -104,7 +119,8 @@ class SPI(Peripheral):
         self, baudrate=1000000, *, polarity=0, phase=0, bits=8, firstbit=MSB, sck=None, mosi=None,
         miso=None,
     ) -> None:  # fmt: skip
-        """Neither pins nor speed matter to a fake device."""
+        _check_pins(self.chip, "output", sck, mosi)
+        _check_pins(self.chip, "input", miso)
 
     def deinit(self) -> None:
         """A fake bus holds no pins."""
@@ -143,6 +159,7 @@ class UART(Peripheral):
     IRQ_RX, IRQ_BREAK, IRQ_RXIDLE = 1, 2, 4096
 
     def __init__(self, id, *args, **settings) -> None:
+        _check_bus(self.chip, "UART", id)
         self._id, self._buffer, self._timeout_ms = id, b"", 0
         self.init(*args, **settings)
 
@@ -150,8 +167,12 @@ class UART(Peripheral):
         self, baudrate=9600, bits=8, parity=None, stop=1, *, tx=None, rx=None, txbuf=None,
         rxbuf=None, timeout=None, timeout_char=None, invert=None, flow=None, rts=None, cts=None,
     ) -> None:  # fmt: skip
+        _check_pins(self.chip, "output", tx, rts)
+        _check_pins(self.chip, "input", rx, cts)
+        if bits not in (0, 5, 6, 7, 8) or stop not in (0, 1, 2):
+            raise ValueError("invalid data bits or stop bits")
         if timeout is not None:
-            self._timeout_ms = timeout
+            self._timeout_ms = self.chip.integer(timeout)
 
     def deinit(self) -> None:
         self._buffer = b""

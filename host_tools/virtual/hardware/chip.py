@@ -1,8 +1,13 @@
 """One run of a board, as its peripherals need it: time, power, and the callbacks that are due."""
 
+from host_tools.virtual.hardware.arguments import integer
 from host_tools.virtual.hardware.circuit import Circuit
+from host_tools.virtual.hardware.radio import Radio
+from host_tools.virtual.hardware.specs import Spec
 
 RISING, FALLING = 1, 2
+PWRON_RESET, HARD_RESET, WDT_RESET, DEEPSLEEP_RESET, SOFT_RESET = 1, 2, 3, 4, 5
+PIN_WAKE, TIMER_WAKE = 2, 4  # what has ended a deep sleep
 
 
 class Alarm:
@@ -47,13 +52,22 @@ class Chip:
     """A subclass supplies the methods that raise NotImplementedError.
 
     rate: of its clock, 1.0 if that is exact. latches, open_drains, handlers: of the pins.
+    cause: of the reset; reset_register: the same as the chip has it. wake_reason: 0 unless it comes
+    out of a deep sleep.
     """
 
     PRINTED: tuple = (Exception,)  # of what a callback raises
+    JOIN_MS = 300  # that an attempt to join the network takes
+    NETWORK = "255.0.0.0", "127.0.0.1", "127.0.0.1"  # netmask, gateway, DNS server
     rate = 1.0
+    cause, reset_register, wake_reason = PWRON_RESET, 1, 0
     Pin: type  # its own `machine.Pin`
 
-    def __init__(self, circuit: Circuit) -> None:
+    def __init__(self, circuit: Circuit, spec: Spec, mac: bytes) -> None:
+        self.spec = spec
+        self.unique_id = mac
+        self.radio = Radio(self, mac)
+        self.watchdog_ms = 0
         self.circuit = circuit
         circuit.chip = self  # type: ignore[assignment]
         self.alarms: dict = {}
@@ -64,6 +78,8 @@ class Chip:
         self.wake_levels: dict = {}  # by pin: the level that ends a deep sleep
         self.timer_starts = 0  # see wear.py
         self._deferred = 0
+
+    # Time and power
 
     def now(self) -> int:
         """In ms; it never wraps."""
@@ -80,12 +96,64 @@ class Chip:
     def print_exception(self, error: BaseException) -> None:
         raise NotImplementedError
 
-    def rtc_memory(self, data: bytes | None) -> bytes | None:
-        """As `machine.RTC.memory`."""
+    def reset(self, cause: int) -> None:
+        """Doesn't return."""
         raise NotImplementedError
 
-    def has_link(self) -> bool:
+    def deep_sleep(self, ms: int) -> None:
+        """Reset after that time, or when `is_woken`. ms: 0 for no limit. Doesn't return."""
+        raise NotImplementedError
+
+    def reset_after(self, ms: int) -> None:
+        """Let the watchdog bite then, unless this is called again before."""
+        raise NotImplementedError
+
+    # Storage
+
+    def rtc_memory(self, data: bytes | None) -> bytes | None:
+        """Replace the contents, or return them."""
+        raise NotImplementedError
+
+    def nvs_get(self, namespace: str, key: str) -> int | bytes | None:
+        raise NotImplementedError
+
+    def nvs_put(self, namespace: str, key: str, value: int | bytes | None) -> None:
+        """None erases the key."""
+        raise NotImplementedError
+
+    def partitions(self, is_wanted) -> list:
+        """Each `NorFlash` for which `is_wanted(label, kind)` is true."""
+        raise NotImplementedError
+
+    def idf_heap(self) -> list:
+        """As `esp32.idf_heap_info`: (bytes, free, largest piece, lowest) of each region."""
+        return [(1 << 20,) * 4]
+
+    def take_idf(self, size: int) -> None:
+        """So many bytes of that heap are gone until the next reset."""
+
+    # Transport
+
+    def link_failure(self) -> int:
+        """ESP-IDF's reason why the radio can't be in its network now; 0 if it can."""
+        return 0
+
+    def address(self) -> str:
+        """The one that the network gives it now."""
+        raise NotImplementedError
+
+    def signals(self) -> list:
+        """Of the network's access points, in dBm."""
+        return [-55]
+
+    def on_radio(self, event: str) -> None:
+        """event: "made", "started", "joining" or "left"."""
+
+    def is_online(self) -> bool:
+        """Whether it reaches servers beyond the router."""
         return True
+
+    # The model
 
     def check(self) -> None:
         """Called before each effect: raises if this run is over."""
@@ -95,6 +163,24 @@ class Chip:
 
     def on_alarm(self, alarm: Alarm) -> None:
         """The alarm has a new `due`."""
+
+    def integer(self, value):
+        """The argument, which on a board must be an int."""
+        return integer(value) if self.spec.is_board else value
+
+    def pin(self, pin, use: str = "") -> int:
+        """The number of a Pin or a number. use: see `Spec.refusal`. Raises ValueError."""
+        number = getattr(pin, "id", pin)
+        if not isinstance(number, int):
+            raise ValueError("invalid pin")
+        refusal = self.spec.refusal(number, use)
+        if refusal:
+            raise ValueError("invalid pin: %s: %s" % (refusal, self.spec.advice(use)))
+        return number
+
+    def bound(self, *classes) -> dict:
+        """By name: its own subclass of each `Peripheral`."""
+        return {cls.__name__: type(cls.__name__, (cls,), {"chip": self}) for cls in classes}
 
     def level(self, pin: int) -> int | None:
         """That the board drives; None if the pin is no output."""
@@ -136,6 +222,6 @@ class Chip:
 
 
 class Peripheral:
-    """Of `machine`. chip: set on the subclass that `modules.py` makes for each chip."""
+    """chip: set on the subclass that `Chip.bound` makes."""
 
     chip: Chip = None  # type: ignore[assignment]

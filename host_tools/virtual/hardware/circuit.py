@@ -11,6 +11,18 @@ class NotImitated(Exception):
         )
 
 
+def missing(module: str, names: str) -> dict:
+    """For each of those names, a function that raises NotImitated."""
+
+    def refusing(name: str):
+        def refuse(*args, **named):
+            raise NotImitated(module, name)
+
+        return refuse
+
+    return {name: refusing(name) for name in names.split()}
+
+
 class Registers:
     """An I2C or SPI device with 256 registers, which will do for a display and many sensors.
 

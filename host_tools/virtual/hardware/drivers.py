@@ -2,7 +2,6 @@
 
 from host_tools.virtual.hardware.chip import Peripheral
 from host_tools.virtual.hardware.circuit import NotImitated
-from host_tools.virtual.hardware.pins import number_of
 
 ETIMEDOUT = 116
 DS18B20 = 0x28  # the first byte of its address
@@ -22,7 +21,7 @@ class DHT22(Peripheral):
         self._temperature = self._humidity = round(0.0, self._DIGITS) if self._DIGITS else 0
 
     def _read(self, name: str):
-        value = self.chip.circuit.reading(number_of(self.pin), name)
+        value = self.chip.circuit.reading(self.chip.pin(self.pin), name)
         return round(float(value), self._DIGITS) if self._DIGITS else round(value)
 
     def measure(self) -> None:
@@ -67,7 +66,7 @@ class OneWire(Peripheral):
     def scan(self) -> list:
         if not self.reset():
             return []
-        rom = bytearray((DS18B20, number_of(self.pin), self.chip.circuit.id, 0, 0, 0, 0))
+        rom = bytearray((DS18B20, self.chip.pin(self.pin), self.chip.circuit.id, 0, 0, 0, 0))
         return [rom + bytes((self.crc8(rom),))]
 
     def crc8(self, data) -> int:
@@ -90,7 +89,7 @@ class DS18X20(Peripheral):
         self._reading()
 
     def _reading(self) -> float:
-        return self.chip.circuit.reading(number_of(self.ow.pin), "temperature")
+        return self.chip.circuit.reading(self.chip.pin(self.ow.pin), "temperature")
 
     def scan(self) -> list:
         return self.ow.scan()
@@ -130,6 +129,7 @@ class NeoPixel(Peripheral):
 
     def __init__(self, pin, n, bpp=3, timing=1) -> None:
         self.pin, self.n, self.bpp, self.timing = pin, n, bpp, timing
+        self.chip.pin(pin, "output")
         self.buf = bytearray(n * bpp)
 
     def __len__(self) -> int:
@@ -147,4 +147,4 @@ class NeoPixel(Peripheral):
             self[i] = v
 
     def write(self) -> None:
-        self.chip.show("%d.colours" % number_of(self.pin), [self[i] for i in range(self.n)])
+        self.chip.show("%d.colours" % self.chip.pin(self.pin), [self[i] for i in range(self.n)])

@@ -1,17 +1,11 @@
 """The classes of `machine` that use a single pin, as MicroPython's ports/esp32 has them."""
 
+from host_tools.virtual.hardware.arguments import integer
 from host_tools.virtual.hardware.chip import FALLING, RISING, Peripheral
 from host_tools.virtual.hardware.circuit import NotImitated
+from host_tools.virtual.hardware.specs import COMPUTER, Spec
 
-PINS = 49  # as an ESP32-S3, which has most
-
-
-def number_of(pin) -> int:
-    """Of a Pin or a number."""
-    number = getattr(pin, "id", pin)
-    if not isinstance(number, int) or not 0 <= number < PINS:
-        raise ValueError("invalid pin")
-    return number
+PINS = len(Spec(COMPUTER).pins)  # no chip has more
 
 
 class Pin(Peripheral):
@@ -21,7 +15,7 @@ class Pin(Peripheral):
     DRIVE_0, DRIVE_1, DRIVE_2, DRIVE_3 = 0, 1, 2, 3
 
     def __init__(self, id, mode=-1, pull=-1, *, value=None, drive=None, hold=None) -> None:
-        self.id = number_of(id)
+        self.id = self.chip.pin(id)
         self.init(mode, pull, value=value)
 
     def init(self, mode=-1, pull=-1, *, value=None, drive=None, hold=None) -> None:
@@ -31,6 +25,7 @@ class Pin(Peripheral):
         if value is not None:
             chip.latches[pin] = 1 if value else 0
         if mode not in (-1, None):
+            chip.pin(pin, "input" if mode == self.IN else "output")
             chip.open_drains.discard(pin)
         if mode == self.OPEN_DRAIN:
             chip.open_drains.add(pin)
@@ -65,7 +60,11 @@ class Pin(Peripheral):
     def toggle(self) -> None:
         self.value(not self.value())
 
-    def irq(self, handler=None, trigger=RISING | FALLING, *, wake=None, hard=False):
+    def irq(self, handler=None, trigger=RISING | FALLING, wake=None, *, hard=None):
+        if hard is not None and self.chip.spec.is_board:
+            raise TypeError("extra keyword arguments given: an ESP32's Pin.irq has no `hard`")
+        if wake is not None and trigger in (self.WAKE_LOW, self.WAKE_HIGH):
+            self.chip.wake_levels[self.chip.pin(self, "waking")] = trigger - self.WAKE_LOW
         self.chip.input(self.id)
         self.chip.handlers[self.id] = trigger, handler, self
 
@@ -110,7 +109,7 @@ class ADC(Peripheral):
     _FULL_VOLTS = 1.1, 1.5, 2.2, 3.3  # by attenuation
 
     def __init__(self, id, *, sample_ns=None, atten=ATTN_11DB) -> None:
-        self._pin, self._bits = number_of(id), 12
+        self._pin, self._bits = self.chip.pin(id, "ADC"), 12
         self.atten(atten)
         self.read_uv()
 
@@ -132,7 +131,10 @@ class ADC(Peripheral):
         raise NotImitated("machine", "ADC.block")
 
     def read_uv(self) -> int:
-        return round(1e6 * min(max(0, self.chip.circuit.reading(self._pin, "volts")), self._full))
+        chip, volts = self.chip, self.chip.circuit.reading(self._pin, "volts")
+        if chip.radio.is_active and chip.spec.wifi_holds_adc2 and self._pin in chip.spec.adc2:
+            return 0  # as MicroPython 1.26 to 1.28 do; others raise OSError
+        return round(1e6 * min(max(0, volts), self._full))
 
     def read(self) -> int:
         return round(self.read_uv() / 1e6 / self._full * ((1 << self._bits) - 1))
@@ -146,17 +148,17 @@ class ADC(Peripheral):
 
 class DAC(Peripheral):
     def __init__(self, id) -> None:
-        self._pin = number_of(id)
+        self._pin = self.chip.pin(id, "DAC")
 
     def write(self, value) -> None:
-        if not 0 <= value <= 255:
+        if not 0 <= self.chip.integer(value) <= 255:
             raise ValueError("value out of range")
         self.chip.show("%d.volts" % self._pin, round(value * 3.3 / 255, 3))
 
 
 class TouchPad(Peripheral):
     def __init__(self, pin) -> None:
-        self._pin = number_of(pin)
+        self._pin = self.chip.pin(pin, "TouchPad")
         self.read()
 
     def config(self, threshold) -> None:
@@ -170,7 +172,7 @@ class PWM(Peripheral):
     """Shows "freq" in Hz and "duty" from 0 to 1. The pin's level counts as 1 unless that is 0."""
 
     def __init__(self, dest, *args, **named) -> None:
-        self._pin = number_of(dest)
+        self._pin = self.chip.pin(dest, "output")
         self._hz, self._share, self._invert = 5000, 0.5, False
         self.init(*args, **named)
 
@@ -178,14 +180,12 @@ class PWM(Peripheral):
         self, freq=None, duty=None, *, duty_u16=None, duty_ns=None, invert=None, lightsleep=None
     ) -> None:
         if freq is not None:
-            if not 1 <= freq <= 40_000_000:
+            if not 1 <= self.chip.integer(freq) <= 40_000_000:
                 raise ValueError("frequency must be from 1Hz to 40MHz")
             self._hz = freq
         for value, full in ((duty, 1023), (duty_u16, 65535), (duty_ns, 1e9 / self._hz)):
             if value is not None:
-                if not isinstance(value, int):
-                    raise TypeError("can't convert %s to int" % type(value).__name__)
-                if value < 0:
+                if integer(value) < 0:
                     raise ValueError("duty must be from 0 to %d" % full)
                 self._share = min(value / full, 1)
         if invert is not None:

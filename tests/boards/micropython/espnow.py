@@ -12,8 +12,8 @@ import time
 
 import uctypes
 
-from host_tools.virtual.stubs import network
 from tests.boards.micropython import sockets, wear
+from tests.boards.micropython.chip import chip
 
 MAX_DATA_LEN = 250
 PORT = 7300
@@ -47,7 +47,7 @@ def read_frame(socket):
 
 def sendto(socket, data, to):
     """A board that has not joined a network reaches only itself by UDP."""
-    if to[1] != port and to[0] != sockets.address and not network.WLAN._has_joined:
+    if to[1] != port and to[0] != sockets.address and not chip.radio.has_link:
         raise OSError(UNREACHABLE)
     return plain_sendto(socket, data, to)
 
@@ -60,7 +60,7 @@ class ESPNowBase(io.IOBase):
         self.peers_table = {}
         self._flags = uctypes.bytearray_at(id(self.peers_table) + struct.calcsize("P"), 1)
         self._flags[0] |= FIXED
-        self._mac = network.WLAN._settings["mac"]
+        self._mac = chip.radio.settings["mac"]
         self._socket = sockets.Datagrams(needs_router=False)
         self._socket.setblocking(False)
         self._socket.setsockopt(sockets.SOL_SOCKET, sockets.SO_RCVBUF, RECEIVE_BYTES)
@@ -115,7 +115,7 @@ class ESPNowBase(io.IOBase):
         self._sent += 1
         begins = self._leaving[-1] if self._leaving else time.ticks_ms()
         self._leaving.append(time.ticks_add(begins, (FRAME_US + BYTE_US * len(data)) // 1000 + 1))
-        head = bytes((network.WLAN._settings["channel"],)) + self._mac + mac
+        head = bytes((chip.radio.settings["channel"],)) + self._mac + mac
         frame[:HEAD_BYTES] = head
         frame[HEAD_BYTES : HEAD_BYTES + len(data)] = data
         self._socket.sendto(frame[: HEAD_BYTES + len(data)], (sockets.BROADCAST, port))
@@ -132,7 +132,7 @@ class ESPNowBase(io.IOBase):
         buffers[1][:] = frame[HEAD_BYTES:size]
         self._flags[0] &= ~FIXED
         if buffers[0] not in self.peers_table:
-            self.peers_table[buffers[0]] = [network.RSSI, 0]
+            self.peers_table[buffers[0]] = [-55, 0]
         self._flags[0] |= FIXED
         return size - HEAD_BYTES
 
@@ -143,5 +143,5 @@ class ESPNowBase(io.IOBase):
             if not size:
                 return 0
             is_mine = frame[7:HEAD_BYTES] in (self._mac, EVERYBODY) and frame[1:7] != self._mac
-            if is_mine and frame[0] in (0, network.WLAN._settings["channel"]):
+            if is_mine and frame[0] in (0, chip.radio.settings["channel"]):
                 return size

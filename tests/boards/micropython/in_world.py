@@ -11,6 +11,7 @@ bring collections about that a board hasn't. Hence small functions (see firmware
 """
 
 import errno
+import gc
 import os
 import struct
 import sys
@@ -20,6 +21,7 @@ from hashlib import sha256
 
 PROJECT = __file__[: __file__.rindex("/tests/")]
 sys.path[:] = [PROJECT, ".frozen"]
+gc.threshold(16384)  # as in power_on.py
 
 import ffi  # type: ignore[import-not-found]  # noqa: E402
 
@@ -257,23 +259,23 @@ habits.wanted = lambda: {"flash"}
 system.kill_after = world.kill_after
 system.stop_on_signals = lambda: None  # nobody types Ctrl-C
 
-from host_tools.virtual.stubs import network  # noqa: E402
+from host_tools.virtual import access_point  # noqa: E402
 from tests.boards.micropython import sockets  # noqa: E402
 
 address = os.getenv("RAFT_DESK_ADDRESS")
-network._given_address = lambda: address  # nobody has put another one into the board's files
-read_told = network._told
+access_point.given_address = lambda: address  # nobody has put another one into the board's files
+read_told = access_point.read
 told: dict = {}
 
 
 def told_once(path):
-    """In place of `network._told`: nobody changes these files while this board runs."""
+    """In place of `access_point.read`: nobody changes these files while this board runs."""
     if path not in told:
         told[path] = read_told(path)
     return told[path]
 
 
-network._told = told_once
+access_point.read = told_once
 
 sockets.RealSocket = Socket
 sockets.real_getaddrinfo = lambda host, port: [((host, port),)]

@@ -16,7 +16,7 @@ from tests.boards.micropython import in_world  # noqa: E402
 
 del sys.modules[POWER_ON]
 
-from host_tools.virtual.stubs import network  # noqa: E402
+from host_tools.virtual import access_point  # noqa: E402
 from tests.boards.micropython import sockets  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 
@@ -34,8 +34,8 @@ def getaddrinfo(host, port):
 
 
 sockets.real_getaddrinfo = getaddrinfo
-network._given_address = lambda: look_up("own")
-network._move_sockets = lambda before: None  # they have gone along
+access_point.given_address = lambda: look_up("own")
+access_point.move_sockets = lambda before: None  # they have gone along
 # No time passes in a thread, either
 sys.modules["_thread"] = Module(_thread, start_new_thread=lambda call, args: call(*args))  # type: ignore[assignment]
 

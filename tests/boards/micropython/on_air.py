@@ -18,35 +18,33 @@ from tests.boards.micropython import in_world  # noqa: E402
 
 del sys.modules[POWER_ON]
 
-from host_tools.virtual.stubs import network  # noqa: E402
 from tests.boards.micropython import espnow  # noqa: E402
+from tests.boards.micropython.chip import chip  # noqa: E402
 
-Station = network.WLAN
+radio = chip.radio
 
 
 def ask(what, channel=0):
-    """Let the world's station do that; then the stub knows how it is. Whether it was done."""
+    """Let the world's station do that; then the radio knows how it is. Whether it was done."""
     reply = in_world.world.ask(RADIO, what, channel)
     reason, state = reply[in_world.HOST], reply[in_world.PORT]
-    Station._settings["channel"] = state & 15
-    Station._has_joined = bool(state & 16)
-    Station._asked = state & 32
-    Station._reason = reason
-    Station._address = in_world.address if Station._has_joined else ""
+    radio.settings["channel"] = state & 15
+    radio.has_link = bool(state & 16)
+    radio.wants_link = state & 32
+    radio.reason = reason
+    radio.address = in_world.address if radio.has_link else "0.0.0.0"
     espnow.is_jammed = state & 128
     return not state & 64
 
 
-def connect(station, ssid, password=None, *, bssid=None):
-    Station._ssid, Station._point = ssid, bssid[0] if bssid else 0
+def join():
     if not ask(CONNECT):
         raise OSError("Wifi Internal Error")
 
 
-def config(station, *name, **settings):
-    if "channel" in settings and not ask(TUNE, settings.pop("channel")):
+def tune(channel):
+    if not ask(TUNE, channel):
         raise RuntimeError("Wifi Unknown Error 0xffffffff")  # while it scans, or has joined
-    return plain_config(station, *name, **settings)
 
 
 def read_frame(socket):
@@ -55,10 +53,8 @@ def read_frame(socket):
 
 
 espnow.read_frame = read_frame
-plain_config = Station.config
-Station.config = config
-Station.connect = connect
-Station.disconnect = lambda station: ask(DISCONNECT)
-Station._look = lambda station: ask(LOOK)
+radio.tune, radio.join = tune, join
+radio.leave = lambda: ask(DISCONNECT)
+radio.poll = lambda: ask(LOOK)
 
 import tests.boards.micropython.power_on  # noqa: E402, F401

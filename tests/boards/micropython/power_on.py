@@ -29,11 +29,17 @@ import vfs
 PROJECT = __file__[: __file__.rindex("/tests/")]
 STAND_INS = PROJECT + "/host_tools/virtual/stubs"
 sys.path[:] = [PROJECT, ".frozen"]
+gc.threshold(16384)  # while loading: or what stays lies scattered, and cuts up the board's heap
 
 from host_tools.virtual import loopback, system  # noqa: E402
-from host_tools.virtual.stubs import esp32, machine, network  # noqa: E402
-from host_tools.virtual.stubs.esp32 import Partition  # noqa: E402
-from tests.boards.micropython import romfs, sockets, wear  # noqa: E402
+from host_tools.virtual.flash import Flash  # noqa: E402
+from host_tools.virtual.hardware.chip import SOFT_RESET  # noqa: E402
+from host_tools.virtual.hardware.clocks import Calendar  # noqa: E402
+from host_tools.virtual.hardware.os_module import Uname  # noqa: E402
+from host_tools.virtual.hardware.radio import LEFT  # noqa: E402
+from host_tools.virtual.process import CAUSE  # noqa: E402
+from tests.boards.micropython import romfs, sockets  # noqa: E402
+from tests.boards.micropython.chip import REASON, WIFI, chip, start_anew  # noqa: E402
 from tests.boards.micropython.memory import Memory  # noqa: E402
 from tests.boards.micropython.module import Module  # noqa: E402
 
@@ -41,15 +47,8 @@ if os.getenv("BOARD_ESPNOW"):  # a UDP port. Only then, for it takes memory of t
     from tests.boards.micropython import espnow
 
 OWN = 'File "' + __file__
-TABLE_AT = 0x8000
-TABLE_BYTES = 0xC00
-ENTRY = "<2sBBII16sI"  # magic, type, subtype, offset, bytes, label, flags
-ENTRY_BYTES = 32
-MAGIC = b"\xaa\x50"
-PIECE_BYTES = 64
 NAMES_AT_ONCE = 32  # between two collections: else they lie all over the heap, and cut it up
 TABLE_LEAST = 4096  # bytes that a new table of names takes
-FILES = (Partition.TYPE_DATA, 0x82)  # the type and subtype of `vfs`
 
 CTRL_A, CTRL_B, CTRL_C, CTRL_D, CTRL_E = b"\x01", b"\x02", b"\x03", b"\x04", b"\x05"
 RAW_BANNER = "raw REPL; CTRL-B to exit\n>"
@@ -59,38 +58,17 @@ BANNER = "MicroPython " + RELEASE + "; " + MACHINE + '\nType "help()" for more i
 PASTE_WINDOW = 128  # bytes that may be sent before the board has asked for more
 BOOT = "# This file is executed on every boot (including wake-boot from deepsleep)\n"
 
-# How this start came about, kept over a reset in the environment: what the ROM prints, or SOFT...
-REASON = "BOARD_RESET"
 SOFTWARE = os.getenv("BOARD_SOFTWARE_RESET", "")
-WIFI = "RAFT_DESK_WIFI"  # of stubs/network.py
-CAUSE = "RAFT_DESK_RESET"  # of stubs/machine.py
 LOAD_S = float(os.getenv("BOARD_LOAD_S") or 0)  # how long that takes a slow board
 NODE = "raft.node"  # the largest part of what is loaded
 FIRMWARE = ("raft", "board")  # packages whose import soon ends
-FLOATS = b"-"  # in place of a pin's level
-RTC_HEAD = 2  # bytes that tell how many follow
 SOFT, SOFT_RAW, INTERRUPTED = "soft", "soft, into the raw REPL", "a program was interrupted"
 
 # What programs see
 Implementation = namedtuple(  # type: ignore[misc]
     "Implementation", ("name", "version", "_machine", "_mpy")
 )
-Uname = namedtuple("Uname", ("sysname", "nodename", "release", "version", "machine"))
-ENOENT = 2
 GET_FILE_NUMBER = 10  # a request to streams (py/stream.h)
-
-
-class Partitions(Module):
-    """The class `Partition`, and what it makes on a board: of the partitions there are, one."""
-
-    def __call__(self, which):
-        if which in (self.BOOT, self.RUNNING):
-            found = self.find(self.TYPE_APP)
-        else:
-            found = self.find(self.TYPE_APP, label=which) + self.find(self.TYPE_DATA, label=which)
-        if not found:
-            raise OSError(ENOENT)
-        return found[0]
 
 
 class Stdin(io.IOBase):
@@ -114,111 +92,19 @@ class Stdin(io.IOBase):
         return sys.stdin.fileno() if request == GET_FILE_NUMBER else -1
 
 
-class Nvs:
-    """The partition `nvs`: its text instead of the format of ESP-IDF."""
-
-    def __init__(self, partition):
-        self._partition = partition
-
-    def load(self):
-        text = b""
-        piece = bytearray(PIECE_BYTES)  # a node's heap has no room for all of it
-        while b"\xff" not in text:
-            self._partition.readblocks(0, piece, len(text))
-            text += piece
-        return str(text[: text.index(b"\xff")], "utf-8")
-
-    def save(self, text):
-        self._partition.writeblocks(0, bytes(text, "utf-8"))
-
-
-class Rtc:
-    """Its memory outlives all resets, in a file of the host's."""
-
-    def __init__(self, rtc):
-        path = sys.argv[1] + ".rtc"
-        try:
-            file = open(path, "r+b")  # noqa: SIM115
-        except OSError:  # power has come
-            file = open(path, "w+b")  # noqa: SIM115
-        self._file = file
-        self._rtc = rtc
-        size = file.read(RTC_HEAD)
-        rtc.contents = file.read(int.from_bytes(size, "little"))
-        rtc.outlives_process = True
-        rtc.keep = self.keep
-
-    def keep(self):
-        contents = self._rtc.contents
-        self._file.seek(0)
-        self._file.write(len(contents).to_bytes(RTC_HEAD, "little") + contents)
-
-
-class Latches:
-    """An ESP32's outputs keep their levels through resets: a byte for each, in a host's file."""
-
-    def __init__(self, pin):
-        path = sys.argv[1] + ".pins"
-        try:
-            self._file = open(path, "r+b")  # noqa: SIM115
-        except OSError:  # power has come
-            self._file = open(path, "w+b")  # noqa: SIM115
-            self.float_all()
-        self._file.seek(0)
-        for id, level in enumerate(self._file.read()):
-            if level != FLOATS[0]:
-                pin.levels[id] = int(chr(level))
-        pin.on_change = self.keep
-
-    def keep(self, id, level):
-        self._file.seek(id)
-        self._file.write(b"1" if level else b"0")
-
-    def float_all(self):
-        self._file.seek(0)
-        self._file.write(FLOATS * machine.Pin.PINS)
-
-
-def read_table(path):
-    """The partitions of the chip (list), `vfs` among them though the table may not have it."""
-    found = []
-    end = 0
-    with open(path, "rb") as f:
-        f.seek(TABLE_AT)
-        table = f.read(TABLE_BYTES)
-    for at in range(0, TABLE_BYTES, ENTRY_BYTES):
-        magic, type, subtype, start, size, label, _ = struct.unpack_from(ENTRY, table, at)
-        if magic != MAGIC:
-            break
-        found.append(
-            Partition(str(label.rstrip(b"\0"), "ascii"), (type, subtype), path, start, size)
-        )
-        end = max(end, start + size)
-    if not any(partition.label == "vfs" for partition in found):
-        # As MicroPython 1.26 does: what lies behind the last one
-        found.append(Partition("vfs", FILES, path, end, os.stat(path)[6] - end))
-    return found
-
-
-def named(label):
-    return Partition.find(Partition.TYPE_DATA, label=label)[0]
+def load_stand_ins():
+    for name in sorted(os.listdir(STAND_INS)):
+        if name.endswith(".py"):
+            path = "host_tools.virtual.stubs." + name[:-3]
+            sys.modules[name[:-3]] = __import__(path, None, None, ("",))
 
 
 def mount():
     """Exchange the host's files for those of the board."""
-    global latches
-    latches = Latches(machine.Pin)
-    for name in os.listdir(STAND_INS):
-        if name.endswith(".py"):
-            path = "host_tools.virtual.stubs." + name[:-3]
-            sys.modules[name[:-3]] = __import__(path, None, None, ("",))
-    Rtc(sys.modules["machine"].RTC)
-    esp32.table = read_table(sys.argv[1])
-    esp32.storage = Nvs(named("nvs"))  # type: ignore[assignment]
-    flash = named("vfs")
+    flash = chip.named("vfs")
     if os.getenv("BOARD_FLASH_ERROR"):
         write(os.getenv("BOARD_FLASH_ERROR"))
-        Partition.readblocks = Partition.writeblocks = refuse  # type: ignore[method-assign]
+        Flash.readblocks = Flash.writeblocks = refuse  # type: ignore[method-assign]
     rom = []
     if os.getenv("BOARD_ROMFS"):
         rom = romfs.mount()
@@ -253,7 +139,7 @@ def mount_files(flash):
 
 
 def become_board():
-    """Let programs see a board's `sys`, `os` and `esp32`."""
+    """Let programs see a board's `sys`, `os` and `time`."""
     own = sys.implementation
     stdin = Stdin(sys.stdin)
     stdin.buffer = Stdin(sys.stdin.buffer)
@@ -264,16 +150,12 @@ def become_board():
         stdin=stdin,
     )
     uname = Uname("esp32", "esp32", "%d.%d.%d" % own.version[:3], RELEASE, MACHINE)
-    sys.modules["os"] = Module(os, uname=lambda: uname)  # type: ignore[assignment]
+    sys.modules["os"] = Module(os, uname=lambda: uname, sync=chip.check)  # type: ignore[assignment]
     sys.modules["socket"] = sockets
     sys.modules["micropython"] = Module(  # type: ignore[assignment]
         micropython, kbd_intr=let_interrupt
     )
-    sys.modules["esp32"] = Module(  # type: ignore[assignment]
-        esp32,
-        Partition=Partitions(Partition, BOOT=0, RUNNING=1),
-        idf_heap_info=lambda _: sockets.memory.info(),
-    )
+    sys.modules["time"] = Module(time, **Calendar(chip).functions())  # type: ignore[assignment]
     if os.getenv("BOARD_ESPNOW"):
         espnow.port = int(os.getenv("BOARD_ESPNOW"))
         sys.modules["_espnow"] = espnow
@@ -475,36 +357,10 @@ def soft_reset(reason):
     write("MPY: soft reboot\n")
     os.putenv(REASON, reason)
     # A radio that is on stays so, and leaves when somebody asks it to join again.
-    left = network.WLAN._reason or (network.LEFT if network.WLAN._active else 0)
+    left = chip.radio.reason or (LEFT if chip.radio.is_active else 0)
     os.putenv(WIFI, str(left))
-    os.putenv(CAUSE, str(machine.SOFT_RESET))
+    os.putenv(CAUSE, str(SOFT_RESET))
     start_anew()
-
-
-def reset():
-    """In place of `machine.reset`."""
-    os.putenv(WIFI, "")
-    os.putenv(CAUSE, str(machine.HARD_RESET))
-    system.hold_signals()
-    system.kill_after(0)
-    start_anew()
-
-
-def deepsleep(ms):
-    """In place of `machine.deepsleep`: all is off but the RTC, and then the board starts anew."""
-    system.hold_signals()
-    system.kill_after(0)
-    latches.float_all()
-    time.sleep_ms(ms)
-    system.forget_interrupt()
-    os.putenv(WIFI, "")
-    os.putenv(CAUSE, str(machine.DEEPSLEEP_RESET))
-    os.putenv(REASON, "rst:0x5 (DEEPSLEEP_RESET),boot:0x13 (SPI_FAST_FLASH_BOOT)\n")
-    start_anew()
-
-
-def start_anew():
-    system.become(again, LOCK)
 
 
 def know_names():
@@ -517,20 +373,20 @@ def know_names():
     # The table of names doubles when it is full, and is larger here than on a board: by some KB.
     # Whether that comes while the board runs must not depend on how many names there are here.
     spare = 0
+    gc.collect()
     before = after = gc.mem_alloc()
     while after - before < TABLE_LEAST:
-        if spare % NAMES_AT_ONCE == 0:
-            gc.collect()
-        before = gc.mem_alloc()
-        getattr(None, "spare-%d" % spare, None)
-        after = gc.mem_alloc()
-        spare += 1
+        for _ in range(NAMES_AT_ONCE):
+            getattr(None, "spare-%d" % spare, None)
+            spare += 1
+        gc.collect()
+        before, after = after, gc.mem_alloc()
 
 
 def have_memory(file):
     """From now on it is that of a board, for its heap and its radio."""
-    load, make = builtins.__import__, network.WLAN.__init__
-    memory = sockets.memory = Memory(file)
+    load = builtins.__import__
+    memory = sockets.memory = chip.memory = Memory(file)
     sys.modules["gc"] = Module(gc, mem_alloc=memory.used, mem_free=memory.free)  # type: ignore[assignment]
 
     def load_and_look(name, globals=None, locals=None, names=None, level=0):
@@ -551,10 +407,6 @@ def have_memory(file):
                 system.release_signals()
         return module
 
-    def make_with_memory(*args):
-        memory.make_radio()
-        make(*args)
-
     def start_thread(function, args):
         stack = _thread.stack_size()  # which also resets it
         _thread.stack_size(stack)
@@ -573,7 +425,6 @@ def have_memory(file):
     # A stack of a size that the program has chosen takes the radio's memory.
     sys.modules["_thread"] = Module(_thread, start_new_thread=start_thread)  # type: ignore[assignment]
     builtins.__import__ = load_and_look
-    network.WLAN.__init__ = make_with_memory  # type: ignore[method-assign]
 
 
 def take_address(address):
@@ -582,24 +433,21 @@ def take_address(address):
 
 
 variables = {"__name__": "__main__"}
-latches = None
 is_interruptible = True
-LOCK = int(sys.argv[2])
-again = system.command(sys.argv[3:] + sys.argv)  # made while there is memory
 plain_run = asyncio.run
 
 
 def main():
     asyncio.run = run_asyncio  # type: ignore[assignment]
     loopback.take = take_address  # type: ignore[assignment]
-    machine.reset = reset
-    machine.deepsleep = deepsleep
     reason = os.getenv(REASON)
     os.putenv(REASON, SOFTWARE)
     if reason == INTERRUPTED:
         write("\nKeyboardInterrupt: \n")
     elif reason not in (SOFT, SOFT_RAW):
         write(reason)
+    load_stand_ins()
+    gc.threshold(-1)
     know_names()
     try:  # not emptied, for somebody may be reading it
         file = open(sys.argv[1] + ".memory", "r+")  # noqa: SIM115
@@ -607,7 +455,6 @@ def main():
         file = open(sys.argv[1] + ".memory", "w")  # noqa: SIM115
     mount()
     become_board()
-    wear.install(esp32, machine, sockets)
     have_memory(file)
     is_raw = reason == SOFT_RAW
     if reason != INTERRUPTED and run_file("boot.py") and not is_raw:

@@ -8,7 +8,7 @@ import ffi  # type: ignore[import-not-found]
 import uctypes  # type: ignore[import-not-found]
 import vfs
 
-from host_tools.virtual.stubs.esp32 import Partition
+from tests.boards.micropython.chip import chip
 
 EINVAL = 22
 COUNT, GET = 1, 2  # what rom_ioctl is asked for
@@ -19,7 +19,7 @@ _mmap = ffi.open(None).func("p", "mmap", "pLiiil")
 
 def rom_ioctl(what, *args):
     """In place of `vfs.rom_ioctl`."""
-    found = Partition.find(Partition.TYPE_DATA, label="romfs")
+    found = chip.partitions(lambda label, kind: label == "romfs")
     if what == COUNT:
         return len(found)
     return found[0] if found and what == GET else -EINVAL

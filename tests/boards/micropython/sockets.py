@@ -13,8 +13,8 @@ from socket import getaddrinfo as real_getaddrinfo
 from socket import socket as RealSocket
 
 from host_tools.virtual.loopback import ADDRESSES
-from host_tools.virtual.stubs import network
 from tests.boards.micropython import wear
+from tests.boards.micropython.chip import chip
 
 AF_INET = 2
 SOCK_STREAM = 1
@@ -104,7 +104,7 @@ class Datagrams(io.IOBase):
         self._inner.bind(_raw((address, to[1]) if to[0] == ANY else to))
 
     def _is_cut_off(self):
-        is_away = network.WLAN._ssid and not network.WLAN._has_joined
+        is_away = chip.radio.settings["ssid"] and not chip.radio.has_link
         return memory.is_deaf() or self._needs_router and is_away
 
     def sendto(self, data, to):

@@ -281,7 +281,7 @@ def test_after_ctrl_c_a_thread_that_waits_for_the_network_is_brought_to_its_end(
     network.WLAN().connect("home")
 
     def connect():
-        while network.WLAN._asked:
+        while network.WLAN().chip.radio.wants_link:
             time.sleep(0.01)
 
     async def main():

@@ -2,6 +2,7 @@
 
 from host_tools.virtual import habits
 from host_tools.virtual.habits import BEFORE_WRAP_MS, TICKS_PERIOD, ticks_after, ticks_diff
+from host_tools.virtual.nvs_file import NvsFile
 from tests.support.asserts import raises
 from tests.support.board_folder import NOT_FOUND, BoardFolder, write
 
@@ -34,11 +35,11 @@ def test_a_configuration_names_the_habits() -> None:
 
 def test_nvs_can_be_wiped() -> None:
     with BoardFolder() as board:
-        board.esp32.storage.wipe()
+        NvsFile().wipe()
         nvs = board.esp32.NVS("raft")
         nvs.set_i32("identity", 5)
         nvs.commit()
 
-        board.esp32.storage.wipe()
+        NvsFile().wipe()
 
         assert raises(OSError, board.esp32.NVS("raft").get_i32, "identity").errno == NOT_FOUND

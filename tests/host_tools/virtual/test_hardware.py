@@ -12,6 +12,7 @@ from host_tools.testing import Project
 from host_tools.virtual.hardware import modules
 from host_tools.virtual.hardware.chip import Chip
 from host_tools.virtual.hardware.circuit import Circuit
+from host_tools.virtual.hardware.specs import Spec
 from tests.support import projects
 from tests.support.clusters import INTERPRETERS
 from tests.support.node_process import PROJECT, Process
@@ -192,8 +193,8 @@ def stub_methods(module, name):
 
 
 def test_the_classes_have_the_methods_and_keywords_of_the_published_stubs():
-    found, checked, lacking = modules.attributes(Chip(Circuit(1)), 0), 0, set()
-    for module in found.keys() - {"time"}:
+    found, checked, lacking = modules.attributes(Chip(Circuit(1), Spec(), bytes(6))), 0, set()
+    for module in found.keys() - {"network"}:
         for name, cls in found[module].items():
             for method, keywords in (
                 stub_methods(module, name).items() if isinstance(cls, type) else ()

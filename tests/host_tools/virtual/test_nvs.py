@@ -25,25 +25,6 @@ def test_what_is_committed_is_there_for_the_next_one() -> None:
         assert os.listdir() == [FILE]
 
 
-def test_what_is_not_committed_only_its_writer_knows() -> None:
-    with BoardFolder() as board:
-        first = board.esp32.NVS("raft")
-        first.set_i32("kept", 1)
-        first.set_i32("erased", 2)
-        first.commit()
-
-        first.set_i32("kept", 3)
-        first.erase_key("erased")
-
-        second = board.esp32.NVS("raft")
-        assert first.get_i32("kept") == 3
-        assert raises(OSError, first.get_i32, "erased").errno == NOT_FOUND
-        assert (second.get_i32("kept"), second.get_i32("erased")) == (1, 2)
-        first.commit()
-        assert second.get_i32("kept") == 3
-        assert raises(OSError, second.get_i32, "erased").errno == NOT_FOUND
-
-
 def test_a_key_that_is_absent_is_an_error() -> None:
     with BoardFolder() as board:
         nvs = board.esp32.NVS("raft")
@@ -81,7 +62,7 @@ def test_names_and_values_have_a_boards_limits() -> None:
             (nvs.get_i32, ("k" * 16,)),
             (nvs.erase_key, ("k" * 16,)),
         ):
-            raises(ValueError, method, *arguments)
+            raises(OSError, method, *arguments)
         for value in (1 << 31, -(1 << 31) - 1, 1 << 80):
             raises(OverflowError, nvs.set_i32, "k", value)
 

@@ -1,0 +1,60 @@
+"""The Wi-Fi network of a process, which files in its working directory control.
+
+wifi.off       the network is out of reach; it may hold ESP-IDF's number of the reason
+wifi.password  the only password that is accepted
+wifi.address   the address that is given, which may change at any time; or RAFT_DESK_ADDRESS
+wifi.max_dbm   with more transmit power, attempts fail as a C3 SuperMini's do; or RAFT_DESK_DBM
+wifi.points    the signal of each access point in dBm, in the order in which they are found
+"""
+
+import os
+import socket
+
+from host_tools.virtual import config, loopback
+from host_tools.virtual.hardware.radio import AUTH_EXPIRED, NO_AP_FOUND, WRONG_PASSWORD, Radio
+
+EMPTIES = 5  # something else may come between any two, though hardly between all
+
+
+def failure(radio: Radio) -> int:
+    """As `Chip.link_failure`."""
+    off, password = read("wifi.off"), read("wifi.password")
+    if off is not None:
+        return int(off or NO_AP_FOUND)
+    if radio.settings["txpower"] > float(read("wifi.max_dbm") or os.getenv("RAFT_DESK_DBM") or 20):
+        return AUTH_EXPIRED
+    return 0 if password in (None, radio.password) else WRONG_PASSWORD
+
+
+def signals():
+    return [int(dbm) for dbm in (read("wifi.points") or "").split()]
+
+
+def read(path):
+    """What stands in a file; None if there is none."""
+    try:
+        os.stat(path)  # a file takes a piece of heap that a real chip doesn't need here
+        with open(path) as f:
+            return f.read()
+    except OSError:
+        return None
+
+
+def given_address():
+    return read("wifi.address") or os.getenv("RAFT_DESK_ADDRESS") or loopback.ADDRESSES[0]
+
+
+def move_sockets(before):
+    """As a board's do, which are bound to all its addresses, those of its node go along."""
+    from raft import interpreter  # the board's own, wherever that lies
+
+    settings = config.read()
+    entry = settings["nodes"][str(settings["id"])]
+    interpreter.MAX_EMPTY = 1
+    sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    for port in (entry["port"], entry["client_port"]):
+        # Then at an empty datagram it opens a socket anew (raft/wire/udp.py); not at one behind
+        # another datagram, which `readinto` takes for the end of that.
+        for _ in range(EMPTIES):
+            sender.sendto(b"", socket.getaddrinfo(before, port)[0][-1])
+    sender.close()
