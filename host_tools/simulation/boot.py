@@ -15,7 +15,7 @@ from collections.abc import Callable, Coroutine
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from host_tools.simulation import hardware, system
+from host_tools.simulation import app_library, hardware, system
 from host_tools.simulation.importer import TURN, Importer
 from host_tools.simulation.loop import Halt, Loop, Running
 from host_tools.simulation.network import Socket
@@ -69,6 +69,7 @@ class Boot:
         self.importer.main, self.importer.on_main = board.app_module, self._add_fakes
         self.importer.builtins.update(open=self._open, print=self._print, const=lambda value: value)
         self.importer.builtins |= {
+            "__import__": app_library.importing(self.importer, board.spec.is_board),
             "micropython": self.importer.module("micropython"),
             TURN: self._turn,
         }

@@ -7,6 +7,7 @@ from typing import Protocol
 
 from host_tools.simulation.timeline import Timeline
 from host_tools.virtual import lwip
+from host_tools.virtual.hardware.arguments import as_bytes
 
 Address = tuple[str, int]
 
@@ -149,7 +150,7 @@ class Socket:
         if address[0] == "127.0.0.1":
             address = self._host, address[1]
         if not self._network.boards[self._host].is_deaf():
-            self._network.send(bytes(data), self._address, address, self._now())
+            self._network.send(as_bytes(data), self._address, address, self._now())
         return len(data)
 
     def recvfrom(self, size: int) -> tuple[bytes, Address]:

@@ -139,7 +139,15 @@ def _socket(boot: Boot) -> ModuleType:
     def getaddrinfo(host: str, port: int, *how: int) -> list[tuple[int, int, int, str, Address]]:
         return [(socket.AF_INET, socket.SOCK_DGRAM, 0, "", (host, port))]
 
-    names = "AF_INET", "SOCK_DGRAM", "SOCK_STREAM", "SOL_SOCKET", "SO_BROADCAST", "MSG_PEEK"
+    names = (
+        "AF_INET",
+        "SOCK_DGRAM",
+        "SOCK_STREAM",
+        "SOL_SOCKET",
+        "SO_BROADCAST",
+        "SO_REUSEADDR",
+        "MSG_PEEK",
+    )
     constants = {name: getattr(socket, name) for name in names}
     return module("socket", socket=open_, getaddrinfo=getaddrinfo, **constants)
 

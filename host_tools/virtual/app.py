@@ -35,7 +35,7 @@ def main() -> None:
         dialect.install([folder, folder + "/lib"], desk.chip.schedule)
         if not desk.chip.is_computer:
             dialect.explain_missing_modules()
-        dialect.give_apps(folder, hardware, desk.app_modules())
+        dialect.give_apps(folder, hardware, desk.app_modules(), not desk.chip.is_computer)
     desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")

@@ -12,6 +12,7 @@ import types
 
 from host_tools.virtual import habits
 from host_tools.virtual.hardware import modules
+from host_tools.virtual.library import requests, sockets, views
 
 # MicroPython has these with a `u` before their names, too.
 ALIASED = (
@@ -62,21 +63,43 @@ def explain_missing_modules() -> None:
     sys.meta_path.append(_Missing)
 
 
-def give_apps(folder: str, fakes: str, own: dict) -> None:
-    """Code in that folder gets those modules, by name. Of them, the fakes get only `time`."""
+def give_apps(folder: str, fakes: str, own: dict, is_strict: bool) -> None:
+    """Code in that folder gets those modules, by name, and library/. The fakes get only `time`.
+
+    is_strict: the app stands for a board, and gets nothing that MicroPython lacks.
+    """
     plain = builtins.__import__
     folder, fakes = [os.path.join(os.path.normpath(one), "") for one in (folder, fakes)]
+    sockets.extend_streams()
+    own = dict(
+        own, json=views.of_json(is_strict), socket=sockets.module(), _thread=views.of_threads()
+    )
+    if is_strict:
+        own["asyncio"] = views.of_asyncio(asyncio, sockets.start_server, asyncio.open_connection)
+
+    def is_given(name: str, importer: dict) -> bool:
+        file = os.path.normpath(importer.get("__file__") or "")
+        if file.startswith(fakes):
+            return name == "time"
+        # The app's folder may hold an installation of Python, or of this project.
+        is_ours = importer.get("__name__", "").split(".")[0] in ("board", "host_tools", "raft")
+        is_pythons = "site-packages" in file[len(folder) :] or file.startswith(
+            os.path.dirname(os.__file__)
+        )
+        return file.startswith(folder) and not is_ours and not is_pythons
 
     def import_(name, globals=None, locals=None, fromlist=(), level=0):
-        if name in own and not level:
-            file = os.path.normpath((globals or {}).get("__file__") or "")
-            is_app = file.startswith(folder) and "site-packages" not in file[len(folder) :]
-            if name == "time" if file.startswith(fakes) else is_app:
-                return own[name]
-        return plain(name, globals, locals, fromlist, level)
+        if name in own and not level and is_given(name, globals or {}):
+            return own[name]
+        try:
+            return plain(name, globals, locals, fromlist, level)
+        except ImportError as e:
+            if name in requests.NAMES and e.name == name and is_given(name, globals or {}):
+                return requests.module(requests.over_http)
+            raise
 
     builtins.__import__ = import_
-    sys.modules.update({"u" + name: own[name] for name in own})
+    sys.modules.update({"u" + name: own[name] for name in own if name in ALIASED})
 
 
 def install(folders, schedule) -> None:

@@ -31,7 +31,8 @@ def missing_module(name: str) -> ImportError:
     """For one of MISSING_MODULES."""
     return ImportError(
         "a board has the module %s, which isn't imitated: put a copy or a fake of it into the "
-        "project's %s/" % (name, FOLDER)
+        "project's %s/" % (name, FOLDER),
+        name=name,
     )
 
 

@@ -17,5 +17,6 @@ def attributes(chip: Chip, ticks_ms, ticks_us, sleep) -> dict:
     return dict(
         Calendar(chip).functions(), ticks_ms=ticks_ms, ticks_us=ticks_us, ticks_cpu=ticks_us,
         ticks_add=ticks_add, ticks_diff=ticks_diff, sleep=sleep,
-        sleep_ms=lambda ms: sleep(integer(ms) / 1000), sleep_us=lambda us: sleep(integer(us) / 1e6),
+        sleep_ms=lambda ms: sleep(chip.integer(ms) / 1000),
+        sleep_us=lambda us: sleep(chip.integer(us) / 1e6),
     )  # fmt: skip

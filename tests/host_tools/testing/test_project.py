@@ -14,7 +14,7 @@ relay = node.output(26, lock="pump")
 @node.exclusive("pump")
 async def pump(number):
     relay.on()
-    await asyncio.sleep(1e6)
+    await asyncio.sleep(1e5)
 """
 
 

@@ -70,7 +70,7 @@ def test_a_job_that_the_leader_lacks_is_idle_and_one_that_has_returned_is_not(tm
     app = """
     @node.leader_only
     async def watch():
-        await asyncio.sleep(1e6)
+        await asyncio.sleep(1e5)
 
     @node.exclusive("once")
     async def prepare(number):

@@ -59,7 +59,7 @@ async def gives_way():
 
 
 async def awaits_for_ever():
-    await asyncio.sleep(1 << 20 if settings["options"].get("max_on_s") else 20)
+    await asyncio.sleep(1 << 19 if settings["options"].get("max_on_s") else 20)
 
 
 async def nests():

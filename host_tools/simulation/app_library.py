@@ -1,0 +1,80 @@
+"""Gives an app MicroPython's library where the firmware has CPython's. No TCP peer ever answers."""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from functools import cache
+from types import ModuleType
+from typing import Any, NoReturn, Self
+
+from host_tools.simulation.importer import FIRMWARE_PACKAGES, Importer
+from host_tools.virtual.library import requests, views
+
+EHOSTUNREACH = 118  # as on a board
+
+
+class Server:
+    """What `asyncio.start_server` returns."""
+
+    def __init__(self) -> None:
+        self._closed = asyncio.Event()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exc_info: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        self._closed.set()
+
+    async def wait_closed(self) -> None:
+        await self._closed.wait()
+
+
+def importing(importer: Importer, is_board: bool) -> Callable[..., Any]:
+    """The board's `__import__`. An app on a computer keeps all of CPython's names."""
+
+    @cache
+    def own(name: str) -> ModuleType:
+        if name == "json":
+            return views.of_json(is_strict=is_board)
+        if not is_board:
+            return views.view(importer.module(name), None, start_server=_start_server)
+        return views.of_asyncio(importer.module(name), _start_server, _open_connection)
+
+    def is_app(variables: Mapping[str, Any]) -> bool:
+        is_firmware = variables.get("__name__", "").partition(".")[0] in FIRMWARE_PACKAGES
+        file = variables.get("__file__", "")
+        return not is_firmware and not file.startswith(tuple(map(str, importer.fakes)))
+
+    def import_(
+        name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
+    ) -> Any:
+        if name.removeprefix("u") in ("asyncio", "json") and not level and is_app(globals or {}):
+            return own(name.removeprefix("u"))
+        try:
+            return importer.import_(name, globals, locals, fromlist, level)
+        except ImportError as e:
+            if name not in requests.NAMES or e.name != name:
+                raise
+        return import_("requests") if name == "urequests" else requests.module(_unreachable)
+
+    return import_
+
+
+async def _start_server(
+    cb: object, host: str, port: int, backlog: int = 5, ssl: object = None
+) -> Server:
+    return Server()
+
+
+async def _open_connection(*args: object, **named: object) -> NoReturn:
+    _unreachable()
+
+
+def _unreachable(*args: object, **named: object) -> NoReturn:
+    raise OSError(
+        EHOSTUNREACH,
+        "no server answers in the simulation: catch OSError, as a board must, or put a fake of the "
+        "library into the project's desk/",
+    )

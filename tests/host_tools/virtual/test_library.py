@@ -1,0 +1,60 @@
+"""Everyday lines of MicroPython apps run under CPython."""
+
+import pytest
+
+from host_tools.testing import Project
+from tests.host_tools.virtual.test_computer import lines_of
+from tests.support import projects
+
+SERVER = """
+import _thread, json, network, os, socket, urequests
+_thread.stack_size(8192)
+_thread.start_new_thread(int, [])
+
+async def serve(reader, writer):
+    while await reader.readline() != b"\\r\\n":
+        pass
+    await writer.awrite("HTTP/1.0 200 OK\\r\\n\\r\\n" + json.dumps(b"ab"))
+    await writer.aclose()
+
+async def main():
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    machine.UART.chip.circuit.attach_uart(1).send(b"line\\nrest")
+    print(await asyncio.StreamReader(machine.UART(1)).readline(), len(next(os.ilistdir())))
+    own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    own.bind(("127.0.0.1", 0))
+    await rest(server, own)
+    server.close()
+"""
+
+
+@pytest.mark.parametrize("is_board", [False, True])
+def test_a_local_node_has_the_computers_network(tmp_path, is_board):
+    rest = """
+async def rest(server, own):
+    url = "http://127.0.0.1:%d/" % server.sockets[0].getsockname()[1]
+    reply = await asyncio.get_event_loop().run_in_executor(None, urequests.get, url)
+    print(reply.json(), own.sendto("text", own.getsockname()), network.WLAN().isconnected())
+    print(hasattr(asyncio, "Queue"), hasattr(os, "path"))
+asyncio.run(main())
+"""
+    options = ("--hardware", tmp_path / "desk") * is_board
+
+    lines = lines_of(tmp_path, SERVER + rest, "cpython", *options, no_proxy="127.0.0.1")
+
+    assert lines == ["b'line\\n' 4", "ab 4 True", f"{not is_board} {not is_board}"]
+
+
+def test_in_the_simulator_no_server_answers(tmp_path):
+    rest = """
+async def rest(server, own):
+    try:
+        urequests.get("http://127.0.0.1/")
+    except OSError as e:
+        print(e.errno, own.sendto("text", ("127.0.0.1", 0)))
+asyncio.run(main())
+"""
+    with Project(projects.make(tmp_path, SERVER + rest, 1)) as project:
+        project.wait_for(lambda: project.leader)
+
+        assert projects.printed(project.boards[1].lines) == ["b'line\\n' 4", "118 4"]
