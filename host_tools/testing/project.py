@@ -10,8 +10,9 @@ from typing import Any, Self, TypeVar
 from host_tools.client import Client
 from host_tools.config import boards, cluster
 from host_tools.config.model import DEFAULT_FILE, WIFI, Cluster, Member
+from host_tools.device import heaps
 from host_tools.raftlib import shared
-from host_tools.simulation import Simulation
+from host_tools.simulation import Simulation, kinds
 from host_tools.testing.board import Board
 from host_tools.testing.findings import Finding
 from host_tools.testing.journal import Journal, clock
@@ -56,11 +57,13 @@ class Project:
         )
         try:
             for id, inner in simulation.boards.items():
-                inner.habits, inner.has_small_heap = {*QUIRKS}, not types[id].has_psram
+                inner.habits = {*QUIRKS}
+                kind = heaps.kind_of(config, inner.member, types[id])
+                settings = kinds.fit(inner, kind, config, simulation.config(id))
                 inner.fakes = folder / FOLDER
                 app = apps[id]
-                shared = sharing.on_a_desk(conflicts.sources_beside(app)) if app else []
-                inner.deploy(simulation.config(id) | {"shared": shared}, app)
+                shared = sharing.simulated(conflicts.sources_beside(app)) if app else []
+                inner.deploy(settings | {"shared": shared}, app)
                 inner.restore_power()
         except BaseException:
             simulation.__exit__()
@@ -169,6 +172,8 @@ class Project:
 
     def _set_router(self, is_on: bool) -> None:
         self.has_router = is_on
+        for inner in self._simulation.boards.values():
+            inner.has_router = is_on
         config = self._simulation.cluster
         for id in config.everyone if config.link == WIFI else config.clients:
             self.boards[id]._set_router(is_on)

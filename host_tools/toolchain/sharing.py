@@ -34,11 +34,21 @@ def needed(usage: Usage, has_unknown_modules: bool, board: Collection[str]) -> t
 
 def on_a_desk(sources: Mapping[str, Path]) -> list[str]:
     """The same for an app that runs from its sources. Only the RTC's memory matters there."""
+    return [RTC] * _mentions(sources, ".memory(")
+
+
+def simulated(sources: Mapping[str, Path]) -> list[str]:
+    """The same in the simulator, whose nodes have a link to keep."""
+    changes = any(_mentions(sources, f".{name}(") for name in CHANGING_THE_LINK)
+    return [WIFI] * (changes and _mentions(sources, "WLAN")) + on_a_desk(sources)
+
+
+def _mentions(sources: Mapping[str, Path], text: str) -> bool:
     for file in sources.values():
         with suppress(OSError):
-            if b".memory(" in file.read_bytes():
-                return [RTC]
-    return []
+            if text.encode() in file.read_bytes():
+                return True
+    return False
 
 
 def files(names: Iterable[str]) -> dict[str, bytes]:
