@@ -46,6 +46,21 @@ def notes(described: Cluster, member: Member, kind: Board) -> list[str]:
     return _fit(described, member, kind)[1]
 
 
+def chip_notes(described: Cluster, member: Member, kind: Board) -> list[str]:
+    """A warning for each pin, timer and bus that its chip would refuse. Raises BuildError."""
+    kind, app, spec = fitted(described, member, kind), described.app_of(member), kind.spec
+    with _compiling:
+        found = building.chip_warnings(app, spec) if app else []
+    own = (
+        ("led.pin", kind.led.pin if kind.led else None, "output"),
+        ("button", kind.button, "input"),
+    )
+    for key, pin, use in own:
+        if pin is not None and (refusal := spec.refusal(pin, use)):
+            found.append(f"`{key}` is {pin}, but {refusal}: {spec.advice(use)}")
+    return found
+
+
 def _fit(described: Cluster, member: Member, kind: Board) -> tuple[Board, list[str]]:
     kind = kind.with_settings(described.settings_of(member))
     uses = _uses(described, member, kind)

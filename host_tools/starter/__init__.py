@@ -1,8 +1,10 @@
 """The project that `raftctl init --starter` writes beside cluster.toml."""
 
+import re
+from collections.abc import Collection
 from pathlib import Path
 
-APP = {"name": "pump", "pin": 26}  # its table `[app]`
+PINS = 26, 4  # for the relay, if they are free: most boards have them on a header
 FILES = "apps/pump.py", "test_pump.py"
 
 
@@ -11,15 +13,21 @@ def existing(folder: Path) -> list[Path]:
     return [
         folder / name
         for name in FILES
-        if (folder / name).exists() and (folder / name).read_bytes() != _contents(name)
+        if (folder / name).exists() and _without_pin(folder / name) != _contents(name)
     ]
 
 
-def write(folder: Path) -> None:
-    """Raises OSError."""
+def write(folder: Path, free: Collection[int]) -> dict[str, object]:
+    """Returns its table `[app]`. free: the pins that all boards can spare. Raises OSError."""
+    pin = next((pin for pin in PINS if pin in free), min(free, default=PINS[-1]))
     for name in FILES:
         (folder / name).parent.mkdir(exist_ok=True)
-        (folder / name).write_bytes(_contents(name))
+        (folder / name).write_bytes(_contents(name).replace(b"{pin}", b"%d" % pin))
+    return {"name": "pump", "pin": pin}
+
+
+def _without_pin(file: Path) -> bytes:
+    return re.sub(rb"PIN = \d+", b"PIN = {pin}", file.read_bytes())
 
 
 def _contents(name: str) -> bytes:

@@ -12,6 +12,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.toolchain import (
     budget,
     cache,
+    chip_check,
     conflicts,
     features,
     jobs,
@@ -30,6 +31,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.features import Features
 from host_tools.toolchain.imports import Importer
 from host_tools.toolchain.symbols import Symbols
+from host_tools.virtual.hardware.specs import Spec
 
 PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the user
 
@@ -94,6 +96,12 @@ def _uses_bluetooth(main: Path, machine_code: str) -> bool:
 def pins_of(settings: Mapping[str, Any], chip: str) -> frozenset[pins.Use]:
     """Of the app with that name and those settings. Links nothing. Raises BuildError."""
     return _pins(main_file(settings["name"]), frozenset(pins.numbers_in(settings)), chip)
+
+
+def chip_warnings(settings: Mapping[str, Any], spec: Spec) -> list[str]:
+    """What that chip would refuse of the app. Links nothing. Raises BuildError."""
+    modules = _loaded(main_file(settings["name"]), MACHINE_CODES[spec.name])
+    return chip_check.warnings(modules, pins.numbers_in(settings), spec)
 
 
 @lru_cache(maxsize=64)

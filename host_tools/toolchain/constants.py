@@ -26,7 +26,7 @@ UNARY, BINARY = range(0xD0, 0xD7), range(0xD7, 0x100)
 PASSES = 6  # each lets a value go one step against the order of the code
 MAX_VALUES = 64  # of one name
 
-# All that an expression may be: int, str, Named, _Code, or a tuple of Values
+# All that an expression may be: int, str, Named, Made, _Code, or a tuple of Values
 Values = frozenset[Hashable]
 UNKNOWN: Values = frozenset()
 
@@ -36,6 +36,14 @@ class Named:
     """A global or an attribute that the caller is interested in."""
 
     name: str
+
+
+@dataclass(frozen=True)
+class Made:
+    """The result of calling a `Named` with that number first, such as `Pin(4)`."""
+
+    name: str
+    number: int
 
 
 @dataclass(frozen=True)
@@ -273,7 +281,9 @@ class _Frame:
         given = zip(pairs[::2], pairs[1::2], strict=True)
         keywords = {str(name): values for names, values in given for name in names}
         self._flow.call(callees, arguments, keywords)
-        return UNKNOWN
+        names = [callee.name for callee in callees if isinstance(callee, Named)]
+        firsts = numbers(arguments[0]) if arguments else ()
+        return frozenset(Made(name, number) for name in names for number in firsts)
 
     def _jump(self, code: int, target: int, stack: list[Values]) -> None:
         if code in POP_JUMPS:

@@ -73,6 +73,9 @@ def _of_bus(call: Call, chip: str) -> Iterator[Use]:
 
 
 def _first(call: Call) -> frozenset[int]:
-    """What its first argument may be."""
+    return constants.numbers(first_argument(call))
+
+
+def first_argument(call: Call) -> constants.Values:
     named = call.keywords.get("pin" if call.name == "output" else "id", UNKNOWN)
-    return constants.numbers(call.arguments[0] if call.arguments else named)
+    return call.arguments[0] if call.arguments else named

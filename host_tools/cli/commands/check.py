@@ -75,6 +75,7 @@ def _builds(
         built, is_small = building.build(app, board), "small_heap" in board
         notes = list(built.notes)
         notes += board_setup.notes(described, member, kind)
+        notes += board_setup.chip_notes(described, member, kind)
         notes += [
             conflict.line
             for conflict in built.conflicts

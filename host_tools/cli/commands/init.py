@@ -25,6 +25,7 @@ from host_tools.device import detect, ports
 from host_tools.device.detect import NOTHING, Asked, Silent
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
+from host_tools.virtual.hardware.specs import Spec
 
 MAX_NODES = 9
 DEFAULT_NODES = 3
@@ -138,9 +139,17 @@ def init(
 
 
 def _save(described: Cluster, has_starter: bool) -> None:
-    if has_starter:
-        starter.write(described.path.parent)
-    cluster.save(described, starter.APP if has_starter else None)
+    app = starter.write(described.path.parent, _free_pins(described)) if has_starter else None
+    cluster.save(described, app)
+
+
+def _free_pins(described: Cluster) -> set[int]:
+    """Those that can drive a relay on all of its boards."""
+    kinds = [boards.load(node.board) for node in described.nodes.values() if node.board]
+    free = [
+        {*kind.spec.free_outputs()} - {kind.button, kind.led and kind.led.pin} for kind in kinds
+    ]
+    return set.intersection(*free) if free else {*Spec().free_outputs()}
 
 
 def _for_desk(file: Path, name: str, nodes: int, is_wanted: bool, has_starter: bool) -> None:
