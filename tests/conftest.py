@@ -33,6 +33,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--tier", choices=choices, default=tiers.ALL, help="see tests/support/tiers.py"
     )
+    parser.addoption("--sample", action="store_true", help="with --tier slow: see there too")
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

@@ -21,6 +21,8 @@ def test_each_test_is_in_exactly_one_tier():
     assert not quick & slow and quick | slow == whole
     assert [name for name in QUICK_TESTS if not any(t.startswith(name) for t in quick)] == []
     assert any(test.startswith(SLOW_FILE) for test in slow)
+    left_out = slow - collected("--tier", "slow", "--sample")
+    assert all(test.endswith(("amd64]", "oldest]", "newest]")) for test in left_out)
 
 
 def test_a_slow_test_runs_if_it_is_named():

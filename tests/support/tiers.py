@@ -2,11 +2,21 @@
 
 `--tier quick` and `--tier slow` select one of the two; without the option all tests run. Tests that
 the command line names, by a path or by `-k`, run whichever tier they are in.
+
+`--sample` leaves out most repetitions under further interpreters, as `.ci/run` does.
 """
+
+from zlib import crc32
 
 import pytest
 
+from tests.interpreter.portable import LINKED, PortableFile
+
 QUICK, SLOW, ALL = "quick", "slow", "all"
+
+SAMPLED = 5  # one portable file in so many runs under each further interpreter, another for each
+# These differ most between interpreters, so the sample has all of them.
+ALWAYS = "tests/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
 
 # Beginnings of test ids. Between them they touch every part of the project.
 QUICK_TESTS = (
@@ -26,6 +36,8 @@ QUICK_TESTS = (
     "tests/product/test_product.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_job_that_blocks",
+    "tests/product/test_jobs.py",
+    "tests/firmware/storage/test_mending.py",
     "tests/product/test_self_healing.py::test_a_board_that_only_seems_connected",
     "tests/product/test_self_healing.py::test_a_clock_that",
     "tests/host_tools/simulation/",
@@ -55,6 +67,14 @@ def is_quick(nodeid: str, other_interpreters: tuple[str, ...]) -> bool:
     return nodeid.startswith(QUICK_TESTS) and not nodeid.endswith(endings)
 
 
+def is_in_sample(nodeid: str, further_interpreters: tuple[str, ...]) -> bool:
+    file = nodeid.partition("::")[0]
+    for turn, name in enumerate(further_interpreters):
+        if nodeid.endswith(f"[{name}]"):
+            return file.startswith(ALWAYS) or crc32(file.encode()) % SAMPLED == turn
+    return True
+
+
 def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, ...]) -> None:
     """Remove the tests of the other tier from `items`. others: see `is_quick`."""
     tier = config.getoption("tier")
@@ -64,6 +84,8 @@ def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, .
     kept, left_out = [], []
     for item in items:
         is_wanted = is_quick(item.nodeid, others) == (tier == QUICK)
+        if config.getoption("sample") and isinstance(item.parent, PortableFile):
+            is_wanted &= is_in_sample(item.nodeid, tuple(n for n in others if n != LINKED))
         (kept if is_wanted else left_out).append(item)
     items[:] = kept
     config.hook.pytest_deselected(items=left_out)
