@@ -178,9 +178,9 @@ def _difference(run):
             return f"node {board.id} takes {store.max_bytes} for the capacity, which is {limit}"
 
 
-def _unexpired(run):
+def _unexpired(run, prefix=calls.PREFIX):
     expiry = run.nodes()[0].node.own_kv.expiry
-    left = [head[1:] for head in (expiry.deadlines if expiry else ()) if head[1:3] == calls.PREFIX]
+    left = [head[1:] for head in (expiry.deadlines if expiry else ()) if head.startswith(prefix, 1)]
     return left and f"{left[0]} doesn't expire"
 
 
@@ -207,7 +207,9 @@ def _lock_stays_expired(run):
         return  # it takes long
     _delete_values(run)
     _must(run, run.admin.lock, b"backup", b"dead", 3)
-    run.wait(3 + LATE_S)
+    # A key that outlasts the minute after which a quiet leader logs the time
+    has_key = events.attempt(run, run.admin.put, b"lease", b"1", 80)[0]
+    run.wait(68 if has_key else 3 + LATE_S)
     run.note("the lock has expired, and all nodes restart")
     for board in run.nodes():
         board.cut_power()
@@ -216,3 +218,7 @@ def _lock_stays_expired(run):
     run.count("locks expired in a quiet cluster")
     if not _must(run, run.admin.lock, b"backup", b"next", 3)[0]:
         run.fail("a lock that had expired is taken again after a restart")
+    if has_key:
+        run.count("keys expired in a quiet cluster")
+        run.expect(HEAL_S, lambda: _difference(run))
+        run.expect(45, lambda: _unexpired(run, b"lease"))

@@ -20,6 +20,7 @@ SITUATIONS = (
     # Apps and clients
     "ticks wrapped under a lock", "locks lost", "relays closed", "failovers in a full store",
     "locks expired in a quiet cluster", "steps of leader-only tasks", "calls of sleepers",
+    "keys expired in a quiet cluster",
     "own writes read", "changes watched", "watches told of missed changes",
     # The administrator
     "members added", "members removed", "transfers", "updates rolled back", "trials finished",
