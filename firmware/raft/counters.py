@@ -13,7 +13,7 @@ A setting can look like a lock, so the store also remembers which keys are locks
 
 import struct
 
-from raft.records import ADD, BROKEN, LOCK, TABLE, head_in, records_in
+from raft.records import ADD, BROKEN, LOCK, NO_TABLE, TABLE, head_in, records_in
 
 _MAX_DIGITS = 19  # of a number of 64 bits
 _LOCK_DIGITS = 9  # of numbers and times that stay small integers on a 32-bit MicroPython
@@ -49,8 +49,8 @@ def with_locks_last(buckets: list, locks: dict, table):
         for record in records_in(buckets):
             if record[0] and (head_in(record) in locks) == are_locks:
                 yield record
-        if table:  # else an earlier version would keep the empty one, and write it anywhere
-            yield table if are_locks else TABLE
+        # An earlier version would keep the empty one if none followed, and write it anywhere.
+        yield (table or NO_TABLE) if are_locks else TABLE
 
 
 def add(old, operand):

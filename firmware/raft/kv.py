@@ -43,6 +43,7 @@ from raft.records import (
     KEYS,
     LOCK,
     LOCKS,
+    NO_TABLE,
     PUT,
     TABLE,
     UNLOCK,
@@ -264,7 +265,7 @@ class KeyValue:
 
     def restore(self, chunk):
         """Take in one chunk of a snapshot."""
-        self._store(head_in(chunk), chunk)
+        self._store(head_in(chunk), None if chunk == NO_TABLE else chunk)
         if not chunk[0]:
             self._restores_locks = chunk == TABLE
         elif self._restores_locks:

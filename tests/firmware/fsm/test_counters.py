@@ -251,6 +251,16 @@ def test_a_snapshot_keeps_which_keys_are_locks():
     assert restored.default.get(kv.TABLE) == b"table"
 
 
+def test_a_snapshot_keeps_them_also_before_the_cluster_has_a_table():
+    machine, restored = Machines(KeyValue(10_000)), Machines(KeyValue(10_000))
+    machine.apply(requests.lock(b"pump", b"owner", 10), NOW)
+
+    for chunk in machine.snapshot():
+        restored.restore(chunk)
+
+    assert locks_of(restored) == [b"pump"] and restored.default.get(kv.TABLE) is None
+
+
 def test_free_locks_in_a_full_store_can_be_taken_but_never_overfill_a_node():
     machine = Machines(KeyValue(8192))
     store, names = machine.default, []
