@@ -1,7 +1,6 @@
 """Finds out which guarded outputs each board has, and which it would get."""
 
 from collections.abc import Collection, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -38,8 +37,11 @@ def survey(described: Cluster, targets: Collection[int], asked: Mapping[str, Ask
     folder = described.path.parent
     if not any(b.new or b.unguarded or symbols.outputs(folder, b.id) for b in planned):
         return []
-    with ThreadPoolExecutor(len(members)) as pool:
-        olds = list(pool.map(lambda one: _running(described, one, asked.get(one.mac)), members))
+    running = [one for one in members if one.mac not in asked or asked[one.mac].takes_part]
+    statuses = _statuses(described, running)
+    olds = [
+        _running(described, one, asked.get(one.mac), statuses.get(one.id, {})) for one in members
+    ]
     surveyed = [replace(board, old=old) for board, old in zip(planned, olds, strict=True)]
     if any(board.old is None and board.new for board in surveyed):
         holders = _holders(described)
@@ -60,21 +62,25 @@ def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
     return Board(member.id, None, plan.outputs(app, member.id), is_target, unguarded)
 
 
-def _running(described: Cluster, member: Member, asked: Asked | None) -> frozenset[Output] | None:
+def _running(
+    described: Cluster, member: Member, asked: Asked | None, status: Mapping[str, Any]
+) -> frozenset[Output] | None:
     """By its status, or else by what was deployed from this folder; None if neither says."""
     if asked and asked.node is None and (asked.micropython or asked.runs == NOTHING):
         return frozenset()
-    status = _status(described, member) if not asked or asked.takes_part else {}
     mark = asked.deployed if asked else status.get("deployed", "")
     rows = status.get("outputs") or symbols.outputs(described.path.parent, member.id, mark)
     return None if rows is None else frozenset(Output(*row[:3]) for row in rows)
 
 
-def _status(described: Cluster, member: Member) -> Mapping[str, Any]:
-    if member.is_client:
-        return {} if member.sleeps else client_boards.status(described, member.id) or {}
-    reached = ota.reach(described, [member.id]).get(member.id)
-    return reached.status if reached else {}
+def _statuses(described: Cluster, members: list[Member]) -> dict[int, Mapping[str, Any]]:
+    nodes = [member.id for member in members if not member.is_client]
+    reached = ota.reach(described, nodes) if nodes else {}
+    statuses: dict[int, Mapping[str, Any]] = {id: reached[id].status for id in reached}
+    for member in members:
+        if member.is_client and not member.sleeps:
+            statuses[member.id] = client_boards.status(described, member.id) or {}
+    return statuses
 
 
 def _holders(described: Cluster) -> dict[str, int | None]:
