@@ -3,10 +3,14 @@
 import re
 from contextlib import nullcontext
 from dataclasses import dataclass
+from random import Random
 from unittest.mock import patch
 
 from host_tools.client.locks import marked
 from host_tools.ops import restore
+from tests.product.plan import Plan
+
+SEARCHED = 300  # seeds
 
 
 def edited(edits):
@@ -29,7 +33,15 @@ class Mutant:
     seed: int
     says: str
     edits: tuple = ()
+    needs: str = ""  # an event, a sickness or a call without which a seed can't show it
     guesses_locks: str = ""  # a pattern of the values that import takes for locks
+
+    def seeds(self):
+        """Its own first. A change of the firmware may move the one that fails."""
+        for seed in range(self.seed, self.seed + SEARCHED):
+            plan = Plan(Random(seed))
+            if self.needs in ("", plan.sickness, *plan.events, *plan.calls):
+                yield seed
 
     def on_host(self):
         if not self.guesses_locks:
@@ -47,34 +59,38 @@ class Mutant:
 
 MUTANTS = {
     "sessions-without-epoch": Mutant(
-        38,
+        1,
         "a client gets no command done",
         (
             ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
             ("raft.server.service", "elif head[:4] == node.epoch:", "elif False:"),
         ),
+        needs="restore",
     ),
     "watches-without-epoch": Mutant(
-        19,
-        "without Gone",
+        27,
+        " Gone",
         (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
+        needs="restore",
     ),
     "announces-on-trial": Mutant(
-        1,
+        2,
         "announces on trial",
         (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),),
+        needs="update",
     ),
     "overfull-node-preferred": Mutant(
-        22,
+        36,
         "is made leader again and again",
         (
             ("raft.consensus.reconfig", " or peer.is_overfull", ""),
             ("raft.consensus.election", " and not self.overfull_sectors", ""),
         ),
+        needs="shrink",
     ),
     "apps-skip-the-room-check": Mutant(
-        99,
-        "the store grows to",
+        156,
+        "UNCOMMITTED_BYTES",
         (
             (
                 "raft.consensus.leader",
@@ -82,9 +98,10 @@ MUTANTS = {
                 "self.successor or self.append(COMMAND, restamped(data, now))",
             ),
         ),
+        needs="fill",
     ),
     "new-owner-needs-room": Mutant(
-        12,
+        29,
         "no board takes over",
         (
             (
@@ -93,17 +110,246 @@ MUTANTS = {
                 "if old and (kind == ADD or kind > CAS and bytes(payload[end + 1 : -2]) in old):",
             ),
         ),
+        needs="fill",
     ),
     "time-is-not-logged": Mutant(
-        15, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
+        27, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
     ),
     "cache-skips-expiring-writes": Mutant(
-        18,
+        30,
         "lacks the board's own write",
         (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),),
     ),
-    "import-guesses-held-locks": Mutant(5, "of b'1 6-22 30'", guesses_locks=r"\d+ \d+-\d+ \d+"),
-    "import-guesses-free-locks": Mutant(5, "of b'18'", guesses_locks=r"\d+"),
+    "import-guesses-held-locks": Mutant(
+        12, "of b'1 6-22 30'", needs="reimport", guesses_locks=r"\d+ \d+-\d+ \d+"
+    ),
+    "import-guesses-free-locks": Mutant(12, "of b'18'", needs="reimport", guesses_locks=r"\d+"),
+    "nothing-is-reclaimed": Mutant(
+        25,
+        "without faults",
+        (
+            (
+                "raft.storage.mending",
+                "if store.damage is None and reclaim(",
+                "if False and reclaim(",
+            ),
+        ),
+        needs="outages",
+    ),
+    "stuck-leader-stays": Mutant(
+        21,
+        "beside a sick minority",
+        (("raft.server.stuck", "if leading.successor or", "if True or"),),
+        needs="has_a_full_log",
+    ),
+    "lagging-node-submits": Mutant(
+        21,
+        "lags, and takes locks",
+        (("raft.client", "is_ready = node.applied >= goal and not node.stuck", "pass"),),
+        needs="has_a_full_log",
+    ),
+    "no-last-index": Mutant(4, "the last index", (("raft.limits", "0x3FF00000", "1 << 31"),)),
+    "no-bit-is-repaired": Mutant(
+        4,
+        "hasn't recovered from damage",
+        (("raft.storage.mending", "if may_repair and", "if False and"),),
+        needs="damage",
+    ),
+    "damage-is-blamed-on-the-app": Mutant(
+        4,
+        " blamed ",
+        (("board.safe_mode", "isinstance(error, StoreError)", "False"),),
+        needs="damage",
+    ),
+    "snapshot-keeps-old-position": Mutant(
+        1, "damaged", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
+    ),
+    "cas-never-matches-long": Mutant(
+        12, "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
+    ),
+    "late-renewals": Mutant(
+        1, "without any fault", (("raft.lock", "RENEWALS = 4", "RENEWALS = 1"),)
+    ),
+    # Written by a model that had not seen the simulation
+    "vote-without-entries-is-not-written": Mutant(
+        1, "", (("raft.storage.store", "if save or ready.entries:", "if ready.entries:"),)
+    ),
+    "recovery-takes-replacing-entries-for-damage": Mutant(
+        9,
+        "",
+        (
+            (
+                "raft.storage.recovery",
+                "if not self.reachable or index > store.last + 1:",
+                "if not self.reachable or index != store.last + 1:",
+            ),
+        ),
+    ),
+    "restored-long-value-has-crc-of-its-last-piece": Mutant(
+        1,
+        "",
+        (
+            (
+                "raft.storage.read_back",
+                "self._crc = crc32(piece, self._crc)",
+                "self._crc = crc32(piece)",
+            ),
+        ),
+    ),
+    "reused-sector-keeps-its-old-snapshot-offset": Mutant(
+        32,
+        "",
+        (
+            (
+                "raft.storage.store",
+                "self.low[sector] = self.offsets[sector] = NONE",
+                "self.low[sector] = NONE",
+            ),
+        ),
+    ),
+    "loading-a-snapshot-leaves-one-bucket-uncleared": Mutant(
+        7,
+        "",
+        (
+            (
+                "raft.kv",
+                "for at in range(len(self._buckets)):",
+                "for at in range(len(self._buckets) - 1):",
+            ),
+        ),
+    ),
+    "snapshot-with-locks-sees-later-writes": Mutant(
+        1,
+        "",
+        (("raft.kv", "with_locks_last(self._buckets[:], ", "with_locks_last(self._buckets, "),),
+    ),
+    "watch-misses-a-forgotten-deletion-silently": Mutant(
+        1,
+        "",
+        (
+            (
+                "raft.fsm.changes",
+                "self.floor = max(self.floor, abs(index))",
+                "self.floor = max(self.floor, index)",
+            ),
+        ),
+    ),
+    "listing-repeats-the-key-at-a-page-break": Mutant(
+        13,
+        "",
+        (
+            (
+                "raft.listing",
+                "if key > after and key.startswith(prefix)",
+                "if key and key >= after and key.startswith(prefix)",
+            ),
+        ),
+    ),
+    "restored-session-result-has-an-extra-byte": Mutant(
+        1,
+        "",
+        (
+            (
+                "raft.fsm.sessions",
+                "known = chunk[:_KNOWN_BYTES] + chunk[_KNOWN_BYTES + 1 :]",
+                "known = bytes(chunk)",
+            ),
+        ),
+    ),
+    "command-after-unknown-reuses-its-number": Mutant(
+        6,
+        "",
+        (
+            (
+                "raft.client",
+                "self.number += 1  # never used again: a copy may still be on its way",
+                "self.number += not (self.in_doubt and self.number)",
+            ),
+        ),
+    ),
+    "read-is-answered-one-entry-early": Mutant(
+        6,
+        "",
+        (
+            (
+                "raft.server.service",
+                "self.reads_wait[0][0] <= applied:",
+                "self.reads_wait[0][0] <= applied + 1:",
+            ),
+        ),
+    ),
+    "write-of-deposed-leader-is-reported-as-not-logged": Mutant(
+        1,
+        "",
+        (
+            (
+                "raft.server.service",
+                "self.reply(client, messages.LOST)\n            elif",
+                "self.reply(client, messages.NOT_LEADER)\n            elif",
+            ),
+        ),
+    ),
+    "late-unlock-frees-the-next-holders-lock": Mutant(
+        2,
+        "",
+        (
+            (
+                "raft.counters",
+                "if parsed is None or parsed[1] != operand[1:]:",
+                "if parsed is None or not parsed[1]:",
+            ),
+        ),
+    ),
+    "takeover-of-expired-lock-keeps-fencing-number": Mutant(
+        1,
+        "",
+        (
+            (
+                "raft.counters",
+                "until - now)\n        number += 1",
+                "until - now)\n        if not owner:\n            number += 1",
+            ),
+        ),
+    ),
+    "lease-is-counted-from-the-reply": Mutant(
+        1, "", (("raft.lock", "self._asked = asked", "self._asked = ticks_ms()"),)
+    ),
+    "logged-expiry-deletes-a-renewed-key": Mutant(
+        2,
+        "",
+        (
+            (
+                "raft.fsm.expiry",
+                "command[0] == DELETE and self.is_due(_head(payload), now):",
+                "command[0] == DELETE and _head(payload) in self.deadlines:",
+            ),
+        ),
+    ),
+    "key-expires-up-to-a-second-early": Mutant(
+        4, "", (("raft.fsm.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
+    ),
+    "old-deadlines-survive-loading-a-snapshot": Mutant(
+        23,
+        "",
+        (
+            (
+                "raft.fsm.expiry",
+                "self.deadlines.clear()",
+                "self.idle_ticks = self.checked_at = self.proposed = 0",
+            ),
+        ),
+    ),
+    "quiet-cluster-never-logs-the-time": Mutant(
+        2,
+        "",
+        (
+            (
+                "raft.server.reaper",
+                "now >= node.sessions.time + CHECKPOINT_S",
+                "now >= expiry.checked_at + CHECKPOINT_S",
+            ),
+        ),
+    ),
 }
 
 # For pump.py: the app without a guard, and the guard without each of its parts

@@ -7,10 +7,10 @@ import sys
 import pytest
 
 from host_tools.local.supervisor import PROJECT
+from host_tools.raftlib import limits
+from tests.product import bounds, reach
 from tests.product.mutants import MUTANTS
 from tests.product.seeds import simulate
-
-SEARCHED = 150  # seeds from a mutant's own on: a change of the firmware may move the one that fails
 
 
 @pytest.mark.parametrize("seed", range(1, 7))
@@ -21,33 +21,32 @@ def test_a_few_seeds_pass(seed):
     assert result.happened["entries"] > 20 and result.happened["calls checked"] > 5
 
 
-def test_more_seeds_pass_and_every_feature_has_met_faults():
-    results = [simulate(seed) for seed in range(7, 41)]
+def test_a_hundred_seeds_pass_and_reach_every_situation():
+    command = [sys.executable, "-m", "tests.product", "--seeds", f"1-{reach.SEEDS}"]
 
-    assert [(result.seed, result.failure) for result in results if result.failure] == []
-    for what in (
-        "clusters wiped", "clusters recovered", "imports", "members added", "members removed",
-        "nodes overfull", "updates rolled back", "failovers in a full store", "writes torn",
-        "snapshots restored", "calls of sleepers", "own writes read", "changes watched",
-        "watches told of missed changes", "locks expired in a quiet cluster",
-    ):  # fmt: skip
-        assert any(result.happened[what] for result in results), what
+    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True)
+
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_every_bound_of_the_firmware_is_an_invariant_or_belongs_to_the_heap():
+    checked = {*bounds.AFTER_A_STEP, *bounds.AT_A_CALL, *bounds.OF_THE_STORE, *bounds.OF_THE_HEAP}
+
+    assert {name for name in vars(limits) if name.isupper()} - {"SMALL_HEAP"} == checked
 
 
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_fault_that_is_put_back_is_found(name):
     mutant = MUTANTS[name]
-    seeds = range(mutant.seed, mutant.seed + SEARCHED)
 
-    failures = (simulate(seed, mutant=name).failure for seed in seeds)
+    failures = (simulate(seed, mutant=name).failure for seed in mutant.seeds())
 
-    assert any(mutant.says in failure for failure in failures)
+    assert any(failure and mutant.says in failure for failure in failures)
 
 
 def test_a_failing_seed_replays_exactly_in_another_process():
     name = "cache-skips-expiring-writes"  # with a client board, and so with most parts
-    seeds = range(MUTANTS[name].seed, MUTANTS[name].seed + SEARCHED)
-    for seed in seeds:
+    for seed in MUTANTS[name].seeds():
         lines = []
         if failure := simulate(seed, lines.append, mutant=name).failure:
             break
