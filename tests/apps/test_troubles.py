@@ -227,8 +227,10 @@ class TestAnAppThatResetsAllBoards:
             assert [int(facts["retry_s"]) for facts in blamed[1:3]] == [120, 240]
             blinks = house.lines(board).count("blinks")
             assert blinks > OUTAGE_S / 20 if left_out == "task" else blinks < 10
-        # Only before the boards take turns
-        assert len(house.outages()) <= 2 and not house.events("safe_mode")
+        # Only before the boards take turns. A leader whose heap runs out drops requests for some
+        # seconds before it is replaced.
+        later_s = 10 if cause == "memory" else 0
+        assert max(house.outages()[2:], default=0) <= later_s and not house.events("safe_mode")
         house.until(lambda: all("works" in house.lines(b) for b in house.boards), HEALING_S)
 
     def test_is_replaced_over_the_network(self, build, program, cause, left_out):
