@@ -3,7 +3,7 @@
 Each may give up, as a person would after a few tries.
 """
 
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 
 from host_tools.client import ClusterError, NotCommitted
@@ -154,23 +154,46 @@ def restore(run):
     if not file:
         return
     run.wait(run.simulation.random.uniform(0, 3))
-    began, number = run.simulation.now / 1000, run.job.number
+    number = run.job.number
     with run.disturbing():
-        for board in run.nodes():
-            run.uninstall(board)
-            board.erase()
-            run.durability.forget(board)
-        run.wait(run.plan.ttl_s)  # so a client board has given its lock up
-        run.replicas.start_log()
-        run.job.forget()
-        run.history.reset({}, began, run.simulation.now / 1000)
-        for id in run.plan.founders:
-            run.install(run.simulation.boards[id])
-        run.count("clusters wiped")
+        _wipe(run)
+        if not run.plan.is_old:
+            _wipe_under_idle_clients(run)
         if _import(run, file) and b"pump" in file.entries:
             now = attempt(run, run.admin.get, b"pump")[1]
             if now and int(now.split()[0]) <= number:
                 run.fail(f"after the import the lock is {now}, and {number} was issued before")
+
+
+def _wipe(run):
+    began = run.simulation.now / 1000
+    for board in run.nodes():
+        run.uninstall(board)
+        board.erase()
+        run.durability.forget(board)
+    run.wait(run.plan.ttl_s)  # so a client board has given its lock up
+    run.replicas.start_log()
+    run.job.forget()
+    run.history.reset({}, began, run.simulation.now / 1000)
+    for id in run.plan.founders:
+        run.install(run.simulation.boards[id])
+    run.count("clusters wiped")
+
+
+def _wipe_under_idle_clients(run):
+    """Their sessions have the same indexes as other clients' in the next cluster."""
+    with ExitStack() as stack:
+        clients = [stack.enter_context(run.computer.client(2)) for _ in range(8)]
+        for client in clients[:4]:
+            attempt(run, client.delete, b"idle")
+        _wipe(run)
+        for client in clients[4:] * 2:
+            attempt(run, client.delete, b"idle")
+        for number, client in enumerate(clients[:4]):
+            key = FILLER + b"idle%d" % number
+            is_written = attempt(run, client.put, key, b"")[0]
+            if is_written and attempt(run, client.get, key) == (True, None):
+                run.fail("a write in a session from before the restore is acknowledged, and lost")
 
 
 def _export(run):

@@ -59,8 +59,8 @@ class Mutant:
 
 MUTANTS = {
     "sessions-without-epoch": Mutant(
-        1,
-        "a client gets no command done",
+        19,
+        "acknowledged, and lost",
         (
             ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
             ("raft.server.service", "elif head[:4] == node.epoch:", "elif False:"),
