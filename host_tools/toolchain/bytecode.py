@@ -250,8 +250,9 @@ class Module:
         if _operand(code) in (NAME, NUMBER):
             operand = self._number()
         elif _operand(code) == JUMP:
-            low, high = self._data[self._at : self._at + 2]
+            low = self._data[self._at]
             is_long = low >= 0x80
+            high = self._data[self._at + is_long]  # a short jump may be the file's last instruction
             self._at += 1 + is_long
             operand = self._at + (low & 0x7F | high << 7 if is_long else low)
             if code <= SIGNED_JUMPS:

@@ -1,6 +1,6 @@
 """Shortened bytecode does what its source does. `running.compare` checks that for every program."""
 
-from host_tools.toolchain import compiler, peephole
+from host_tools.toolchain import bytecode, compiler, peephole
 from tests.host_tools.linker import running
 
 MAIN = """
@@ -52,3 +52,9 @@ def test_branches_loops_and_handlers_get_shorter_and_do_the_same(tmp_path):
 
     assert all(word in said for word in ("first", "second", "caught", "raised"))
     assert len(peephole.optimize(data)) <= len(data) - 20
+
+
+def test_a_file_may_end_with_a_jump():
+    data = peephole.optimize(compiler.compiled("main", "def spin():\n while True:\n  print()"))
+
+    assert bytecode.Module(data).functions[-1].code[-1].code == peephole.JUMP
