@@ -61,9 +61,9 @@ def send_to_others(leading) -> None:
         leading._turn = (leading._turn + 1) % count
         peer = leading.peers[others[leading._turn]]
         is_silent = peer.silent >= beat_ms * SILENT_BEATS
-        must = leading._since(peer.sent_at) >= (
-            leading.core.heartbeat_ms * DEAD_BEATS if is_silent else beat_ms
-        )
+        # Only heartbeats resend the lost chunks of a snapshot, so they keep the voters' pace then.
+        beats = DEAD_BEATS if is_silent else 1 if peer.snapshot else OTHERS_BEATS
+        must = leading._since(peer.sent_at) >= leading.core.heartbeat_ms * beats
         # News gets no reply, so it must not put off the heartbeat that reopens a full window.
         news = peer.told < commit and peer.state == REPLICATE and peer.may_send()
         if not (must or news) and not (peer.next <= commit and peer.may_send()):
