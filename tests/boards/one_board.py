@@ -43,7 +43,7 @@ class Desk:
     def done(self, command: str, *arguments: str) -> dict[str, Any]:
         """What a command that succeeds tells of the node."""
         result = self.run(command, *arguments, "--json")
-        assert result.exit_code == 0, (result.output, self.board.text[-3000:])
+        assert result.exit_code == 0, (result.output, result.exception, self.board.text[-3000:])
         (row,) = json.loads(result.stdout)
         return row
 

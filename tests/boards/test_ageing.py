@@ -14,8 +14,8 @@ FAULTS = {
     "nvs_handles": ("board/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
     "timer_starts": (
         "board/app/outputs.py",
-        '"""The lock was taken."""',
-        "self._timer.init(period=TIMER_MS, callback=self._on_timer)",
+        "await super().take()",
+        "await super().take(); guard._timer.init(period=TIMER_MS, callback=guard._on_timer)",
     ),
     "heap_used": ("board/tasks.py", "return tasks.discard(self)", "return"),
 }

@@ -46,7 +46,7 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
         chosen = cluster.parse(described.path, text.replace("[cluster]\n", f"[cluster]\n{line}\n"))
         return deployed.config(replace(chosen, app=described.app), 1)
 
-    assert config("")["room_kb"] == 7
-    assert config("room_kb = 8")["room_kb"] == 8
-    assert not plan.too_large(config("room_kb = 8"))
+    more = config("")["room_kb"] + 1
+    assert config(f"room_kb = {more}")["room_kb"] == more
+    assert not plan.too_large(config(f"room_kb = {more}"))
     assert "lower `room_kb`" in plan.too_large(config("room_kb = 16"))

@@ -12,7 +12,7 @@ from tests.product import events
 from tests.product.age import CHURNED
 
 CROWD = 40  # clients
-CHURN_S = 30
+CHURN_S = OUTAGES_S = 30  # after which no more is begun
 
 
 def crowd(run):
@@ -66,7 +66,10 @@ def outages(run):
     """The power of all boards fails again and again, just before a snapshot would be whole."""
     random = run.simulation.random
     _store_long_values(run)
+    end = run.simulation.now + 1000 * OUTAGES_S
     for _ in range(random.choice((2, 6, 16))):
+        if run.simulation.now > end:
+            return
         if not _write_until(run, lambda: any(map(_is_ending_a_snapshot, run.nodes()))):
             return
         run.count("outages during a snapshot")
