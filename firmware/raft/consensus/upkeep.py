@@ -12,6 +12,8 @@ from raft.members import DEAD, STANDBY, VOTER
 OTHERS_AT_ONCE = 4  # non-voters that are sent to at a time
 SILENT_BEATS = 3  # heartbeats without a reply, after which a non-voter gets only one in DEAD_BEATS
 DEAD_BEATS = 32
+# Only heartbeats resend the lost chunks of a snapshot. Chunks leave at the ticks between them.
+SNAPSHOT_BEATS = 3
 
 
 def look_after_members(leading, settled: int):
@@ -61,8 +63,7 @@ def send_to_others(leading) -> None:
         leading._turn = (leading._turn + 1) % count
         peer = leading.peers[others[leading._turn]]
         is_silent = peer.silent >= beat_ms * SILENT_BEATS
-        # Only heartbeats resend the lost chunks of a snapshot, so they keep the voters' pace then.
-        beats = DEAD_BEATS if is_silent else 1 if peer.snapshot else OTHERS_BEATS
+        beats = DEAD_BEATS if is_silent else SNAPSHOT_BEATS if peer.snapshot else OTHERS_BEATS
         must = leading._since(peer.sent_at) >= leading.core.heartbeat_ms * beats
         # News gets no reply, so it must not put off the heartbeat that reopens a full window.
         news = peer.told < commit and peer.state == REPLICATE and peer.may_send()
