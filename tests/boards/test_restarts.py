@@ -7,7 +7,7 @@ from host_tools.client.pending import Refused
 from tests.boards import callers
 from tests.boards.restarts import Restarting
 
-ENTRIES = 1500
+ENTRIES = 1400  # the first member takes a snapshot after 1,511, and the last after 1,700
 
 
 @pytest.fixture(scope="module")
@@ -97,7 +97,7 @@ def test_after_a_power_cut_of_all_one_of_them_leads_though_each_is_slow(house):
 
 
 def test_a_snapshot_bounds_the_replay_long_before_the_ring_is_full(house):
-    house.do(lambda: house.add(400))
+    house.do(lambda: house.add(360))
 
     for status in house.statuses().values():
         flash = status["flash"]

@@ -58,7 +58,7 @@ class Hour:
         self._boards = list(simulation.boards.values())
         self._trace = trace
         self._checker = Checker()
-        self._replicas = Replicas(self._checker.problems.append, lambda what: None)
+        self._replicas = Replicas(self._checker.problems.append, lambda *counted: None)
         self._counters = {
             board.id: Counter(self._checker, b"count-%d" % board.id, VALUE_BYTES)
             for board in self._boards
