@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.boards import callers
 from tests.boards.restarts import Restarting
 
-ENTRIES = 1600  # just before a snapshot is due
+ENTRIES = 1450  # just before a snapshot is due
 CUTS = 8
 POLLS = 10
 

@@ -73,7 +73,7 @@ def check_sick_minority(run, has_job):
     for board in sick:
         run.note(f"from now on, board {board.id} {run.plan.sickness.replace('_', ' ')}")
         getattr(sickness, run.plan.sickness)(board)
-    healthy = [board for board in run.installed if board not in sick]
+    healthy = [board for board in run.installed if board not in sick + sickness.missed]
     _keep_working(run, has_job and any("job" in run.plan.parts[board.id] for board in healthy))
     run.note("the sickness ends")
     sickness.end(sick)
@@ -121,9 +121,13 @@ def _check_laggards(run, lagging):
 
 
 class Sickness:
-    """Each public method but `end` is one of plan.SICKNESSES."""
+    """Each public method but `end` is one of plan.SICKNESSES.
+
+    missed: the peers that a sick board can't reach. They can't work while that one leads.
+    """
 
     def __init__(self, run):
+        self.missed = []
         self._run = run
         self._network = run.simulation.network
 
@@ -149,6 +153,7 @@ class Sickness:
 
     def misses_one_peer(self, board):
         peers = [other for other in (self._run.leader(), *self._run.nodes()) if other is not board]
+        self.missed.append(peers[0])
         self._network.cuts.update({(board.host, peers[0].host), (peers[0].host, board.host)})
 
     def receives_no_long_datagrams(self, board):
