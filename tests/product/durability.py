@@ -17,6 +17,8 @@ class Durability:
         """Call when the node has been opened."""
         store, run = node.store, self._run
         before, now = self._written.get(board.id), _contents(store)
+        if before and board.id in run.damaged and store.base <= store.snapshot.index:
+            before = (*before[:4], now[4])  # it may do without a damaged snapshot
         if before and not (board.id in run.damaged and store.doubt):
             # A write that was cut may have added anything, and replaced uncommitted entries.
             if now[0] < before[0] if self._is_writing[board.id] else now != before:
