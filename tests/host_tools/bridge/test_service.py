@@ -274,7 +274,8 @@ def test_an_expired_lock_is_taken_and_a_foreign_value_is_reported(rig):
     rig.client.put(LOCK_KEY, "7 0123abcd 0")
     active(rig)
 
-    rig.client.put(LOCK_KEY, "mine")
+    while not rig.client.cas(LOCK_KEY, None, "mine"):  # a held lock takes no write
+        rig.client.delete(LOCK_KEY)
     rig.until_said(f"`raftctl delete {LOCK_KEY}`")
     rig.until_shown("Pump", UNAVAILABLE)
     assert rig.dashboard.state("Majority") == "ON"

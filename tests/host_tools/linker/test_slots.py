@@ -26,7 +26,7 @@ class Places(Module):
 
     def _needed(self) -> int:
         """MicroPython's py/bc.h, MP_BC_PRELUDE_SIG_DECODE_INTO."""
-        first, *more = self._data[self._at : self._at + 4]
+        first, *more = self._data[self._at : self._at + 8]
         state, handlers, n = first >> 3 & 0xF, first >> 2 & 1, 0
         while first & 0x80:
             first = more.pop(0)
