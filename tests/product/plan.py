@@ -90,6 +90,7 @@ class Plan:
     def flash_kb(self):
         """As little as the nodes accept, so that their logs wrap round soon."""
         most_kb = max(self.room_kb.values()) + self.long_kb + 4
+        most_kb += "update" in self.events and "machine" in self.parts[1]  # else the 4 hold it
         return 4 * sectors_needed(SESSIONS_BYTES + 1024 * most_kb)
 
     def cluster(self):

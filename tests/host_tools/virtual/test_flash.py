@@ -210,5 +210,6 @@ def test_a_boards_configuration_makes_its_flash_slow() -> None:
 
             partition = board.esp32.Partition("raft")
 
-            assert partition.slow is slow, config
+            # By a text: the partition isn't linked with this test.
+            assert getattr(partition, "slow") is slow, config  # noqa: B009
             partition.close()
