@@ -74,6 +74,10 @@ def become_node(
     if member.is_client and not app:
         app = app_file(cluster, member)
     config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
+    if app:
+        declared = outputs.Declared(app, config["app"], member.id)
+        for warning in declared.warnings(imitates_board(cluster, member, hardware)):
+            print(f"warning: {warning}", file=sys.stderr)
     if app and not imitates_board(cluster, member, hardware):
         config["desk"]["computer"] = True
     elif app:
@@ -150,8 +154,6 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
         for conflict in conflicts.find(sources, sharing.ALL):
             if conflict.applies(member.is_client, is_small=False):
                 print(f"warning: on a board, {conflict.line}", file=sys.stderr)
-        for warning in outputs.Declared(app, config["app"], member.id).warnings():
-            print(f"warning: {warning}", file=sys.stderr)
         config.setdefault("desk", {}).update(
             apps=str(app.resolve().parent), main=app.name, hardware=str(hardware.resolve())
         )

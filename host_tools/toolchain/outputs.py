@@ -46,7 +46,8 @@ class Declared:
         )
         return {name for name in names if isinstance(name, str)}
 
-    def warnings(self) -> list[str]:
+    def warnings(self, is_for_board: bool = True) -> list[str]:
+        """is_for_board: False for an app on a computer, which may use all of CPython."""
         return [
             conflicts.Conflict(f"{APPS}/{path}", call.lineno, INVERTED).line
             for call, path in self._inverted.items()
@@ -54,6 +55,7 @@ class Declared:
         ] + [
             conflicts.Conflict(f"{APPS}/{use.path}", use.number, use.advice).line
             for use in cpython_only.find(self._trees)
+            if is_for_board
         ]
 
     def _calls(self, *methods: str) -> Iterator[tuple[str, ast.Call, Scope]]:
