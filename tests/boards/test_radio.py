@@ -120,12 +120,11 @@ def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
 
 def test_a_crowd_is_paced_and_neither_probes_nor_broadcasts_much(house, sent, monkeypatch):
     monkeypatch.setattr(world, "READ_MS", SLOW_READ_MS)
-    of_few = crowd(house, CLIENTS, sent)
 
-    of_many = crowd(house, 3 * CLIENTS, sent)
+    of_many = crowd(house, 3 * CLIENTS, sent)  # first, so that no snapshot delays a reply
 
-    assert of_many > 0.7 * of_few
     assert sent["broadcast"] + sent["read"] < of_many / 4  # the reads are probes
+    assert of_many > 0.7 * crowd(house, CLIENTS, sent)
 
 
 def test_boards_serve_clients_while_their_poll_fails(tmp_path):
