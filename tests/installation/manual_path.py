@@ -104,6 +104,7 @@ def setup(raftctl, folder):
                 app = block(page(raftctl, "readme"), "import asyncio")
                 # It would pause for ten minutes after the run that `deploy` has watched.
                 app = app.replace("sleep(600)", "sleep(1)").replace('"seconds", 20', '"seconds", 1')
+                app = app.replace("output(26", "output(4")  # as its comment says for a C3
                 (folder / "apps" / "pump.py").write_text(app, "utf-8")
                 user.file.write_text(user.file.read_text("utf-8") + "\n" + block(text, "[app]"))
                 user.told(command, *words, *user.ports)
