@@ -166,6 +166,7 @@ def test_each_reason_not_to_start_has_its_status(words, client, name, tmp_path):
     assert client.lock(name, "other", 600)[0] == 2
     assert refused("--wait", "0", "--", "echo") == BUSY
     assert refused("--wait", "0.2", "--", "echo") == BUSY
+    client.unlock(name, "other")
     client.put(name, "no lock")
     assert refused("--", "echo") == NOT_POSSIBLE
     assert client.get(name) == b"no lock"
@@ -226,7 +227,8 @@ def test_the_command_is_killed_if_the_key_is_overwritten(start, client, name):
     holder = start(STUBBORN, *SHORT_TTL)
     ids = printed_ids(holder)
 
-    client.put(name, "no lock")
+    while not client.cas(name, None, "no lock"):  # a held lock takes no write
+        client.delete(name)
 
     assert holder.wait() == LOST and not running(ids)
     assert holder.lines[-1].endswith("not a lock")
