@@ -136,6 +136,12 @@ MUTANTS = {
         ),
         needs="outages",
     ),
+    "snapshot-frees-too-little": Mutant(
+        822,
+        "without faults",
+        (("raft.storage.compaction", "and store.opens(oldest):", "and False:"),),
+        needs="outages",
+    ),
     "stuck-leader-stays": Mutant(
         21,
         "beside a sick minority",

@@ -111,6 +111,12 @@ class Compaction:
             # and each begins a sector, until none is left.
             return False
         log = self._core.log
+        # After a start the commit index may be old, and all entries behind it would stay. They must
+        # begin in this sector or a later one, or the next snapshot would have no room.
+        oldest = store.newest - store.sectors + 2 * self._sectors + RESERVE
+        if log.offered <= log.last > applied and store.opens(oldest):
+            if store.reader.next_index()[0] > applied + 1:
+                return False
         if applied > store.snapshot.index:
             return True
         if log.offered > log.last > applied:  # see `Writer._end`
