@@ -32,7 +32,8 @@ def note_failure(taking, error, has_declined: bool) -> None:
 
 async def pause(taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
-    job, seen = taking.job, [None]
+    job = taking.job
+    seen: list = [None]
     changed_at = taken_at = ticks_ms()
     while job[1]:
         words, now = (await taking.look() or b"").split(), ticks_ms()

@@ -138,7 +138,7 @@ class Taking:
         self.loss = "the board stood still, or no leader answered"
         # Not by `get`: for that name the linker would keep the reads of dicts and of the client.
         is_job = "jobs" in node.about and key.decode() in node.about["jobs"]
-        self.job = job_of(node, key) if is_job else None
+        self.job: list = job_of(node, key) if is_job else None  # type: ignore[assignment]
         self.helpers: list = []
         # From a renewal on, the lock is certainly its own for so long. Less a second, because the
         # cluster counts whole ones.
@@ -183,7 +183,7 @@ class Taking:
         """From any state to its end. error: what the task has raised, or None."""
         self.disarm()
         state, self.state = self.state, LEAVING
-        task, self.holder = self.holder, None
+        task, self.holder = self.holder, None  # type: ignore[has-type, unused-ignore]
         if state == WAITING or self.has_overrun:  # then the load rests until the lock expires
             takings.remove(self)
         elif error or state == LOST:  # in the background, so that no `finally` waits for it
@@ -272,7 +272,7 @@ class Taking:
         while (left_ms := self.left_ms()) > 0:
             await sleep_ms(min(left_ms, LOOK_MS))
         for _ in range(CANCELS):  # until `disarm` cancels this task
-            self.holder.cancel()
+            self.holder.cancel()  # type: ignore[attr-defined, unused-ignore]
             await sleep_ms(CANCEL_MS)
             uncancel(self.holder)
         self.node.failed("lock", RuntimeError("a job outlives its lock: let CancelledError pass"))

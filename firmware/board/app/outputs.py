@@ -183,7 +183,8 @@ class Guard:
             if MAY_LIMIT:
                 from board.app.limited import Limits
 
-                output.limits = Limits(node, output, max_on_s or 0, min_off_s or 0)
+                limits = Limits(node, output, max_on_s or 0, min_off_s or 0)
+                output.limits = limits  # type: ignore[assignment, unused-ignore]
             else:
                 raise ValueError("write max_on_s= and min_off_s= in the app")
         self.outputs.append(output)
