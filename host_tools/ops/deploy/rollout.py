@@ -281,7 +281,9 @@ class Rollout:
             if quorum.hand_over(self._cluster.path, node):
                 failure = job_check.watch(self._cluster, {node}, Jobs(True)).failures.get(node)
                 if failure:
-                    quorum.hand_over(self._cluster.path)
+                    # To a named node: a copy of a request for "any other" may hand it back.
+                    others = (other for other in self._cluster.nodes if other != node)
+                    any(quorum.hand_over(self._cluster.path, other) for other in others)
                     raise job.fail(failure)
 
     def _watch_jobs(self, jobs: list[Job]) -> None:
