@@ -209,7 +209,9 @@ def _lock_stays_expired(run):
     _must(run, run.admin.lock, b"backup", b"dead", 3)
     # A key that outlasts the minute after which a quiet leader logs the time
     has_key = events.attempt(run, run.admin.put, b"lease", b"1", 80)[0]
+    elections = run.happened["elections"]
     run.wait(68 if has_key else 3 + LATE_S)
+    has_key &= run.happened["elections"] == elections  # a new leader starts that minute again
     run.note("the lock has expired, and all nodes restart")
     for board in run.nodes():
         board.cut_power()

@@ -74,7 +74,7 @@ MUTANTS = {
         needs="restore",
     ),
     "announces-on-trial": Mutant(
-        2,
+        17,
         "announces on trial",
         (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),),
         needs="update",
@@ -321,7 +321,7 @@ MUTANTS = {
         1, "", (("raft.lock", "self._asked = asked", "self._asked = ticks_ms()"),)
     ),
     "logged-expiry-deletes-a-renewed-key": Mutant(
-        2,
+        10,
         "",
         (
             (
@@ -346,7 +346,7 @@ MUTANTS = {
         ),
     ),
     "quiet-cluster-never-logs-the-time": Mutant(
-        2,
+        10,
         "",
         (
             (
