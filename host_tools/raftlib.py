@@ -11,6 +11,7 @@ from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
+from raft.jobs import timetable
 from raft.server import admin, capacity, watchers
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
@@ -53,6 +54,7 @@ __all__ = [
     "sectors_needed",
     "sessions",
     "shared",
+    "timetable",
     "udp",
     "watchers",
 ]

@@ -15,7 +15,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
-from host_tools.config import board_settings, tomlfile
+from host_tools.config import board_settings, timezones, tomlfile
 from host_tools.config.model import (
     AUTO,
     BROADCAST,
@@ -34,8 +34,10 @@ from host_tools.config.model import (
     MAX_OWN_CHANNEL,
     PORT,
     SESSION_S,
+    SNTP_PORT,
     STATE_KB,
     WIFI,
+    Clock,
     Cluster,
     ClusterFileError,
     Dead,
@@ -85,6 +87,7 @@ BLOCK_KB = 4
 MAX_KB = 1 << 20
 MAX_S = 1_000_000  # a node counts in ms, up to 2^30
 MAX_PRIORITY = 255
+MAX_ZONE_NAME = 64
 FREE_PORTS = range(20_000, 32_768)  # Linux and macOS hand out those from 32,768 and 49,152 on
 APPS = FIRMWARE / "apps"
 ABSENT = "write one with `raftctl init`, or name yours with --cluster"
@@ -156,7 +159,8 @@ def parse(path: Path, text: str) -> Cluster:
 
 
 def _cluster(path: Path, root: Table) -> Cluster:
-    root.known("cluster", "desk", "app", "dead", "node", "client", "mqtt", "entity")
+    _refuse_stray_timezone(root)
+    root.known("cluster", "desk", "app", "clock", "dead", "node", "client", "mqtt", "entity")
     cluster = root.table("cluster")
     cluster.known(
         "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
@@ -189,7 +193,46 @@ def _cluster(path: Path, root: Table) -> Cluster:
         clients,
         settings=board_settings.read(cluster),
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
+        clock=_clock(root),
     )
+
+
+def _refuse_stray_timezone(root: Table) -> None:
+    """`[app]` is exempt, since an app may have a setting of that name."""
+    tables = [root]
+    for key in "cluster", "desk", "dead", "node", "client":
+        if isinstance(root.values.get(key), dict):
+            tables.append(root.table(key))
+        elif key in ("node", "client") and key in root.values:
+            tables += root.entries(key)
+    for table in tables:
+        if "timezone" in table.values:
+            table.fail("timezone", "belongs in the section [clock]: move it there")
+
+
+def _clock(root: Table) -> Clock:
+    table = root.table("clock", {})
+    table.known("timezone", "server")
+    server = _time_server(table) if "server" in table.values else None
+    if "timezone" not in table.values:
+        return Clock(server=server)
+    name = table.text("timezone", ', such as "Europe/Berlin"')[:MAX_ZONE_NAME]
+    try:
+        return Clock(name, timezones.rule(name), server)
+    except ValueError as e:
+        table.fail("timezone", f"is {name!r}, {e}")
+
+
+def _time_server(table: Table) -> tuple[str, int]:
+    such = ', such as "192.168.1.1" or "ntp.example.org:123"'
+    given = table.text("server", such)
+    parts = re.fullmatch(r"([\w.-]{1,253})(?::(\d{1,5}))?", given, re.ASCII)
+    host, port = (parts[1], int(parts[2] or SNTP_PORT)) if parts else ("", 0)
+    is_partial = not host.strip("0123456789.") and not is_address(host)
+    if is_partial or host == AUTO or host_problem(host) or not 1 <= port <= MAX_PORT:
+        problem = f"is {given[:80]!r}, and must be an SNTP server's IPv4 address or name{such}"
+        table.fail("server", problem)
+    return host, port
 
 
 def _link(cluster: Table, nodes: dict[int, Member], clients: dict[int, Member]) -> str:

@@ -108,6 +108,7 @@ def client_board_config(described: Cluster, member: Member) -> dict[str, Any]:
     """The configuration of a client board. Nothing in it gives away the cluster's key."""
     credential = issued(described, f"client board {member.id}", member.role)
     return described.client_config(for_micropython(credential)) | {
+        **described.clock.config(),
         "id": member.id,
         "keys": of_client(described, member.id)[:1],
         "host": member.host,

@@ -19,6 +19,7 @@ FILE_VARIABLE = "RAFTCTL_CLUSTER"  # in the environment: another one
 PORT = 7100  # a board's ports; on a desk, these plus the node's id
 CLIENT_PORT = 7200
 CLIENT_BOARD_PORT = 7300  # at which a client board listens
+SNTP_PORT = 123
 HEARTBEAT_MS = 50
 ELECTION_MS = (150, 300)
 FLASH_KB = 4096
@@ -142,6 +143,27 @@ class Dead:
 
 
 @dataclass(frozen=True)
+class Clock:
+    """The table `[clock]`."""
+
+    timezone: str = ""  # its IANA name
+    zone: tuple[int, ...] = ()  # its rule, from timezones.py
+    server: tuple[str, int] | None = None  # host and port, for SNTP
+
+    def config(self) -> dict[str, Any]:
+        """The key `clock` of a board's configuration, unless nothing is set."""
+        given = {"zone": self.zone, "server": self.server}
+        clock = {key: list(value) for key, value in given.items() if value}
+        return {"clock": clock} if clock else {}
+
+    def to_toml(self) -> str:
+        table = {"timezone": self.timezone} if self.timezone else {}
+        if self.server:
+            table["server"] = "{}:{}".format(*self.server).removesuffix(f":{SNTP_PORT}")
+        return "\n" + tomlkit.dumps({"clock": table}) if table else ""
+
+
+@dataclass(frozen=True)
 class Cluster:
     """path: of its file. app: what runs beside the node on each board, and its settings.
 
@@ -174,6 +196,7 @@ class Cluster:
     of_client: int = 0
     settings: BoardSettings = field(default_factory=BoardSettings)
     room_kb: int = 0
+    clock: Clock = Clock()
 
     @property
     def everyone(self) -> dict[int, Member]:
@@ -231,7 +254,7 @@ class Cluster:
             config["session_s"] = self.session_s
         if self.dead != Dead():
             config["dead"] = asdict(self.dead)
-        return config
+        return config | self.clock.config()
 
     def client_config(self, credential: dict[str, Any]) -> dict[str, Any]:
         """What firmware/raft/remote/connection.py needs. credential: see `keys.for_micropython`."""
@@ -278,6 +301,7 @@ class Cluster:
             how=how, quoted=_quoted(self.name), founders=self.founders,
             options=options, remove=str(self.dead.remove).lower(), **vars(self),
         )  # fmt: skip
+        text += self.clock.to_toml()
         table = APP + tomlkit.dumps({"app": app}) if app else ""
         if self.has_boards:
             text += (table or APP + NO_APP) + NODES + BOARD_NODES
