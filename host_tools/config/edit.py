@@ -30,7 +30,7 @@ def add_node(path: Path, member: Member) -> None:
     """Write a section for one more node, which is no founder, behind all others."""
     document: Any = tomlkit.parse(cluster.read_text(path))
     document["cluster"].setdefault("founders", [entry["id"] for entry in document["node"]])
-    _write(path, tomlkit.dumps(document).rstrip("\n") + "\n\n" + node_text(member))
+    write(path, tomlkit.dumps(document).rstrip("\n") + "\n\n" + node_text(member))
 
 
 def make_voter(path: Path, node: int) -> None:
@@ -69,10 +69,10 @@ def _edit(path: Path, change: Callable[[Any], object]) -> None:
     document = tomlkit.parse(text)
     change(document)
     if tomlkit.dumps(document) != text:
-        _write(path, tomlkit.dumps(document))
+        write(path, tomlkit.dumps(document))
 
 
-def _write(path: Path, text: str) -> None:
+def write(path: Path, text: str) -> None:
     """The whole file or nothing."""
     cluster.parse(path, text)
     new = path.with_name(path.name + ".new")

@@ -34,6 +34,8 @@ CHANNEL, MAX_CHANNEL = 1, 13
 MAX_OWN_CHANNEL = 11  # without an access point, by the default country of ESP-IDF
 CACHE_KB = 8  # of a client board
 
+HOW_ON_BOARDS = "`raftctl up` brings its boards to life."
+HOW_ON_DESK = "`raftctl node --id 1` runs one of its nodes here."
 HEADER = """\
 # A Raft cluster. `raftctl` reads this file; {how}
 
@@ -282,9 +284,7 @@ class Cluster:
 
     def to_toml(self, app: dict[str, Any] | None = None) -> str:
         """The text of a new file for it. app: its table `[app]`, if it is to have one."""
-        how = "`raftctl up` brings its boards to life."
-        if not self.has_boards:
-            how = "`raftctl node --id 1` runs one of its nodes here."
+        how = HOW_ON_BOARDS if self.has_boards else HOW_ON_DESK
         options = "\nlease = true" if self.lease else ""
         options += "\nsecrecy = true" if self.secrecy else ""
         if self.session_s != SESSION_S:

@@ -142,6 +142,28 @@ def test_init_in_a_script_guesses_nothing(tmp_path: Path, monkeypatch: pytest.Mo
         )
 
 
+def test_init_moves_a_local_project_to_boards(tmp_path, monkeypatch):
+    file = tmp_path / "cluster.toml"
+    monkeypatch.setenv("RAFTCTL_WIFI_PASSWORD", PASSWORD)
+    assert run("init", "--cluster", file, "--desk", "--starter", "--name", "shed").exit_code == 0
+    (tmp_path / "apps/pump.py").write_text("# my own\n")
+    before, text = cluster.load(file), file.read_text()
+    key = secrets_file.load(tmp_path / "secrets.toml").keys
+
+    with several(tmp_path, 1, CHIP) as made:
+        done = run("init", "--cluster", file, *options(*made), "--ssid", "home", "--link", "both")
+        again = run("init", "--cluster", file, *options(*made))
+
+    assert done.exit_code == 0 and "no board for node 3" in done.stdout
+    after = cluster.load(file)
+    assert (after.name, after.app, after.link) == ("shed", before.app, "both")
+    assert [node.board for node in after.nodes.values()] == [KIND.name]
+    assert (tmp_path / "cluster-desk.toml").read_text() == text
+    assert (tmp_path / "apps/pump.py").read_text() == "# my own\n"
+    assert secrets_file.load(tmp_path / "secrets.toml") == Secrets(key, Wifi("home", PASSWORD))
+    assert again.exit_code == NOT_POSSIBLE and cluster.load(file) == after
+
+
 def test_repl_is_that_of_the_node_and_leaves_by_its_key(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

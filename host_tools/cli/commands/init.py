@@ -4,8 +4,10 @@ import os
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from host_tools import starter
 from host_tools.cli import completion, prompts
@@ -16,7 +18,7 @@ from host_tools.cli.options import (
     ports_option,
     tell_openness,
 )
-from host_tools.config import boards, cluster, keys, secrets_file
+from host_tools.config import boards, cluster, keys, secrets_file, to_boards
 from host_tools.config.boards import Board
 from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import CHANNEL, ESPNOW, LINKS, MAX_CHANNEL, WIFI
@@ -84,7 +86,7 @@ Wrote the app {} and its test {}. Try it without boards:
     "--starter", "has_starter", is_flag=True,
     help="Also write an app to start from, which runs a pump on one board at a time, and its test.",
 )  # fmt: skip
-@click.option("--force", is_flag=True, help="Overwrite an existing file.")
+@click.option("--force", is_flag=True, help="Overwrite an existing file, and lose its settings.")
 def init(
     cluster_file: Path,
     name: str,
@@ -103,15 +105,14 @@ def init(
     Detects the boards on USB and asks for the Wi-Fi name and password. These go into secrets.toml,
     which only you can read, along with a new cluster key unless the file has one. Keep a backup of
     it. Without boards, the nodes are processes on this machine.
+
+    If cluster.toml has only local nodes, the boards take their places. The app, your settings and
+    your comments stay, and the old file is kept as cluster-desk.toml.
     """
-    if cluster_file.exists() and not force:
-        raise Failure(
-            f"{cluster_file} exists: give another name with --cluster, or --force to overwrite it",
-            NOT_POSSIBLE,
-        )
+    names = () if desk else names or tuple(ports.found())
+    local = _local_project(cluster_file, names) if cluster_file.exists() and not force else None
     if has_starter and (files := starter.existing(cluster_file.parent)):
         raise Failure(f"{files[0]} exists: move it away, or use an empty folder", NOT_POSSIBLE)
-    names = () if desk else names or tuple(ports.found())
     if not names and not desk and (kind or ssid or link != WIFI):
         raise Failure(
             "--board, --ssid and --link are for boards, and none is plugged in: plug them in, or "
@@ -120,7 +121,7 @@ def init(
         )
     try:
         if names:
-            _for_boards(cluster_file, name, names, kind, ssid, link, channel, has_starter)
+            _for_boards(cluster_file, name, names, kind, ssid, link, channel, has_starter, local)
         else:
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
@@ -136,6 +137,41 @@ def init(
         )
     if has_starter:
         click.echo(STARTER_STEPS.format(*starter.FILES))
+
+
+def _local_project(file: Path, names: Sequence[str]) -> Cluster:
+    """The existing cluster, if it can move to the boards at those ports. Raises Failure."""
+    advice = "give another name with --cluster, or --force to overwrite it and lose its settings"
+    try:
+        existing = cluster.load(file)
+    except cluster.ClusterFileError as e:
+        raise Failure(f"{file} exists: correct it ({e}), {advice}", NOT_POSSIBLE) from e
+    if not to_boards.is_local(existing):
+        raise Failure(f"{file} exists: add a node with `raftctl add`, {advice}", NOT_POSSIBLE)
+    if not names:
+        advice = f"to move it to boards, plug them in and run `raftctl init`; or {advice}"
+        raise Failure(f"{file} exists: {advice}", NOT_POSSIBLE)
+    return existing
+
+
+def _given(**options: Any) -> dict[str, Any]:
+    """Those of the options that the user has passed."""
+    source = click.get_current_context().get_parameter_source
+    return {key: value for key, value in options.items() if source(key) != ParameterSource.DEFAULT}
+
+
+def _move(local: Cluster, described: Cluster, has_starter: bool) -> None:
+    """Put the boards of `described` in the places of the local nodes."""
+    app = starter.write(local.path.parent, _free_pins(described)) if has_starter else {}
+    given = _given(name=described.name, link=described.link, channel=described.channel)
+    text = to_boards.converted(local, described, {"cluster": given, "app": app})
+    copy = to_boards.save(local.path, text)
+    click.echo(
+        "The boards replace the local nodes. The app and your settings stay; stored keys and "
+        f"values aren't copied. The old file is now {copy}."
+    )
+    for id in [*local.nodes][len(described.nodes) :]:
+        click.echo(f"There is no board for node {id}, so it is left out.")
 
 
 def _save(described: Cluster, has_starter: bool) -> None:
@@ -170,13 +206,15 @@ def _for_boards(
     link: str,
     channel: int,
     has_starter: bool,
+    local: Cluster | None,
 ) -> None:
     click.echo(f"Asking the boards at {', '.join(names)} ...")
     found = detect.ask_all(names)
     for board in found:
         if isinstance(board, Silent):
             click.echo(board.problem, err=True)
-    answered = [board for board in found if isinstance(board, Asked)]
+    clients = {client.mac for client in local.clients.values()} if local else set()
+    answered = [board for board in found if isinstance(board, Asked) and board.mac not in clients]
     if not 1 <= len(answered) <= MAX_NODES:
         raise Failure(
             f"{len(answered)} boards have answered, and 1 to {MAX_NODES} make a cluster: choose "
@@ -188,8 +226,12 @@ def _for_boards(
     is_known = secrets.exists() and secrets_file.load(secrets).wifi is not None
     wifi = None if (is_known or link == ESPNOW) and ssid is None else _asked_wifi(ssid)
     described = replace(_described(file, name, answered, found_kinds), link=link, channel=channel)
-    wrote = _with_key(file, name, wifi)
-    _save(described, has_starter)
+    wrote = _with_key(file, local.name if local and not _given(name=name) else name, wifi)
+    if local:
+        _move(local, described, has_starter)
+    else:
+        _save(described, has_starter)
+    described = cluster.load(file)
     rows = tables.plain_table("node", "board", "MAC", "now at", left=("board", "MAC", "now at"))
     for member, board in zip(described.nodes.values(), answered, strict=True):
         rows.add_row(str(member.id), member.board, member.mac, board.port)
@@ -206,7 +248,7 @@ def _for_boards(
     if named:
         listed = ", ".join(dict.fromkeys(named))
         click.echo(f"If a board is one of {listed}, set its `board` in the file to that.")
-    if link == WIFI:
+    if described.link == WIFI:
         click.echo('With link = "both" in the file, the cluster goes on when its router fails.')
     click.echo(f"{wrote}. Then")
     if any(board.runs == NOTHING for board in answered):

@@ -216,7 +216,7 @@ def _check(nodes: Sequence[int], described: Cluster) -> None:
     if not described.has_boards:
         raise Failure(
             f"{described.path} is a cluster of this machine (`raftctl node --id 1`): for boards, "
-            "plug them in and write another one with `raftctl init`",
+            "plug them in and run `raftctl init`, which keeps the app and your settings",
             NOT_POSSIBLE,
         )
 
