@@ -1,62 +1,150 @@
-"""The user's pages of the manual, which the installed package carries too (packaging.py)."""
+"""The pages of the manual, which the installed package carries too (packaging.py)."""
 
 import posixpath
 import re
+from dataclasses import dataclass
 
 from host_tools.folders import FIRMWARE
 
-# Name -> path in the repository, in the order in which a newcomer needs them
-PAGES = {
+# Name -> path in the repository. Guides are in the order in which a newcomer needs them.
+GUIDES = {
     "readme": "README.md",
     "install": "host_tools/INSTALL.md",
-    "desk": "host_tools/DESK.md",
     "setup": "boards/SETUP.md",
-    "apps": "firmware/PROGRAMS.md",
-    "greenhouse": "boards/GREENHOUSE.md",
-    "boards": "boards/README.md",
     "memory": "boards/MEMORY.md",
+    "greenhouse": "boards/GREENHOUSE.md",
+    "home-assistant": "host_tools/HOME_ASSISTANT.md",
     "updates": "boards/UPDATES.md",
-    "troubleshooting": "boards/TROUBLESHOOTING.md",
-    "raftctl": "host_tools/README.md",
-    "configuration": "host_tools/CONFIGURATION.md",
-    "limits": "firmware/LIMITS.md",
-    "events": "firmware/EVENTS.md",
-    "client-boards": "firmware/CLIENTS.md",
-    "links": "firmware/LINKS.md",
-    "members": "host_tools/MEMBERS.md",
-    "computers": "host_tools/COMPUTERS.md",
-    "keys": "host_tools/KEYS.md",
     "backup": "host_tools/BACKUP.md",
+    "computers": "host_tools/COMPUTERS.md",
+    "troubleshooting": "boards/TROUBLESHOOTING.md",
+}
+REFERENCE = {
+    "apps": "firmware/PROGRAMS.md",
+    "client-boards": "firmware/CLIENTS.md",
+    "desk": "host_tools/DESK.md",
+    "raftctl": "host_tools/README.md",
+    "view": "host_tools/VIEW.md",
     "scripts": "host_tools/SCRIPTS.md",
     "python": "host_tools/CLIENT.md",
-    "home-assistant": "host_tools/HOME_ASSISTANT.md",
-    "view": "host_tools/VIEW.md",
     "windows": "host_tools/WINDOWS.md",
+    "configuration": "host_tools/CONFIGURATION.md",
+    "boards": "boards/README.md",
+    "links": "firmware/LINKS.md",
+    "members": "host_tools/MEMBERS.md",
+    "keys": "host_tools/KEYS.md",
     "security": "firmware/SECURITY.md",
-    "firmware": "firmware/README.md",
-    "esp32": "firmware/ESP32.md",
-    "storage": "firmware/STORAGE.md",
+    "events": "firmware/EVENTS.md",
+    "limits": "firmware/LIMITS.md",
 }
-LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)#\s]*)[^)\s]*\)")
+DESIGN = {
+    "architecture": "host_tools/ARCHITECTURE.md",
+    "firmware": "firmware/README.md",
+    "raft": "firmware/RAFT.md",
+    "storage": "firmware/STORAGE.md",
+    "protocol": "firmware/PROTOCOL.md",
+    "esp32": "firmware/ESP32.md",
+    "linker": "host_tools/toolchain/linker/README.md",
+}
+TESTS = {
+    "tests": "tests/README.md",
+    "benchmarks": "tests/benchmarks/README.md",
+    "cluster-tests": "tests/cluster/README.md",
+    "product-tests": "tests/product/README.md",
+    "election-tests": "tests/elections/README.md",
+    "lab-tests": "tests/lab/README.md",
+    "model-checking": "tests/model/README.md",
+    "mutants": "tests/mutants/README.md",
+    "specification": "tests/specification/README.md",
+}
+PARTS = {"Guides": GUIDES, "Reference": REFERENCE, "Design": DESIGN, "Tests": TESTS}
+PAGES = GUIDES | REFERENCE | DESIGN | TESTS
+
+LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)\s]+)\)")
+# A fenced block is matched too, so that a comment in it isn't taken for a heading.
+HEADING = re.compile(r"^```(?s:.*?)^```|^(#+) (.+)$", re.MULTILINE)
+EXCERPT_MARGIN = 30  # characters on each side of a match
 
 
-def title(name: str) -> str:
-    return _source(name).partition("\n")[0].lstrip("# ")
+@dataclass(frozen=True)
+class Section:
+    """A heading, and the Markdown from there to the next one. level: 1 for the page's title."""
+
+    page: str
+    level: int
+    heading: str
+    source: str
+
+    @property
+    def command(self) -> str:
+        return _command(self.page, anchor(self.heading) if self.level > 1 else "")
 
 
-def text(name: str) -> str:
-    """That page without pictures. A link to another page becomes the command that shows it."""
-    names = {path: other for other, path in PAGES.items()}
-
-    def replaced(link: re.Match[str]) -> str:
-        is_picture, words, target = link.groups()
-        other = names.get(posixpath.normpath(posixpath.join(PAGES[name], "..", target)))
-        if is_picture:
-            return ""
-        return f"{words} (raftctl manual {other})" if other else words
-
-    return LINK.sub(replaced, _source(name))
+def anchor(heading: str) -> str:
+    """The name of a section in a link, as GitHub derives it."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
-def _source(name: str) -> str:
-    return (FIRMWARE.parent / PAGES[name]).read_text(encoding="utf-8")
+def sections(page: str) -> list[Section]:
+    source = (FIRMWARE.parent / PAGES[page]).read_text(encoding="utf-8")
+    headings = [match for match in HEADING.finditer(source) if match[1]]
+    ends = [match.start() for match in headings[1:]] + [len(source)]
+    return [
+        Section(page, len(match[1]), match[2], source[match.start() : end])
+        for match, end in zip(headings, ends, strict=True)
+    ]
+
+
+def text(page: str, heading: str = "") -> str:
+    """The Markdown of a page, or of a section with its subsections; empty if there is none.
+
+    Pictures are left out, and each link becomes the command that shows its target.
+    """
+    chosen: list[Section] = []
+    for section in sections(page) if page in PAGES else []:
+        if heading and chosen and section.level <= chosen[0].level:
+            break
+        if chosen or not heading or anchor(section.heading) == anchor(heading):
+            chosen.append(section)
+    source = "".join(section.source for section in chosen)
+    return LINK.sub(lambda link: _spelled_out(page, *link.groups()), source)
+
+
+def search(words: list[str]) -> list[tuple[Section, str]]:
+    """The sections that contain all words, each with an excerpt. Matching headings come first.
+
+    A word also matches longer words that start with it: "lock" finds "locks", but not "clock".
+    """
+    patterns = [re.compile(rf"(?<![a-z]){re.escape(word)}", re.IGNORECASE) for word in words]
+    hits = []
+    for section in (section for page in PAGES for section in sections(page)):
+        body = LINK.sub(r"\2", section.source.partition("\n")[2])
+        plain = " ".join(re.sub(r"[`*]|\|(:?--+:?)?", "", f"{section.heading}: {body}").split())
+        matches = [match for pattern in patterns if (match := pattern.search(plain))]
+        if matches and len(matches) == len(patterns):
+            hits.append((section, _excerpt(matches[0])))
+    return sorted(hits, key=lambda hit: sum(not p.search(hit[0].heading) for p in patterns))
+
+
+def _excerpt(match: re.Match[str]) -> str:
+    plain = match.string
+    start = plain.rfind(" ", 0, max(0, match.start() - EXCERPT_MARGIN)) + 1
+    end = plain.find(" ", max(match.end(), start + 2 * EXCERPT_MARGIN))
+    return "... " * (start > 0) + (plain[start:] if end < 0 else f"{plain[start:end]} ...")
+
+
+def _spelled_out(page: str, is_picture: str, words: str, target: str) -> str:
+    if is_picture:
+        return ""
+    if ":" in target:
+        return f"{words} ({target})"
+    path, _, section = target.partition("#")
+    path = posixpath.normpath(posixpath.join(PAGES[page], "..", path)) if path else PAGES[page]
+    other = next((name for name in PAGES if PAGES[name] == path), None)
+    if other:
+        return f"{words} (`{_command(other, section)}`)"
+    return f"{words} (`{path}` in the repository)"
+
+
+def _command(page: str, section: str) -> str:
+    return f"raftctl manual {page} {section}".rstrip()

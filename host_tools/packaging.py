@@ -19,7 +19,8 @@ LIBRARY = Path("firmware", "raft")
 def files() -> list[Path]:
     """What goes into the package beside its modules, by its place in the repository."""
     found = [file for folder in FOLDERS for file in Path(folder).rglob("*")]
-    found += [Path("README.md"), *Path("host_tools").glob("*.md")]  # for `raftctl manual`
+    # For `raftctl manual`
+    found += [Path("README.md"), *Path("host_tools").rglob("*.md"), *Path("tests").rglob("*.md")]
     return sorted(file for file in found if file.suffix in SUFFIXES)
 
 

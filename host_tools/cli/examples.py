@@ -53,7 +53,7 @@ EXAMPLES = {
     "monitor": ("raftctl monitor", "raftctl monitor 2 --filter Error"),
     "doctor": ("raftctl doctor",),
     "selftest": ("raftctl selftest", "raftctl selftest --rounds 10 --by-hand"),
-    "manual": ("raftctl manual", "raftctl manual setup"),
+    "manual": ("raftctl manual", "raftctl manual setup", "raftctl manual pull resistor"),
     "micropython": ("raftctl micropython",),
     "repl": ("raftctl repl 2",),
     "erase": ("raftctl erase --port /dev/ttyUSB0",),

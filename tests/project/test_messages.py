@@ -3,7 +3,6 @@
 import ast
 import re
 
-import pytest
 from click.testing import CliRunner
 
 from host_tools import manual
@@ -38,12 +37,3 @@ def test_they_name_only_commands_and_pages_that_such_a_user_has():
         <= set(re.findall(r"`raftctl manual ([\w-]+)", everything))
         <= {*manual.PAGES}
     )
-
-
-@pytest.mark.parametrize("page", manual.PAGES)
-def test_a_page_is_listed_and_shown_with_commands_for_its_links(page):
-    shown = CliRunner().invoke(main, ["manual", page]).stdout
-
-    assert shown.startswith("# ") and "](" not in shown
-    assert set(re.findall(r"\(raftctl manual ([\w-]+)\)", shown)) <= set(manual.PAGES)
-    assert f"{page} " in CliRunner().invoke(main, ["manual"]).stdout

@@ -1,0 +1,71 @@
+"""`raftctl manual` renders, searches, and has every page that it links to."""
+
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools import manual
+from host_tools.cli import main
+from host_tools.folders import FIRMWARE
+
+
+def shown(*words, status=0):
+    result = CliRunner().invoke(main, ["manual", *words])
+    assert result.exit_code == status, result.output
+    return result.output
+
+
+@pytest.mark.parametrize("page", manual.PAGES)
+def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(page):
+    text = shown(page)
+    source = (FIRMWARE.parent / manual.PAGES[page]).read_text("utf-8")
+
+    assert not re.search(r"^#|^\||```|\]\(|\x1b", text, re.M)
+    assert text.count("…") == source.count("…")  # no cell is cut off
+    for block in re.findall(r"\n\n((?:    \S.*\n)(?:    .*\n)*)", source):
+        assert block in text
+    assert ".md` in the repository" not in manual.text(page)
+    for target in re.findall(r"\(`raftctl manual (.+?)`\)", manual.text(page)):
+        assert manual.text(*target.split()), target
+
+
+def test_the_index_lists_every_page_with_guides_before_reference():
+    index = shown()
+
+    assert re.findall(r"^  (\S+)", index, re.M) == list(manual.PAGES)
+    assert re.search(r"(?s)^Guides\n.* setup .*\nReference\n.* limits ", index)
+
+
+def test_a_section_is_shown_with_its_subsections_and_no_more():
+    text = shown("scripts", "locks")
+
+    assert re.findall(r"^(.+)\n---", text, re.M) == ["Locks", "When something fails", "Limits"]
+    assert "Locks" not in shown("scripts", "counters")
+    assert shown("APPS", "Shared", "data") == shown("apps", "shared-data")
+
+
+def test_each_result_of_a_search_is_a_command_that_shows_the_words():
+    commands = re.findall(r"^raftctl manual (.+)", shown("Fencing", "import"), re.M)
+
+    assert "backup locks" in commands
+    for command in commands:
+        text = shown(*command.split()).lower()
+        assert "fencing" in text and "import" in text
+
+
+def test_headings_are_found_first_and_the_name_of_a_page_can_be_searched_for():
+    assert shown("rotation").startswith("raftctl manual keys rotation\n")
+    assert "raftctl manual install" in shown("--search", "windows")
+
+
+@pytest.mark.parametrize("word", ["xyzzy", "(.*", "atchdog", "../LICENSE", "\x1b[2J"])
+def test_a_word_that_the_manual_lacks_gets_advice(word):
+    text = shown(word, status=2)
+
+    assert "try fewer or shorter words" in text and "\x1b" not in text
+
+
+def test_a_search_needs_words_and_not_too_many():
+    assert "needs a word" in shown("--search", " ", status=2)
+    assert "at most 200" in shown("a" * 201, status=2)
