@@ -92,6 +92,7 @@ class Boot:
     def unwind(self) -> None:
         self.loop.unwind()
         self.interrupt(Halt())
+        self.loop.unwind()  # the tasks that `main.py` has created on its way out
 
     def interrupt(self, error: BaseException) -> None:
         """Raise that where `main.py` waits."""

@@ -74,7 +74,8 @@ class Loop:
         self._began = timeline.now
         self._ready = deque[Handle]()
         self._readers: dict[int, Handle] = {}
-        self._tasks: dict[asyncio.Task[Any], None] = {}  # in order: a set's would differ by run
+        self._tasks: dict[asyncio.Task[Any], Any] = {}  # the coroutine of each, without wrappers
+        self._abandoned: list[Any] = []  # coroutines that have outlived their tasks
         self._is_scheduled = self._is_closed = False
 
     # Time
@@ -115,7 +116,7 @@ class Loop:
     def create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
         make = KeptTask if self.on_task_error else asyncio.Task
         task = make(coro, loop=self.as_asyncio(), **named)
-        self._tasks[task] = None
+        self._tasks[task] = _unwrapped(coro)
         task.add_done_callback(self._on_done)
         return task
 
@@ -171,14 +172,15 @@ class Loop:
     def unwind(self) -> None:
         """End all coroutines now, or the collector would run their `finally` at any time."""
         with Running(self):
+            while self._abandoned:
+                _unwind(self._abandoned.pop())
             while self._tasks:
-                task = next(iter(self._tasks))
-                del self._tasks[task]
-                if not task.done():
-                    _unwind(task.get_coro())
+                _unwind(self._tasks.pop(next(iter(self._tasks))))
 
     def _on_done(self, task: Any) -> None:
-        del self._tasks[task]
+        coroutine = self._tasks.pop(task)
+        if getattr(coroutine, "cr_frame", None):
+            self._abandoned.append(coroutine)
         # Not `exception()`, which would mark it as retrieved.
         if self.on_task_error and isinstance(task._exception, Exception):
             self.on_task_error(task)
@@ -241,6 +243,16 @@ class Running:
 
 def _number(socket: Any) -> int:
     return socket if isinstance(socket, int) else int(socket.fileno())
+
+
+def _unwrapped(coroutine: Any) -> Any:
+    """Ctrl-C or a power cut can strike in the wrapper of firmware/board/watched.py.
+
+    That ends the task, and leaves the coroutine inside suspended.
+    """
+    while hasattr(coroutine, "_coroutine"):
+        coroutine = coroutine._coroutine
+    return coroutine
 
 
 def _unwind(coroutine: Coroutine[Any, Any, Any] | Any) -> None:
