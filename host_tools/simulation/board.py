@@ -13,11 +13,12 @@ from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.flash import Flash
-from host_tools.simulation.hardware import BEGIN_S
+from host_tools.simulation.hardware import EPOCH_UTC
 from host_tools.simulation.loop import Halt
 from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
+from host_tools.simulation.time_server import TimeServer
 from host_tools.toolchain import app_folder
 from host_tools.virtual.habits import BEFORE_WRAP_MS
 from host_tools.virtual.hardware.chip import (
@@ -55,7 +56,13 @@ class Board:
     """
 
     def __init__(
-        self, member: Member, network: Network, folder: Path, flash_kb: int, random: Random
+        self,
+        member: Member,
+        network: Network,
+        time_server: TimeServer,
+        folder: Path,
+        flash_kb: int,
+        random: Random,
     ) -> None:
         self.member = member
         self.id = member.id
@@ -91,6 +98,7 @@ class Board:
         self.boot_ms = BOOT_MS
         self.boot: Boot | None = None
         self.is_on = False
+        self._time_server = time_server
         self._ended: list[Boot] = []
         self._resets = self._deployments = 0
         self._unlinked_until = 0
@@ -140,6 +148,8 @@ class Board:
             _copy_app(app.parent, root)
             self.app_module = f"apps.{app.stem}"
             config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
+        if server := config.get("clock", {}).get("server"):
+            self._time_server.listen(*server)
         self._deployments += 1
         config = {**config, "deployed": str(self._deployments)}
         is_early = not (firmware / "board" / "app").exists()
@@ -164,7 +174,7 @@ class Board:
         self.flash.on_tear = None
         if not self.is_on:
             self.is_on = True
-            self.circuit.clock_s = -BEGIN_S - self.timeline.now / 1000
+            self.circuit.clock_s = EPOCH_UTC - self.timeline.utc()
             self.reset(PWRON_RESET)
 
     def cut_power(self) -> None:

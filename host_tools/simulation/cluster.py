@@ -15,6 +15,7 @@ from host_tools.raftlib import seal
 from host_tools.simulation.board import Board
 from host_tools.simulation.computer import Computer
 from host_tools.simulation.network import Network
+from host_tools.simulation.time_server import TimeServer
 from host_tools.simulation.timeline import Timeline
 
 FLASH_KB = 256
@@ -26,6 +27,7 @@ class Simulation:
 
     cluster: as simulated, with those addresses and a key of its own. boards: by id, without power.
     random: for the caller's own choices; the parts of the simulation have other generators.
+    time_server: replies wherever a deployed configuration expects an SNTP server.
     """
 
     def __init__(self, cluster: Cluster, seed: int, flash_kb: int = FLASH_KB) -> None:
@@ -35,6 +37,7 @@ class Simulation:
         self.random = self._generator("caller")
         self.timeline = Timeline()
         self.network = Network(self.timeline, self._generator("network").randint)
+        self.time_server = server = TimeServer(self.network)
         self.cluster = replace(
             cluster, path=folder / "cluster.toml", nodes=_placed(cluster.nodes),
             clients=_placed(cluster.clients),
@@ -42,7 +45,7 @@ class Simulation:
         self._keys = (self._generator("key").randbytes(seal.KEY_BYTES).hex(),)
         secrets_file.save(secrets_file.path_beside(self.cluster.path), Secrets(self._keys))
         self.boards = {
-            id: Board(member, self.network, folder / str(id), flash_kb, self._generator(id))
+            id: Board(member, self.network, server, folder / str(id), flash_kb, self._generator(id))
             for id, member in self.cluster.everyone.items()
         }
         self.computers: list[Computer] = []

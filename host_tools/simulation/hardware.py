@@ -22,7 +22,7 @@ __all__ = ["Nvs", "Station"]  # for tests that count their calls
 
 IDF_BYTES = 24_000  # free in ESP-IDF's heap, beside a node with a loan
 FOR_EVER_MS = 1 << 60
-BEGIN_S = 820_540_800  # 2026-01-01, from 2000 on: the date at which a simulation begins
+EPOCH_UTC = 946_684_800  # 2000-01-01, from which a board's calendar counts
 # Faults of a radio. The first two end when it joins again, and the others only with a reset.
 DEAF, NO_ADDRESS, WEDGED, NO_JOIN = RADIO_FAULTS = "deaf", "no_address", "wedged", "no_join"
 
@@ -44,7 +44,7 @@ class BootChip(Chip):
         return self._boot.loop.now()
 
     def real_time(self) -> float:
-        return BEGIN_S + self.now() / 1000
+        return self._boot.board.timeline.start_utc - EPOCH_UTC + self.now() / 1000
 
     def sleep(self, ms: int) -> None:
         self._boot.sleep(ms)

@@ -37,6 +37,7 @@ class Network:
     lost, doubled, late: per mille of all datagrams. cuts: (from, to), of hosts between which
     nothing arrives. max_bytes: by (from, to), the longest datagram that a poor link carries.
     counts: datagrams, by what has become of them. hearer: sees each that is sent.
+    servers: behind the router; each gets a request and returns its replies. names: their addresses.
     """
 
     def __init__(self, timeline: Timeline, randint: Callable[[int, int], int]) -> None:
@@ -47,6 +48,8 @@ class Network:
         self.counts = Counter[str]()
         self.bound: dict[Address, Receiver] = {}
         self.boards: dict[str, Station] = {}
+        self.servers: dict[Address, Callable[[bytes], list[bytes]]] = {}
+        self.names: dict[str, str] = {}
         self.hearer: Callable[[bytes, Address], None] | None = None
         self._randint = randint
         self._ephemeral = EPHEMERAL
@@ -85,6 +88,10 @@ class Network:
             self.timeline.at(time + delay, self._arrive, data, sender, to)
 
     def _arrive(self, data: bytes, sender: Address, to: Address) -> None:
+        if to in self.servers:
+            for reply in self.servers[to](data):
+                self.carry(reply, to, sender, self.timeline.now, False)
+            return
         station = self.boards.get(to[0])
         if station is None:
             return
@@ -113,10 +120,12 @@ class Socket:
     """A non-blocking UDP socket of the station at `host`, without any quirks of a board.
 
     now: the time at which that station's code runs. on_arrival: called after each datagram.
+    has_router: whether it reaches the servers.
     """
 
     def __init__(self, network: Network, host: str, now: Callable[[], int]) -> None:
         self.on_arrival: Callable[[], None] | None = None
+        self.has_router: Callable[[], bool] = lambda: True
         self.waiting = deque[tuple[bytes, Address]]()
         self._network = network
         self._host = host
@@ -147,9 +156,10 @@ class Socket:
         if self._address is None:
             self.bind((self._host, self._number))
         assert self._address
-        if address[0] == "127.0.0.1":
+        if address[0] == "127.0.0.1" and address not in self._network.servers:
             address = self._host, address[1]
-        if not self._network.boards[self._host].is_deaf():
+        is_routed = address not in self._network.servers or self.has_router()
+        if is_routed and not self._network.boards[self._host].is_deaf():
             self._network.send(as_bytes(data), self._address, address, self._now())
         return len(data)
 

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from host_tools.simulation.boot import Boot
 
 HEAP_BYTES = 1 << 22  # what `gc.mem_free` says: memory isn't simulated
+NO_SUCH_NAME = -202  # lwIP's error for a failed look-up
 FREE_READS = 2000  # of the clock, after which 1 ms has passed: a loop may be waiting for that
 
 
@@ -137,7 +138,10 @@ def _socket(boot: Boot) -> ModuleType:
         return BoardSocket(boot)
 
     def getaddrinfo(host: str, port: int, *how: int) -> list[tuple[int, int, int, str, Address]]:
-        return [(socket.AF_INET, socket.SOCK_DGRAM, 0, "", (host, port))]
+        known = boot.board.network.names
+        if host in known and not boot.chip.is_online():
+            raise OSError(NO_SUCH_NAME)
+        return [(socket.AF_INET, socket.SOCK_DGRAM, 0, "", (known.get(host, host), port))]
 
     names = (
         "AF_INET",
@@ -190,7 +194,7 @@ class BoardSocket(lwip.Socket):
     def __init__(self, boot: Boot) -> None:
         board = boot.board
         inner = Socket(board.network, board.host, boot.loop.now)
-        inner.on_arrival = self._arrived
+        inner.on_arrival, inner.has_router = self._arrived, lambda: board.has_router
         boot.sockets.append(inner)
         # The network itself delays datagrams for a radio that saves power.
         quirks = SimpleNamespace(
@@ -208,7 +212,8 @@ class BoardSocket(lwip.Socket):
         self._inner.close()
 
     def _is_down(self, address: Address) -> bool:
-        station = self._boot.board.network.boards.get(address[0])
+        network = self._boot.board.network
+        station = None if address in network.servers else network.boards.get(address[0])
         return station is not None and station.is_deaf()
 
     def _arrived(self) -> None:

@@ -4,14 +4,24 @@ from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Any
 
+START_UTC = 1_767_225_600  # 2026-01-01
+
 
 class Timeline:
-    """now: ms since the start. Events of the same ms happen in the order of their adding."""
+    """now: ms since the start. Events of the same ms happen in the order of their adding.
+
+    start_utc: the true date at time 0, in Unix seconds. Changing it moves the date and no event.
+    """
 
     def __init__(self) -> None:
         self.now = 0
+        self.start_utc = START_UTC
         self._events: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
         self._count = 0
+
+    def utc(self) -> float:
+        """The true date, in Unix seconds."""
+        return self.start_utc + self.now / 1000
 
     def at(self, time: int, function: Callable[..., object], *arguments: Any) -> None:
         """Call the function at that time, or now if it has passed."""

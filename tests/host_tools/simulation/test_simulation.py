@@ -1,10 +1,15 @@
 """The engine: apps run unchanged, and boards fail as real ones do."""
 
+import asyncio
+import inspect
 import sys
 import threading
 from contextlib import contextmanager
+from datetime import datetime, timedelta
 from pathlib import Path
 from textwrap import dedent
+
+import pytest
 
 from host_tools.config.cluster import Cluster, Member
 from host_tools.folders import FIRMWARE
@@ -140,3 +145,60 @@ def test_an_update_that_fails_on_trial_is_rolled_back(tmp_path):
         with simulation.computer().client() as client:
             assert client.statuses()[1]["gone_back"]
     assert [line for _, _, line in lines if line in ("good", "bad")] == ["good", "bad", "good"]
+
+
+@pytest.mark.parametrize("has_started", [False, True])
+def test_no_coroutine_outlives_its_boot_when_ctrl_c_strikes_in_its_wrapper(tmp_path, has_started):
+    with running(app_of(tmp_path, "node.run()")) as (simulation, _):
+        simulation.run(2)
+        boot, coroutine = simulation.boards[1].boot, asyncio.sleep(100)
+        watched = boot.importer.module("board.watched").Watched(boot._tasks, "+work", coroutine)
+        # The wrapper reads the clock before a step, and after it.
+        boot.loop.call_soon(boot.board.interrupt, 1 + has_started)
+        task = boot.loop.create_task(watched)
+        simulation.run(5)
+        assert task.done()
+
+    assert inspect.getcoroutinestate(coroutine) == inspect.CORO_CLOSED
+
+
+@pytest.mark.parametrize("host", ["time.example", "10.0.0.1", "127.0.0.1"])
+def test_the_time_server_replies_where_it_is_expected_and_can_fail(tmp_path, host):
+    app = f"""
+        from raft.wire import udp
+
+        @node.task
+        async def query():
+            own = udp.Endpoint(None)
+            while True:
+                try:
+                    own.send(b"#" + bytes(39) + b"my nonce", udp.resolve({host!r}, 123))
+                except OSError:
+                    pass
+                await asyncio.sleep(1)
+                if reply := own.receive_whole():
+                    print("reply", reply[0].hex())
+
+        node.run()
+        """
+    with running(None) as (simulation, lines):
+        board, server = simulation.boards[1], simulation.time_server
+        config = simulation.config(1) | {"clock": {"server": [host, 123]}}
+        board.deploy(config, app_of(tmp_path, app))
+
+        def replies():
+            simulation.run(3)
+            lines.clear()
+            simulation.run(3)
+            return [bytes.fromhex(line[6:]) for *_, line in lines if line.startswith("reply")]
+
+        reply = replies()[-1]
+        date = datetime(1900, 1, 1) + timedelta(seconds=int.from_bytes(reply[40:44]))
+        assert reply[0] == 0x24 and reply[24:32] == b"my nonce"
+        assert date == datetime(2026, 1, 1, 0, 0, 4)
+        server.edit = lambda reply: [b"bad"]
+        assert set(replies()) == {b"bad"}
+        board.has_router = False
+        assert not replies()
+        board.has_router, server.is_on = True, False
+        assert not replies()
