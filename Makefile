@@ -5,7 +5,7 @@
 STUBS := 1.22 1.29
 
 # Tests of what uses other packages: not of the firmware, nor once more under MicroPython
-OLDEST := tests/boards tests/host_tools tests/project tests/elections/test_charts.py \
+OLDEST := tests/on_boards tests/host_tools tests/project tests/elections/test_charts.py \
     --ignore-glob='*/web/*' --ignore-glob='*/test_hour.py' --ignore-glob='*/test_fill.py' \
     -k 'not [micropython and not [linked'
 

@@ -1,1 +1,1 @@
-"""Virtual boards, and what the real tools of this world do with them."""
+"""Virtual boards, and the long runs on them. The tests that use them are in tests/on_boards/."""

@@ -6,7 +6,7 @@ import sys
 from host_tools.local.supervisor import PROJECT
 from tests.support.tiers import QUICK_TESTS
 
-SLOW_FILE = "tests/boards/test_hour.py"
+SLOW_FILE = "tests/on_boards/test_hour.py"
 
 
 def collected(*arguments):

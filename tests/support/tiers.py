@@ -32,7 +32,7 @@ QUICK_TESTS = (
     "tests/firmware/wire/test_independently.py",
     "tests/firmware/wire/test_seal.py",
     "tests/processes/test_kill.py::test_no_acknowledged_write_is_lost_or_applied_twice[micropython",
-    "tests/cluster/test_scripts.py",
+    "tests/under_faults/test_scripts.py",
     "tests/product/test_product.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_few_seeds_pass",
     "tests/product/test_pump.py::test_a_job_that_blocks",
@@ -56,7 +56,7 @@ QUICK_TESTS = (
     "tests/firmware/api/test_shared.py",
     "tests/apps/test_corpus.py::test_a_program_prints_what_it_does_without_a_node[packages]",
     "tests/apps/test_folder.py",
-    "tests/boards/test_deploy.py::test_a_node_that_is_as_it_should_be_is_left_alone",
+    "tests/on_boards/test_deploy.py::test_a_node_that_is_as_it_should_be_is_left_alone",
     "tests/host_tools/web/test_guards.py::test_only_its_own_page_may_speak",
 )
 

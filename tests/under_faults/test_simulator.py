@@ -1,7 +1,7 @@
 """Clusters of one to seven nodes live through all sorts of faults, and heal.
 
-What is checked at each step is in `invariants.py`, what may happen in `simulator.py`. MicroPython
-runs the first seed of each test, CPython all of them.
+What is checked at each step is in `cluster/invariants.py`, what may happen in
+`cluster/simulator.py`. MicroPython runs the first seed of each test, CPython all of them.
 """
 
 import sys

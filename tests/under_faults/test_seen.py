@@ -9,7 +9,7 @@ from tests.cluster.script import parsed
 from tests.cluster.scripted import replay
 from tests.mutants.named import parts_of
 
-SCRIPT = Path(__file__).parent / "scripts" / "earlier_term_committed_by_counting.txt"
+SCRIPT = Path(__file__).parents[1] / "cluster/scripts/earlier_term_committed_by_counting.txt"
 
 
 def test_a_run_goes_on_as_if_nobody_looked() -> None:

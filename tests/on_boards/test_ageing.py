@@ -1,4 +1,4 @@
-"""The short form of ageing.py, and the faults that it has to find."""
+"""The short form of boards/ageing.py, and the faults that it has to find."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Keys that expire, in simulated clusters under all faults (expiring.py)."""
+"""Keys that expire, in simulated clusters under all faults (cluster/expiring.py)."""
 
 import pytest
 

@@ -15,7 +15,7 @@ PORTABLE = True
 LINKED = False  # a simulated board changes globals of raft.node
 TIMEOUT_S = 900
 
-SCRIPTS = __file__.rsplit("/", 1)[0] + "/scripts"
+SCRIPTS = __file__.rsplit("/", 2)[0] + "/cluster/scripts"
 SEED, STEPS = 2, 400
 SOME = 1 if sys.implementation.name == "cpython" else 5
 

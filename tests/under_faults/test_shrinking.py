@@ -15,7 +15,7 @@ from tests.cluster.shrinking import (
 )
 from tests.mutants.named import mistake
 
-SCRIPTS = sorted((Path(__file__).parent / "scripts").glob("*.txt"))
+SCRIPTS = sorted((Path(__file__).parents[1] / "cluster/scripts").glob("*.txt"))
 LINES = 30  # at most, of a script that is kept
 
 

@@ -1,4 +1,4 @@
-"""Deployed boards on a virtual clock (hour.py, world.py), and what is said of bad ones."""
+"""Deployed boards on a virtual clock (boards/hour.py), and what is said of bad ones."""
 
 import json
 import subprocess

@@ -1,7 +1,7 @@
 """Members come and go, take turns and die while all sorts of faults happen, and all heals.
 
-What may happen is in `churn.py`, what is checked at each step in `invariants.py`. MicroPython runs
-one seed, CPython all of them.
+What may happen is in `cluster/churn.py`, what is checked at each step in `cluster/invariants.py`.
+MicroPython runs one seed, CPython all of them.
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""Simulated boards with all habits, and with each (hour.py)."""
+"""Simulated boards with all habits, and with each (cluster/hour.py)."""
 
 from functools import partial
 

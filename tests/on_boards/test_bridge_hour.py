@@ -1,4 +1,4 @@
-"""A short run of bridge_hour.py."""
+"""A short run of boards/bridge_hour.py."""
 
 import subprocess
 import sys

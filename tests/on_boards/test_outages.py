@@ -1,4 +1,4 @@
-"""Deployed boards without their router, on a virtual clock (outages.py)."""
+"""Deployed boards without their router, on a virtual clock (boards/outages.py)."""
 
 from dataclasses import replace
 

@@ -27,7 +27,7 @@ from tests.boards.greenhouse import START_MS, Greenhouse
 from tests.boards.world import SCARCE_HEAP
 
 APP = "apps/shared_settings.mpy"
-CUTS = Path(__file__).with_name("micropython") / "cuts.py"
+CUTS = Path(__file__).parents[1] / "boards" / "micropython" / "cuts.py"
 SONG_BYTES = 5 * 4000
 
 

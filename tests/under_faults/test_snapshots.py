@@ -1,7 +1,7 @@
 """Snapshots in a cluster of simulated nodes: flash that rots, and nodes far behind; portable.
 
-The seven scenarios of MIT 6.5840 are in tests/lab/. As ever, `invariants.py` looks at every step: a
-state that was restored is held against the one that all committed entries lead to.
+The seven scenarios of MIT 6.5840 are in tests/lab/. As ever, `cluster/invariants.py` looks at every
+step: a state that was restored is held against the one that all committed entries lead to.
 """
 
 import sys

@@ -1,7 +1,7 @@
 """A log that goes round a small flash again and again, while nodes lose their power; portable.
 
-As ever, `invariants.py` looks at every step: a state that was restored from a snapshot is held
-against the one that all committed entries lead to.
+As ever, `cluster/invariants.py` looks at every step: a state that was restored from a snapshot is
+held against the one that all committed entries lead to.
 """
 
 from tests.cluster.calm import calm, until
