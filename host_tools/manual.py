@@ -31,6 +31,7 @@ REFERENCE = {
     "configuration": "host_tools/CONFIGURATION.md",
     "boards": "boards/README.md",
     "links": "firmware/LINKS.md",
+    "health": "host_tools/HEALTH.md",
     "members": "host_tools/MEMBERS.md",
     "keys": "host_tools/KEYS.md",
     "security": "firmware/SECURITY.md",

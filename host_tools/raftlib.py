@@ -6,7 +6,7 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, listing, members, records, requests, shared
+from raft import interpreter, kv, limits, listing, members, records, requests, shared, verdict
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
@@ -56,5 +56,6 @@ __all__ = [
     "shared",
     "timetable",
     "udp",
+    "verdict",
     "watchers",
 ]

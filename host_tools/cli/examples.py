@@ -3,7 +3,7 @@
 EXAMPLES = {
     "init": ("raftctl init", "raftctl init --desk --nodes 5", "raftctl init --starter"),
     "node": ("raftctl node --id 1", "raftctl node --id 1 --app hello.py --interpreter micropython"),
-    "status": ("raftctl status", "raftctl status --flash"),
+    "status": ("raftctl status", "raftctl status --check", "raftctl status --flash"),
     "view": (
         "raftctl view",
         "raftctl view --desk",

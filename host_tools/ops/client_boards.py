@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from host_tools.config import secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops.ota import Reached, Updater
@@ -28,6 +29,14 @@ def statuses(described: Cluster, timeout: float = ASK_S) -> dict[int, dict[str, 
     with ThreadPoolExecutor(len(awake) or 1) as pool:
         found = pool.map(lambda client: status(described, client, timeout), awake)
         return dict.fromkeys(described.clients) | dict(zip(awake, found, strict=True))
+
+
+def expected(described: Cluster) -> list[int]:
+    """The client boards that should answer: none if this machine has only a credential."""
+    awake = sorted(client.id for client in described.clients.values() if not client.sleeps)
+    return (
+        awake if awake and secrets_file.load(secrets_file.path_beside(described.path)).keys else []
+    )
 
 
 def reach(described: Cluster, client: int) -> Reached | None:

@@ -10,7 +10,7 @@ from rich.text import Text
 
 from host_tools.client.status import Wear, members_of, wear
 from host_tools.config.cluster import Cluster
-from host_tools.raftlib import LEARNER, OUT
+from host_tools.raftlib import LEARNER, OUT, verdict
 from host_tools.text import UNTOLD, duration, link, size
 
 PIPE_WIDTH = 120  # where there is no terminal that has one
@@ -61,7 +61,7 @@ def table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], absent: s
     more = ["interpreter", "version"] + ["deployed"] * has_marks
     links = ["link"] if any(map(link, statuses.values())) else []
     made = plain_table(*names, *more, *links, left=("role", *more, *links))
-    for node in sorted(cluster.nodes.keys() | statuses):
+    for node in sorted({*cluster.nodes, *statuses, *verdict.member_ids(members_of(statuses))}):
         status = statuses.get(node)
         if status is None:
             made.add_row(str(node), absent, style="red")

@@ -113,7 +113,7 @@ def test_boards_that_an_old_leader_overfills_stay_up_and_recover(mixed: Mixed, r
     assert all(board.events("overfull") for board in mixed.boards)
     mixed.start_computer()
     mixed.until(lambda told: told[COMPUTER]["role"] == "leader" and told[COMPUTER]["state"][0])
-    assert mixed.done("status").count("is overfull") == 2
+    assert mixed.done("status").count("is overfull: ") == 2
     examined = mixed.run("doctor", *mixed.ports)
     assert examined.exit_code == NEGATIVE
     assert examined.stdout.count("overfull: ") == 2 and "isolation" not in examined.stdout

@@ -2,20 +2,27 @@
 
 import dataclasses
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import click
 
 from host_tools.cli.commands.values import connected
-from host_tools.cli.options import NOT_COMMITTED, Failure, cluster_option, json_option
+from host_tools.cli.options import (
+    NEGATIVE,
+    NOT_COMMITTED,
+    TIMEOUT_S,
+    Failure,
+    cluster_option,
+    json_option,
+)
 from host_tools.client import Client, ClusterError
 from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
-from host_tools.ops import client_boards, health, jobs
+from host_tools.ops import client_boards, health, jobs, verdict
 from host_tools.ops.findings import (
     doubts,
     failures,
@@ -38,15 +45,17 @@ WAIT_S = 1.0
 @click.option(
     "--timeout",
     type=click.FloatRange(0, min_open=True),
-    default=WAIT_S,
-    show_default=True,
+    show_default=f"{WAIT_S:g}; with --check, {TIMEOUT_S:g}",
     metavar="SECONDS",
     help="How long to wait for nodes that don't answer.",
 )
 @click.option("--flash", is_flag=True, help="Show how full and how worn the flash is.")
+@click.option("--check", is_flag=True, help="Only say whether it is healthy; exit with 1 if not.")
 @json_option
-def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> None:
-    """Show the state of each node and client board.
+def status(
+    cluster_file: Path, timeout: float | None, flash: bool, check: bool, as_json: bool
+) -> None:
+    """Show whether the cluster is healthy, and the state of each board.
 
     \b
     With --flash:
@@ -63,43 +72,77 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
 
     If a board on USB doesn't answer and waits at its REPL, this shows why its node isn't running.
 
-    The exit status is 3 unless a leader and a majority of the nodes answer.
+    The exit status is 3 unless a leader and a majority of the nodes answer. With --check it is 1
+    for any other problem of a board or a job (`raftctl manual health`).
     """
+    if flash and check:
+        raise click.UsageError("--check doesn't judge the wear of the flash: leave out one of them")
+    timeout = timeout or (TIMEOUT_S if check else WAIT_S)
     with connected(cluster_file, timeout) as client:
-        statuses = client.statuses()
         cluster = client.cluster
-        lagging = [] if as_json else _lagging(client, statuses)
-    leader = leader_of(statuses)
-    clients = {} if flash else client_boards.statuses(cluster, max(timeout, client_boards.ASK_S))
+        statuses, lagging = _survey(client)
+        ask_s = max(timeout, client_boards.ASK_S)
+        clients = {} if flash else client_boards.statuses(cluster, ask_s)
+        heard = {board: fields for board, fields in clients.items() if fields}
+    found = verdict.judge(statuses, heard, client_boards.expected(cluster), {})
     if as_json:
         shown: dict[int, Any] = dict(statuses)
         if flash:
             shown = {node: dataclasses.asdict(wear(status)) for node, status in shown.items()}
         nodes = {str(node): shown.get(node) for node in sorted(cluster.nodes)}
-        whole = {"cluster": cluster.name, "leader": leader or None, "nodes": nodes}
+        whole: dict[str, Any] = {
+            "cluster": cluster.name,
+            "leader": leader_of(statuses) or None,
+            "nodes": nodes,
+        }
+        whole |= {} if flash else {"health": dataclasses.asdict(found)}
         click.echo(json.dumps(whole | ({"clients": clients} if clients else {})))
+    elif check:
+        if found.healthy:
+            click.echo(found.text)
     else:
-        table = tables.flash_table if flash else tables.table
-        tables.console().print(table(cluster, statuses, tables.UNREACHABLE))
-        if clients:
-            tables.console().print(tables.client_table(cluster, clients))
-        heard = {client: facts for client, facts in clients.items() if facts}
-        for of_clients in (failures, versions, app_failures.sentences, healing.sentences):
-            for sentence in of_clients(heard):
-                click.echo(sentence)
-        for sentences in (
-            doubts, silences, strangers, failures, refusals,
-            key_changes, versions, shortages, overflows, app_failures.sentences, healing.sentences,
-        ):  # fmt: skip
-            for sentence in sentences(statuses):
-                click.echo(sentence)
-        summaries = jobs.summaries({**statuses, **heard})
-        for trouble in (*health.troubles(statuses), *lagging, *summaries):
-            click.echo(trouble.line)
-        for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
+        if not flash:
+            click.echo(found.text)
+        _show(cluster, statuses, clients, lagging, flash)
+    _require_service(client, statuses)
+    if check and not found.healthy:
+        raise Failure(f"{found.text} `raftctl status` shows more.", NEGATIVE)
+
+
+def _show(
+    cluster: Cluster,
+    statuses: health.Statuses,
+    clients: Mapping[int, Mapping[str, Any] | None],
+    lagging: list[health.Trouble],
+    flash: bool,
+) -> None:
+    table = tables.flash_table if flash else tables.table
+    tables.console().print(table(cluster, statuses, tables.UNREACHABLE))
+    if clients:
+        tables.console().print(tables.client_table(cluster, clients))
+    heard = {client: facts for client, facts in clients.items() if facts}
+    for of_clients in (failures, versions, app_failures.sentences, healing.sentences):
+        for sentence in of_clients(heard):
             click.echo(sentence)
-        for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
+    for sentences in (
+        doubts, silences, strangers, failures, refusals,
+        key_changes, versions, shortages, overflows, app_failures.sentences, healing.sentences,
+    ):  # fmt: skip
+        for sentence in sentences(statuses):
             click.echo(sentence)
+    summaries = jobs.summaries({**statuses, **heard})
+    ghosts = verdict.ghosts(cluster, statuses)
+    for trouble in (*ghosts, *health.troubles(statuses), *lagging, *summaries):
+        click.echo(trouble.line)
+    for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
+        click.echo(sentence)
+    for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
+        click.echo(sentence)
+
+
+def _require_service(client: Client, statuses: health.Statuses) -> None:
+    """Raises Failure unless the cluster can commit."""
+    leader = leader_of(statuses)
     if not statuses:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
     if damage := health.damaged_majority(statuses):
@@ -120,14 +163,19 @@ def status(cluster_file: Path, timeout: float, flash: bool, as_json: bool) -> No
         raise Failure(f"node {leader} leads, and is overfull: it answers no client", NOT_COMMITTED)
 
 
-def _lagging(client: Client, statuses: health.Statuses) -> list[health.Trouble]:
-    """What the leader knows of the members that have sent no status."""
-    if not leader_of(statuses) or statuses.keys() >= client.cluster.nodes.keys():
-        return []
+def _survey(client: Client) -> tuple[health.Statuses, list[health.Trouble]]:
+    """The statuses of all members, and what the leader knows of those that have sent none."""
+    statuses = client.statuses()
+    unlisted = verdict.unlisted(client.cluster, statuses)
+    if not unlisted and (not leader_of(statuses) or statuses.keys() >= client.cluster.nodes.keys()):
+        return statuses, []
     try:
-        return list(health.unanswering(statuses, client.members()))
+        membership = client.members()  # which also gives the client the addresses of the unlisted
     except ClusterError:
-        return []
+        return statuses, []
+    if unlisted:
+        statuses |= client.statuses(unlisted)
+    return statuses, list(health.unanswering(statuses, membership))
 
 
 def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:

@@ -216,7 +216,8 @@ def test_status_shows_each_node_and_those_that_are_missing(file: Path) -> None:
         shown = json.loads(run(file, "status", "--json", *SHORT).stdout)
 
     assert result.exit_code == OK
-    _, first, second, third = result.stdout.splitlines()
+    verdict, _, first, second, third = result.stdout.splitlines()
+    assert verdict == "Not healthy: node 3 doesn't answer. The cluster survives no more failures."
     assert " ".join(first.split()) == "1 leader 3 1 5 5 6 25% 1m05s CPython 3.11.7 -"
     assert second.split()[1] == "follower"
     assert third.split() == ["3", "unreachable"]
@@ -263,7 +264,7 @@ def test_status_tells_why_a_learner_has_no_vote(file: Path, flash: tuple[str, ..
     assert two.startswith("node 2 has no vote: its flash was damaged, and may have lost entries")
     assert " up to 77; " in two
     assert three.startswith("node 3 has no vote: its flash was wiped, replaced or damaged")
-    assert flash or [line.split()[1] for line in result.stdout.splitlines()[1:4]] == (
+    assert flash or [line.split()[1] for line in result.stdout.splitlines()[2:5]] == (
         ["leader", "learner", "learner"]
     )
 
@@ -302,7 +303,7 @@ def test_status_tells_how_often_nodes_have_failed(file: Path) -> None:
     with fake_cluster(file, leader, follower, answers_status("follower", 3, 1)):
         result = run(file, "status", *SHORT)
 
-    assert result.stdout.splitlines()[4:] == [
+    assert result.stdout.splitlines()[5:] == [
         "node 2: it has failed and restarted 2 times and background tasks have failed once "
         "since power-on"
     ]
@@ -320,7 +321,7 @@ def test_status_names_the_task_that_resets_or_blocks_a_board(file):
         result = run(file, "status", *SHORT)
 
     remedy = "run calls that block with `await node.in_thread(function, ...)`, and let loops await"
-    assert result.stdout.splitlines()[4:] == [
+    assert result.stdout.splitlines()[5:] == [
         "node 2: the app's task publish has blocked the node until the watchdog reset the board; "
         f"the task is disabled, and tried again in 40 s: {remedy}",
         f"node 3: the app's task measure has blocked the node for 750 ms: {remedy}",
@@ -334,7 +335,7 @@ def test_status_tells_why_nodes_have_refused_datagrams(file: Path) -> None:
     with fake_cluster(file, leader, follower, answers_status("follower", 3, 1)):
         result = run(file, "status", *SHORT)
 
-    assert result.stdout.splitlines()[4:] == [
+    assert result.stdout.splitlines()[5:] == [
         "node 2 has refused datagrams since its start: 60 forged, or with another key, "
         "30 duplicated or replayed, 9 from unknown nodes and clients, "
         "1 over a credential's rate limit"
@@ -349,12 +350,12 @@ def test_status_tells_members_apart_and_names_those_that_are_unheard_of(file: Pa
     with fake_cluster(file, leader, silent, *others, answers_status("out", 3, 0)):
         result = run(file, "status", *SHORT)
 
-    table = [line.split()[:2] for line in result.stdout.splitlines()[1:7]]
+    table = [line.split()[:2] for line in result.stdout.splitlines()[2:8]]
     assert table == [
         ["1", "leader"], ["2", "unreachable"], ["3", "standby"], ["4", "learner"], ["5", "dead"],
         ["6", "out"],
     ]  # fmt: skip
-    unheard, stranger = result.stdout.splitlines()[7:]
+    unheard, stranger = result.stdout.splitlines()[8:]
     assert unheard.startswith("node 2, a voter, has been silent for 12m00s: start it, or `raftctl ")
     assert stranger == "node 6 is no member: `raftctl add 6`"
     assert "1 of 2 voters answer" in result.stderr

@@ -22,11 +22,11 @@ from tests.support.fake import fake_cluster
 )
 def test_status_adds_a_line_and_still_succeeds(tmp_path, fields, start):
     file, sick = tmp_path / "cluster.toml", answers_status("follower", 3, 1, facts=fields)
-    with fake_cluster(file, answers_status("leader", 3, 1), sick):
+    with fake_cluster(file, answers_status("leader", 3, 1), sick, answers_status("follower", 3, 1)):
         result = run(file, "status", *LONG)
 
     assert result.exit_code == 0
-    assert [line[: len(start)] for line in result.stdout.splitlines()[3:]] == [start] * bool(start)
+    assert [line[: len(start)] for line in result.stdout.splitlines()[5:]] == [start] * bool(start)
 
 
 @pytest.mark.parametrize(

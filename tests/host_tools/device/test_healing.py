@@ -20,6 +20,7 @@ def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkey
     client = SimpleNamespace(
         cluster=on_desk(tmp_path / "cluster.toml", 1), statuses=lambda: {1: status(node)}
     )
+    monkeypatch.setattr(command, "_survey", lambda client: (client.statuses(), []))
     monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext(client))
 
     shown = json.loads(CliRunner().invoke(main, ["status", "--json"]).stdout)

@@ -1,0 +1,110 @@
+"""The rules that decide whether a cluster is healthy. raftctl, the bridge and apps share them.
+
+The text of a verdict has no times or counters, so it changes only when the situation does.
+"""
+
+from raft.limits import LAST_INDEX
+
+# The types of problems (host_tools/HEALTH.md), and what each says of its subject
+PHRASES = {
+    "no_majority": "has no majority",
+    "no_leader": "has no leader",
+    "last_index": "has used up its log indexes",
+    "unreachable": "doesn't answer",
+    "damaged": "can't trust its flash",
+    "overfull": "is overfull",
+    "lagging": "doesn't keep up",
+    "disabled": "has disabled its app or a task",
+    "no_holder": "has no holder",
+    "failed": "has failed",
+    "cut": "had its last run cut",
+    "missed": "missed its last run",
+    "time": "is stopped while the time is unknown",
+    "setting": "is stopped by a bad setting",
+    "overdue": "is overdue",
+}
+
+
+def summary(status) -> tuple:
+    """What `judge` needs of a status: a board has no room for several whole ones.
+
+    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs).
+    """
+    fault = ""
+    if status.get("doubt"):
+        fault = "damaged"
+    elif status.get("overfull"):
+        fault = "overfull"
+    elif status.get("behind") or status.get("log_full"):
+        fault = "lagging"
+    return fault, status["leader"], "left_out" in status, status.get("jobs", {})
+
+
+def member_ids(members) -> list:
+    """members: as a status has them."""
+    return sorted(
+        list(members["voters"]) + members["standby"] + members["learners"] + members["dead"]
+    )
+
+
+def schedule_names(summaries) -> set:
+    """The schedules that these boards have. Records of any others are left over."""
+    return {name for found in summaries.values() for name in found[3] if len(found[3][name]) > 3}
+
+
+def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
+    """The verdict: `healthy`, `spare`, `problems` and `text`.
+
+    leader: 0 if there is none. last: the log's last index. summaries: by id, of the boards that
+    have replied. runs: (result, problem) of each schedule's record. clients: the ids of the client
+    boards that should have replied.
+    """
+    voters, problems, jobs = members["voters"], [], {}  # type: ignore[var-annotated]
+    voting = fit = 0
+    for board in member_ids(members) + list(clients):
+        fault, follows, is_disabled, own = summaries.get(board, ("unreachable", 0, False, {}))
+        if leader and not follows:
+            fault = fault or "lagging"
+        if board in voters:
+            voting += fault not in ("unreachable", "damaged")
+            fit += not fault
+        subject = ("client %d" if board in clients else "node %d") % board
+        if fault:
+            problems.append((subject, fault))
+        if is_disabled:
+            problems.append((subject, "disabled"))
+        for name in own:
+            jobs.setdefault(name, []).append(own[name])
+    needed = len(voters) // 2 + 1
+    if voting < needed or not leader:
+        # No job can run then, so the jobs' own problems would add nothing.
+        return _verdict(
+            0, [("cluster", "no_majority" if voting < needed else "no_leader")] + problems
+        )
+    if last + 1 >= LAST_INDEX:
+        problems.append(("cluster", "last_index"))
+    for name in sorted(jobs):
+        fault = _job_fault(jobs[name], *runs.get(name, ("", "")))
+        if fault:
+            problems.append(("job " + name, fault))
+    return _verdict(max(0, fit - needed), problems)
+
+
+def _job_fault(jobs: list, result: str, problem: str) -> str:
+    """jobs: [state, pause, reason, ...] of each board that has this job."""
+    if any([job[0] == "failed" for job in jobs]):
+        return "failed"
+    # A board that waits without an obstacle takes the lock as soon as it is free. So the job is
+    # being handed over, or its holder is a board whose status is missing here.
+    if not any([job[0] == "running" or job[0] == "waiting" and not job[2] for job in jobs]):
+        return "no_holder"
+    return problem if problem in PHRASES else result if result in PHRASES else ""
+
+
+def _verdict(spare: int, problems: list) -> dict:
+    text = "Healthy."
+    if problems:
+        text = "Not healthy: %s." % "; ".join([who + " " + PHRASES[what] for who, what in problems])
+    if not problems or problems[0][0] != "cluster":
+        text += " The cluster survives %s more failure%s." % (spare or "no", "s" * (spare != 1))
+    return {"healthy": not problems, "spare": spare, "problems": problems, "text": text}

@@ -1,0 +1,46 @@
+"""Whether a cluster is healthy, by the rules that boards use too (firmware/raft/verdict.py)."""
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+
+from host_tools.client.status import leader_of, members_of
+from host_tools.config.cluster import Cluster
+from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops.health import Statuses, Trouble
+from host_tools.raftlib import verdict as rules
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """spare: how many more voters may fail. problems: (subject, type). text: all in one line."""
+
+    healthy: bool
+    spare: int
+    problems: list[tuple[str, str]]
+    text: str
+
+
+def judge(
+    nodes: Statuses,
+    clients: Statuses,
+    expected: Collection[int],
+    runs: Mapping[str, tuple[str, str]],
+) -> Verdict:
+    """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`."""
+    summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
+    last = max((status["last"] for status in nodes.values()), default=0)
+    found = rules.judge(members_of(nodes), leader_of(nodes), last, summaries, runs, expected)
+    return Verdict(**found | {"text": UNPRINTABLE.sub("\ufffd", found["text"])})
+
+
+def unlisted(cluster: Cluster, statuses: Statuses) -> set[int]:
+    """The members that cluster.toml lacks, and that have sent no status."""
+    return set(rules.member_ids(members_of(statuses))) - cluster.nodes.keys() - statuses.keys()
+
+
+def ghosts(cluster: Cluster, statuses: Statuses) -> Iterator[Trouble]:
+    """Advice for each of `unlisted`, such as the old id of a board that was erased."""
+    for node in sorted(unlisted(cluster, statuses)):
+        role = "voter" if node in members_of(statuses)["voters"] else "member"
+        what = f"it still counts as a {role}, but isn't in {cluster.path.name} and doesn't answer"
+        yield Trouble(f"node {node}", what, f"if it is gone for good, `raftctl remove {node}`")
