@@ -69,7 +69,7 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
     started = []
     monkeypatch.setattr(folders, "work", tmp_path)
     monkeypatch.setattr(quorum, "ASK_S", 20)
-    monkeypatch.setattr(output_survey, "_status", lambda described, member: status)
+    monkeypatch.setattr(output_survey, "_statuses", lambda described, members: {2: status})
     monkeypatch.setattr(Rollout, "_run_nodes", lambda *args: started.append(True) or [])
     nodes = {i: Member(i, "auto", 1, 2, f"02:00:00:00:00:0{i}", "esp32_generic") for i in (1, 2)}
     with fake_cluster(tmp_path / "cluster.toml", leads(1)) as fake, Client(fake.file, 20) as client:
