@@ -10,11 +10,17 @@ habits of a real board (`habits.py`). With `main`, the app's file, the node gets
 peripherals (`desk.py`); with `computer` too, the app keeps this machine's clock (`computer.py`).
 """
 
+import gc
 import os
 import sys
 
+GARBAGE_BYTES = 100000  # between two collections, until the firmware sets its own threshold
+
 
 def main():
+    if sys.implementation.name == "micropython":
+        # Otherwise the modules end up scattered over the whole heap, and leave no large piece.
+        gc.threshold(GARBAGE_BYTES)  # type: ignore[attr-defined]
     here = __file__.replace(os.sep, "/")
     here = here[: here.rindex("/")]
     package = here[: here.rindex("/")]
