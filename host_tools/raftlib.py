@@ -6,7 +6,7 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, listing, members, records, requests, shared, verdict
+from raft import interpreter, kv, limits, members, requests, shared, verdict
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
@@ -17,6 +17,7 @@ from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
+from raft.values import listing, records
 from raft.wire import access, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles

@@ -9,8 +9,8 @@ import json
 
 import machine
 
-from board import safe_mode
-from board.safe_mode import Lives
+from board.supervision import safe_mode
+from board.supervision.safe_mode import Lives
 from board.versions import BACK, NEW
 from raft.interpreter import (
     IS_CLIENT,
@@ -54,10 +54,10 @@ def made(make_board, folder, state, mark):
             return give_up(lives, folder)
         wifi = radio(folder)
         if USES_TLS:
-            from board.tls_heap import grow
+            from board.memory.tls_heap import grow
 
             lives.anchor = grow()  # type: ignore[attr-defined]
-            unload("board", "tls_heap")
+            unload("board.memory", "tls_heap")
         load_node()
         settings = configuration(folder, lives.trial)
         if settings is None:
@@ -66,7 +66,7 @@ def made(make_board, folder, state, mark):
         collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
         return make_board(settings, lives, wifi, mark if state == BACK else "")
     except KeyboardInterrupt:
-        from board.halt import end_well
+        from board.supervision.halt import end_well
 
         end_well()
         raise
@@ -88,7 +88,7 @@ def configuration(folder, trial):
     except ConfigError as e:
         if trial:
             raise
-        from board.halt import enter
+        from board.supervision.halt import enter
 
         enter(e, Events(0), {})  # another start would find the same
         return None
@@ -115,7 +115,7 @@ def give_up(lives, folder):
     settings = unchecked(folder)
     events = Events(settings.get("id", 0))
     events("restarted", after=lives.cause, crashes=lives.crashes)
-    from board.halt import enter
+    from board.supervision.halt import enter
 
     enter("crashes", events, settings.get("board", {}), lives.crashes)
 
@@ -141,10 +141,10 @@ def radio(folder):
         # Before the node is loaded: the host needs the mark to decode its tracebacks.
         events("start", deployed=settings["deployed"])
     if WAKES_LATE:  # on a board
-        from board.heap_loan import size_heap
+        from board.memory.heap_loan import size_heap
 
         wifi.anchor = size_heap(settings, wifi)  # type: ignore[attr-defined]
-        unload("board", "heap_loan")
+        unload("board.memory", "heap_loan")
     return wifi
 
 
@@ -183,7 +183,7 @@ def restart(error, lives, events=None):
         print_exception(error)
         (events or Events(0))("reset", error=repr(error))
         if lives and not lives.trial:
-            from board.failure import keep
+            from board.supervision.failure import keep
 
             keep(None, "node", error)
     except Exception:

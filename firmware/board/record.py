@@ -9,7 +9,7 @@ FAILURE_FILE = "/raft-failure.txt" if sys.platform == "esp32" else "raft-failure
 # for probation.py; and the mark of the app's task that is running (watched.py).
 HAS_APP, STRIKES, WHY, WHOLE, BLAMED, RUNNING = 24, 25, 26, 27, 28, 49
 MARK_BYTES = 21
-RECORD_BYTES = 70  # what follows is the app's (firmware/board/app_rtc.py)
+RECORD_BYTES = 70  # what follows is the app's (firmware/board/app/app_rtc.py)
 
 # The first character of a mark says whether the board can run the app without that task.
 SUPERVISED, OWN = "+", "-"

@@ -9,7 +9,7 @@ import asyncio
 import machine
 
 from board.record import RECORD_BYTES
-from board.safe_mode import RTC
+from board.supervision.safe_mode import RTC
 from raft.interpreter import sleep_ms, ticks_ms
 
 # In place of the record of Lives: MAGIC, whether `raftctl logs` has read, the length of what the

@@ -1,9 +1,9 @@
 """Runs a board once it has booted (boot.py): the app, the node, and the parts around them.
 
-Whatever fails beside the node is told and started again (board/tasks.py). When the node itself
-fails, nothing in RAM is to be trusted, and the board starts anew from its flash; when that happens
-too often, it leaves the app out, and then rests in safe mode (board/safe_mode.py). The BOOT button
-keeps it there.
+Whatever fails beside the node is told and started again (board/supervision/tasks.py). When the node
+itself fails, nothing in RAM is to be trusted, and the board starts anew from its flash; when that
+happens too often, it leaves the app out, and then rests in safe mode
+(board/supervision/safe_mode.py). The BOOT button keeps it there.
 
 A client board starts the same way. Its node is a raft.remote.driver.Driver, which has no log.
 """
@@ -12,12 +12,12 @@ import asyncio
 import gc
 
 from board import boot
-from board.checkpoint import save_commits
-from board.health import Health
-from board.heap import collections
+from board.memory.heap import collections
+from board.radio.health import Health
 from board.record import FAILURE_FILE
-from board.tasks import Tasks
-from board.watched import watch_own_tasks
+from board.storage.checkpoint import save_commits
+from board.supervision.tasks import Tasks
+from board.supervision.watched import watch_own_tasks
 from raft.interpreter import (
     IS_CLIENT,
     WAKES_LATE,
@@ -32,7 +32,7 @@ from raft.server.events import Events
 if IS_CLIENT:
     from board.sleep import deep_sleep, follow_again
 
-APP_CREATES_TASKS = True  # the linker knows better (host_tools/toolchain/features.py)
+APP_CREATES_TASKS = True  # the linker knows better (host_tools/toolchain/firmware/features.py)
 # Likewise, by the keys `espnow` and `offline` of the configuration's `board`
 MAY_USE_ESPNOW = True
 MAY_JOIN = True
@@ -71,7 +71,7 @@ class Board:
         try:
             self._try_to_live(folder)
         except KeyboardInterrupt:
-            from board import halt
+            from board.supervision import halt
 
             halt.interrupted(self._tasks, self._events, has_watchdog or self._watchdog)
 
@@ -95,7 +95,7 @@ class Board:
     def _run(self, folder):
         """Run the program, and a node without one if there is none, or it doesn't come so far."""
         if "watchdog_ms" in self._around:
-            from board.watchdog import Watchdog
+            from board.supervision.watchdog import Watchdog
 
             self._watchdog = Watchdog(self._around["watchdog_ms"])
         if self._lives.is_updating:
@@ -229,7 +229,7 @@ class Board:
             node.idle = collections(node, node.facts[-1], health)
             node.compaction.most_entries = REPLAYED_ENTRIES
             if node.store.last - node.store.snapshot.index > BACKLOG:
-                from board.replay import Replay
+                from board.storage.replay import Replay
 
                 parts.append(Replay(node, parts, BACKLOG))
         if self._lives.is_updating:
@@ -266,12 +266,12 @@ def is_halted(board, events):
     """Whether somebody holds the button: then the board is in safe mode."""
     if "button" not in board:
         return False
-    from board import halt
+    from board.supervision import halt
 
     is_held = asyncio.run(halt.is_held(board["button"]))
     if is_held:
         halt.enter("button", events, board)
-    unload("board", "halt")
+    unload("board.supervision", "halt")
     return is_held
 
 
@@ -294,15 +294,15 @@ def prepared(board, folder, settings, events, tasks):
 
 
 def open_node(node):
-    from board import identity  # here, so that nothing keeps it when it is unloaded
-    from board.flash import raft_partition
+    from board.storage import identity  # here, so that nothing keeps it when it is unloaded
+    from board.storage.flash import raft_partition
 
     node.open(raft_partition(), identity)
     identity.restore_commit(node)
 
 
 def recall_failure(node) -> None:
-    """Let the status name the last failure of an earlier life (board/failure.py)."""
+    """Let the status name the last failure of an earlier life (board/supervision/failure.py)."""
     try:
         with open(FAILURE_FILE, encoding="utf-8") as file:
             task, error = file.readline()[:-1].split("\t", 1)
@@ -338,8 +338,8 @@ def forget_start(objects):  # noqa: F811
         from raft import node
 
         node.forget_start()
-        unload("board", "identity")
-        unload("board", "flash")
+        unload("board.storage", "identity")
+        unload("board.storage", "flash")
         unload("raft.storage", "recovery")
     is_halted = open_node = prepared = recall_failure = None  # type: ignore[assignment]
     Board._open = None  # type: ignore[assignment,method-assign]

@@ -35,9 +35,9 @@ from raft.interpreter import (
     ticks_ms,
 )
 from raft.limits import OPENING_BYTES
-from raft.records import BROKEN
 from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
+from raft.values.records import BROKEN
 from raft.wire import messages
 
 LISTEN_MS = 5  # between two looks for a result
@@ -273,8 +273,8 @@ class Client:
         # Among nodes of this version the next `_open` will do, so the code may only load with ease.
         if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if self.node.is_mixed else 2):
             return await sleep_ms(MAX_RESEND_MS)
-        self.node.do(__import__, "raft.opening")  # as the node's step, not the app's
-        from raft.opening import open_session
+        self.node.do(__import__, "raft.api.opening")  # as the node's step, not the app's
+        from raft.api.opening import open_session
 
-        forget("raft", "opening")
+        forget("raft.api", "opening")
         await open_session(self, began)

@@ -51,7 +51,7 @@ if sys.implementation.name == "micropython":
         return GROWN_BYTES + _loan - gc.mem_alloc()
 
     def enlarge_heap(loan):
-        """The heap has so many bytes more than GROWN_BYTES (board/heap_loan.py)."""
+        """The heap has so many bytes more than GROWN_BYTES (board/memory/heap_loan.py)."""
         global _loan
         _loan = loan
 
@@ -65,7 +65,7 @@ if sys.implementation.name == "micropython":
         """
         gc.collect()
         if HAS_PSRAM:
-            # A board has taken a quarter of its PSRAM for the heap (board/heap_loan.py).
+            # A board has taken a quarter of its PSRAM for the heap (board/memory/heap_loan.py).
             room = free_heap() // (16 if WAKES_LATE else 4)
         else:
             room = small_bytes or max(free_heap() - SPARED_BYTES, LEAST_GARBAGE)

@@ -32,9 +32,9 @@ Queries, and their answers:
 from binascii import crc32
 from hashlib import sha256
 
-from raft.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
 from raft.interpreter import IS_CLIENT, IS_CPYTHON
-from raft.records import (
+from raft.values.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
+from raft.values.records import (
     ADD,
     BROKEN,
     CAS,
@@ -166,7 +166,7 @@ class KeyValue:
         kind, end = payload[0], 2 + payload[1]
         head = bytes(payload[1:end])
         if kind > CAS:
-            from raft.counters import calculate  # here: only who uses them pays the heap
+            from raft.values.counters import calculate  # here: only who uses them pays the heap
 
             return calculate(self, kind, head, bytes(payload[at:]), now)
         if kind == DELETE:
@@ -251,7 +251,7 @@ class KeyValue:
     def snapshot(self):
         """An iterator of the records as they are now."""
         if self.locks:
-            from raft.counters import with_locks_last
+            from raft.values.counters import with_locks_last
 
             return with_locks_last(self._buckets[:], self.locks.copy(), self.record(TABLE))
         return records_in(self._buckets[:])
@@ -269,7 +269,7 @@ class KeyValue:
         if not chunk[0]:
             self._restores_locks = chunk == TABLE
         elif self._restores_locks:
-            from raft.counters import mark_lock
+            from raft.values.counters import mark_lock
 
             mark_lock(self, head_in(chunk))
 
@@ -283,7 +283,7 @@ class KeyValue:
             return _NO if value is None else _YES + value
         if payload[0] != KEYS and payload[0] != LOCKS:
             return None
-        from raft.listing import page  # here: few clusters are asked for their keys
+        from raft.values.listing import page  # here: few clusters are asked for their keys
 
         return page(records_in(self._buckets) if payload[0] == KEYS else self.locks, payload)
 

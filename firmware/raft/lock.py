@@ -75,7 +75,7 @@ def job_of(node, key: bytes) -> list:
 
 
 def _release(node):
-    from raft.release import release
+    from raft.jobs.release import release
 
     return release(node, takings)
 
@@ -201,7 +201,7 @@ class Taking:
 
     def _end_job(self, error, state: int) -> None:
         if self.has_overrun or state == HELD and isinstance(error, Exception):
-            from raft.backoff import note_failure
+            from raft.jobs.backoff import note_failure
 
             note_failure(self, error, isinstance(error, GiveWay))
         elif self.job[0] != "done" or state == LOST:
@@ -244,7 +244,7 @@ class Taking:
                 break
             await sleep_ms(READ_MS if IS_CLIENT else LOOK_MS)
         if self.job and self.job[1]:
-            from raft.backoff import pause
+            from raft.jobs.backoff import pause
 
             await pause(self)
 

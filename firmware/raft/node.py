@@ -3,7 +3,6 @@
 import asyncio
 
 from raft import interpreter, version
-from raft.blobs import Blobs
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready, Refused
 from raft.consensus.replication import OTHERS_PACE_MS
 from raft.fsm.machines import Machines
@@ -43,6 +42,7 @@ from raft.storage.log import Log
 from raft.storage.ring import Snapshot
 from raft.storage.sector import Reader
 from raft.storage.store import Store
+from raft.values.blobs import Blobs
 from raft.wire import messages, udp
 from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
@@ -75,11 +75,11 @@ class Node:
     config: as in `raft-node.json` (host_tools/CONFIGURATION.md). machine: the state machine; by
     default a key-value store. events: where its event lines go; by default to stdout.
     now: when the clock was last looked at, in ticks. has_ticked: set whenever it has run
-    (board/watchdog.py). facts: dicts of what `stat` events and the status tell beside the node's
-    own; about: what only the status does. on_update: None, or answers orders of the cluster's owner
-    that bring another version (board/ota/update.py). idle: None, or an iterator that takes a step
-    whenever the node has nothing to do (board/heap.py). evict: None, or frees heap that the board
-    can do without (server/memory.py). Raises ConfigError.
+    (board/supervision/watchdog.py). facts: dicts of what `stat` events and the status tell beside
+    the node's own; about: what only the status does. on_update: None, or answers orders of the
+    cluster's owner that bring another version (board/ota/update.py). idle: None, or an iterator
+    that takes a step whenever the node has nothing to do (board/memory/heap.py). evict: None, or
+    frees heap that the board can do without (server/memory.py). Raises ConfigError.
 
     own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
     `smallest`. own_flash_bytes: its room for long values besides.

@@ -125,7 +125,7 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("machine")
-        from raft.custom import Machine
+        from raft.api.custom import Machine
 
         return Machine(self, name.encode(), machine)
 
@@ -171,7 +171,7 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("members")
-        from raft.roster import roster
+        from raft.api.roster import roster
 
         return roster(self.core)
 
@@ -216,7 +216,7 @@ class Node(Driver):
 
     def in_thread(self, function, *args):
         """Await it: the result of `function(*args)`, which may block (worker.py)."""
-        from raft.worker import call
+        from raft.api.worker import call
 
         return call(function, args)
 
@@ -227,7 +227,7 @@ class Node(Driver):
         raise RuntimeError("a node can't sleep: run this app on a [[client]]")
 
     def begin(self, supervisor):
-        """The node is open: start what waits. supervisor: a board.tasks.Tasks."""
+        """The node is open: start what waits. supervisor: a board's `Tasks`."""
         self.supervisor = supervisor
         for name, function, args in self._waiting:
             supervisor.start_app(name, function, args)

@@ -24,7 +24,7 @@ from raft.kv import (
     UNLOCK,
     VALUE,
 )
-from raft.records import BROKEN, NO_NAME
+from raft.values.records import BROKEN, NO_NAME
 from raft.wire import messages
 
 MAX_TTL_S = 0xFFFF

@@ -8,7 +8,7 @@ is awaited asks the leader, and may raise what `client.Client` does: NotCommitte
 import json
 
 from raft import requests
-from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
+from raft.api.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
 from raft.interpreter import IS_CLIENT
 
 JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
@@ -45,7 +45,7 @@ class Dict:
         return self.local(key, self) is not self
 
     def __iter__(self):
-        from raft.listing import texts  # few programs want it
+        from raft.values.listing import texts  # few programs want it
 
         return texts(self._node, self._prefix)
 
@@ -68,7 +68,7 @@ class Dict:
 
     def changes(self):
         """An async iterator of (key, value): all keys at first, then each change (feed.Feed)."""
-        from raft.feed import Feed
+        from raft.api.feed import Feed
 
         return Feed(self._node, self._prefix.encode(), decoded)
 

@@ -13,7 +13,7 @@ from esptool.bin_image import LoadFirmwareImage
 from host_tools.device import firmware_image
 
 CHIP = "esp32"
-REGION_BYTES = 62_536  # of the heap region that only a released board has (board/heap_loan.py)
+REGION_BYTES = 62_536  # of the heap region that only a released board has (memory/heap_loan.py)
 RELEASED = "Bluetooth's 39 KB of RAM were released; `keep_bluetooth = true` and `up` undo that"
 
 DATA_ADDRESSES = range(0x3F400000, 0x40000000)  # code lies above

@@ -1,4 +1,4 @@
-"""How the lives of a board have ended, as firmware/board/safe_mode.py keeps it over resets."""
+"""How the lives of a board have ended, as board/supervision/safe_mode.py keeps it over resets."""
 
 import struct
 from dataclasses import dataclass

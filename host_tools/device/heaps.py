@@ -66,7 +66,7 @@ def measure(repl: Repl) -> Measured:
     heap = total - largest  # `gc.mem_free` includes ESP-IDF's largest free block
     if was_on:
         # The radio's buffers split that block now. The node's start then resets the board
-        # (firmware/board/heap_loan.py), after which the heap can double at least once.
+        # (firmware/board/memory/heap_loan.py), after which the heap can double at least once.
         largest = max(largest, min(free, int(round(heap, -3) * AREA_SHARE)))
     return Measured(reach(heap, largest, free))
 

@@ -13,8 +13,10 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
-from host_tools.toolchain import app_folder, building, conflicts, outputs, sharing
-from host_tools.toolchain.app_folder import (
+from host_tools.toolchain import building
+from host_tools.toolchain.analysis import conflicts, outputs
+from host_tools.toolchain.apps import app_folder, sharing
+from host_tools.toolchain.apps.app_folder import (
     CODE,
     DATA_LIST,
     FAILURE_FILE,

@@ -8,7 +8,7 @@ import tomlkit
 from host_tools.config import cluster, keys
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.local.launcher import app_file
-from host_tools.toolchain.app_folder import APPS
+from host_tools.toolchain.apps.app_folder import APPS
 from host_tools.virtual.hardware.modules import FOLDER
 
 

@@ -8,8 +8,8 @@ from host_tools.config.boards import MACHINE_CODES, ROOM_KEY, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import bluetooth_memory
 from host_tools.toolchain import building
+from host_tools.toolchain.analysis.pins import Use
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.pins import Use
 
 _compiling = Lock()  # all boards of a deployment ask at once
 

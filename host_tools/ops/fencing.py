@@ -1,6 +1,6 @@
 """The values that an import gives to locks, so that their fencing numbers never go back.
 
-A lock's value (raft/counters.py) is "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
+A lock's value (raft/values/counters.py) is "NUMBER OWNER UNTIL" while it is held, else "NUMBER".
 A counter, a setting or a date can look the same, so the shape alone never makes a key a lock.
 """
 

@@ -19,7 +19,7 @@ from host_tools.simulation.network import Network
 from host_tools.simulation.pins import Pins
 from host_tools.simulation.system import Files
 from host_tools.simulation.time_server import TimeServer
-from host_tools.toolchain import app_folder
+from host_tools.toolchain.apps import app_folder
 from host_tools.virtual.habits import BEFORE_WRAP_MS
 from host_tools.virtual.hardware.chip import (
     DEEPSLEEP_RESET,

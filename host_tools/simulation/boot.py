@@ -118,7 +118,8 @@ class Boot:
     def stop_and_reset(self) -> None:
         """As the firmware does at the end of an update."""
         reset = self.importer.module("machine").reset
-        self.importer.module("board.halt").restart(self._tasks, reset)
+        package = type(self._tasks).__module__.rpartition(".")[0]  # it differs between releases
+        self.importer.module(f"{package}.halt").restart(self._tasks, reset)
 
     # What the stand-ins call
 

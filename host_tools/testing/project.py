@@ -17,7 +17,9 @@ from host_tools.testing.board import Board
 from host_tools.testing.findings import Finding
 from host_tools.testing.journal import Journal, clock
 from host_tools.testing.observer import Observer
-from host_tools.toolchain import building, conflicts, sharing
+from host_tools.toolchain import building
+from host_tools.toolchain.analysis import conflicts
+from host_tools.toolchain.apps import sharing
 from host_tools.virtual.hardware.modules import FOLDER
 
 T = TypeVar("T")

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from host_tools.simulation import instrument
 from host_tools.testing.findings import APP_FOLDER
-from host_tools.toolchain import conflicts, cpython_only
-from host_tools.toolchain.app_folder import LIB
+from host_tools.toolchain.analysis import conflicts, cpython_only
+from host_tools.toolchain.apps.app_folder import LIB
 
 Place = tuple[str, int]  # a file's path on a board, and a line
 

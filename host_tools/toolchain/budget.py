@@ -10,8 +10,9 @@ from dataclasses import dataclass
 
 from host_tools.config import boards
 from host_tools.raftlib import CLIENT, interpreter, limits
-from host_tools.toolchain import linker, tls
-from host_tools.toolchain.bytecode import Module
+from host_tools.toolchain import linker
+from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.mpy.bytecode import Module
 
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
@@ -37,7 +38,7 @@ RESERVE = (
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
 ROUNDING = 1023  # by which a loan in whole KB may leave less than the full reserve
 # Of the reserve, a node gives this up before it takes more than the usual loan, or less room for
-# keys. It then keeps fewer channels of clients (firmware/board/heap.py).
+# keys. It then keeps fewer channels of clients (firmware/board/memory/heap.py).
 YIELDED = 9 * limits.CHANNEL_BYTES
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
@@ -46,7 +47,7 @@ COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
 THREAD_START = "start_new_thread"
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
-# The rest is borrowed from the radio (firmware/board/heap_loan.py).
+# The rest is borrowed from the radio (firmware/board/memory/heap_loan.py).
 OWN_RESERVE = 5_700
 MAX_LOAN = 13_312
 USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython

@@ -9,27 +9,18 @@ from typing import Any
 from host_tools import folders
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain import (
-    budget,
-    cache,
-    chip_check,
-    conflicts,
-    features,
-    jobs,
-    outputs,
-    pins,
-    sharing,
-    short_names,
-    tls,
-)
-from host_tools.toolchain.app import App, compile_app
-from host_tools.toolchain.app_folder import APPS
+from host_tools.toolchain import budget
+from host_tools.toolchain.analysis import chip_check, conflicts, jobs, outputs, pins, tls
+from host_tools.toolchain.analysis.conflicts import Conflict
+from host_tools.toolchain.apps import sharing, short_names
+from host_tools.toolchain.apps.app import App, compile_app
+from host_tools.toolchain.apps.app_folder import APPS
+from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.budget import Budget
-from host_tools.toolchain.bytecode import Module
-from host_tools.toolchain.conflicts import Conflict
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.features import Features
-from host_tools.toolchain.imports import Importer
+from host_tools.toolchain.firmware import cache, features
+from host_tools.toolchain.firmware.features import Features
+from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
 

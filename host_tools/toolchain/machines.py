@@ -3,8 +3,9 @@
 import ast
 from contextlib import suppress
 
-from host_tools.toolchain import app_folder, building
-from host_tools.toolchain.app_folder import APPS
+from host_tools.toolchain import building
+from host_tools.toolchain.apps import app_folder
+from host_tools.toolchain.apps.app_folder import APPS
 
 
 def of_app(app: str, board: frozenset[str]) -> set[str]:

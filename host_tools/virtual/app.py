@@ -1,6 +1,6 @@
 """Runs an app from its source, as the main program, when a desk node imports this module.
 
-A board imports the compiled app instead (host_tools/toolchain/app.py).
+A board imports the compiled app instead (host_tools/toolchain/apps/app.py).
 """
 
 import sys

@@ -19,7 +19,7 @@ ALIASED = (
     "array", "asyncio", "binascii", "collections", "errno", "hashlib", "heapq", "io", "json", "os",
     "random", "re", "select", "socket", "struct", "time",
 )  # fmt: skip
-# On a board no file hides these either (host_tools/toolchain/app_folder.py).
+# On a board no file hides these either (host_tools/toolchain/apps/app_folder.py).
 FIXED = (
     "apps", "array", "asyncio", "binascii", "board", "builtins", "errno", "gc", "hashlib",
     "host_tools", "json", "machine", "math", "network", "os", "raft", "select", "socket", "struct",

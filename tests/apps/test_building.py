@@ -12,8 +12,9 @@ from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.device.log_parser import Item
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import budget, building, cache, features, linked_firmware
+from host_tools.toolchain import budget, building
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware import cache, features, linked_firmware
 from tests.apps import running
 from tests.apps.running import BOARD, NODE
 from tests.boards import deployed

@@ -4,10 +4,11 @@ import re
 
 import pytest
 
-from host_tools.toolchain import app_folder, compiler, libraries
-from host_tools.toolchain.app import compile_app
+from host_tools.toolchain.apps import app_folder, libraries
+from host_tools.toolchain.apps.app import compile_app
+from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.usage import Need
+from host_tools.toolchain.mpy import compiler
 from tests.apps import running
 
 VIPER = "@micropython.viper\ndef fill(pixels: ptr8):\n    pixels[0] = 1\n"

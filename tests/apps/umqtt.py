@@ -12,7 +12,7 @@ import tarfile
 from urllib.request import urlopen
 
 from host_tools.micropython import TOOLS
-from host_tools.toolchain.compiler import compiled
+from host_tools.toolchain.mpy.compiler import compiled
 
 NAME = "micropython-umqtt.simple-1.3.4"
 FILE = TOOLS / f"{NAME}.tar.gz"

@@ -4,8 +4,8 @@ import sys
 
 from host_tools.micropython import interpreters
 from host_tools.toolchain import building
-from host_tools.toolchain.bytecode import Module
 from host_tools.toolchain.linker import firmware_names
+from host_tools.toolchain.mpy.bytecode import Module
 from tests.boards import deployed
 from tests.boards.fill import APPS, OWN, Failed, filled
 from tests.boards.world import SCARCE_HEAP

@@ -7,7 +7,8 @@ import sys
 from contextlib import ExitStack
 from unittest.mock import patch
 
-from host_tools.toolchain import building, linked_firmware
+from host_tools.toolchain import building
+from host_tools.toolchain.firmware import linked_firmware
 from tests.boards import callers, fill
 from tests.boards.board import PSRAM_HEAP
 
@@ -42,7 +43,9 @@ PASSES = {
 def idle_bytes(stand_ins):
     with ExitStack() as stack:
         stack.callback(callers.give_back)
-        stack.enter_context(patch("host_tools.toolchain.cache._linked", linked_firmware.build))
+        stack.enter_context(
+            patch("host_tools.toolchain.firmware.cache._linked", linked_firmware.build)
+        )
         stack.enter_context(patch("tests.boards.fill.fill_up", nothing))
         stack.enter_context(patch("tests.boards.fill.NODES", 3))
         stack.enter_context(patch("tests.boards.watched.MOST_HEAP", 1 << 23))

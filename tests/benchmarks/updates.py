@@ -8,7 +8,7 @@ from host_tools.ops import ota
 from host_tools.ops.deploy import network, plan
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain.linked_firmware import MAIN
+from host_tools.toolchain.firmware.linked_firmware import MAIN
 from tests.boards import callers, deployed
 from tests.boards.deployed import settings_of
 from tests.boards.greenhouse import Greenhouse

@@ -51,7 +51,7 @@ TASK_KINDS = ("ValueError", "MemoryError", "SystemExit", "KeyError")
 LEFT_KB = (1, 24)  # what a program leaves of the heap
 FLASH = ("writeblocks", "ioctl", "readblocks")
 # Safe mode after three crashes within ten seconds, of which then somebody resets the board.
-NUMBERS = {**QUICK, "board.safe_mode:WITHIN_MS": 10_000}
+NUMBERS = {**QUICK, "board.supervision.safe_mode:WITHIN_MS": 10_000}
 SETTINGS = {"state_kb": 4, "report_ms": 1000, "board": {"led": 2, "watchdog_ms": WATCHDOG_MS}}
 MARGIN_KB, MARGIN_FILES = 6 * 1024, 4
 

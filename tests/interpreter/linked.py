@@ -11,9 +11,11 @@ from pathlib import Path
 
 from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import compiler, linked_firmware, linker, peephole
-from host_tools.toolchain.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
+from host_tools.toolchain import linker
+from host_tools.toolchain.firmware import linked_firmware
+from host_tools.toolchain.firmware.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
 from host_tools.toolchain.linker import LinkError
+from host_tools.toolchain.mpy import compiler, peephole
 from tests.support.board_folder import STAND_INS
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -6,18 +6,19 @@ import pytest
 
 from host_tools.config.model import WIFI
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building, cache, linked_firmware
+from host_tools.toolchain import building
+from host_tools.toolchain.firmware import cache, linked_firmware
 from tests.boards.ageing import APPS, ROUND, aged
 
 # By the resource that then grows: a file, a text in it, and its replacement
 FAULTS = {
-    "nvs_handles": ("board/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
+    "nvs_handles": ("board/storage/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
     "timer_starts": (
         "board/app/outputs.py",
         "await super().take()",
         "await super().take(); guard._timer.init(period=TIMER_MS, callback=guard._on_timer)",
     ),
-    "heap_used": ("board/tasks.py", "return tasks.discard(self)", "return"),
+    "heap_used": ("board/supervision/tasks.py", "return tasks.discard(self)", "return"),
 }
 
 

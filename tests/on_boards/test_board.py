@@ -11,7 +11,7 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.device.repl import Repl
-from host_tools.toolchain.compiler import compiled
+from host_tools.toolchain.mpy.compiler import compiled
 from tests.boards import boot
 from tests.boards.board import MAC, PATIENCE_S, PROMPT, PSRAM_HEAP, Board, flashed, several
 from tests.boards.tools import mpremote

@@ -19,7 +19,7 @@ from host_tools.config.cluster import on_free_ports
 from host_tools.device import ports
 from host_tools.local.supervisor import PROJECT
 from host_tools.ops.deploy import plan
-from host_tools.toolchain.linked_firmware import MAIN
+from host_tools.toolchain.firmware.linked_firmware import MAIN
 from tests.boards.board import MAC, PROMPT, flashed
 from tests.boards.bridge import bridged
 from tests.boards.images import STOCK_TABLE, firmware

@@ -19,7 +19,7 @@ from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
-from host_tools.toolchain.compiler import compiled
+from host_tools.toolchain.mpy.compiler import compiled
 from tests.boards import callers, deployed
 from tests.boards.deployed import KIND, SECRETS
 from tests.boards.fill import fill_up

@@ -6,8 +6,8 @@ from host_tools.client import ClusterError
 from host_tools.ops.restore import exported
 from host_tools.raftlib import Machines, Store, kv, limits, messages, requests, sessions
 from host_tools.simulation.flash import Partition
-from raft.blobs import SEQUENCE_MASK
 from raft.config import checked
+from raft.values.blobs import SEQUENCE_MASK
 
 LAST_INDEX = 2**30 - 2**20  # of a command, by firmware/LIMITS.md
 KEPT = b"old"  # a long value that no client writes, and that each snapshot has to move

@@ -1,7 +1,7 @@
 """Each bound of firmware/raft/limits.py, as an invariant of every node."""
 
 from host_tools.raftlib import kv, messages
-from raft.blobs import size_of
+from raft.values.blobs import size_of
 from tests.product.model import BY_LEADER
 
 # Amounts of free heap, which isn't simulated: tests/on_boards/ measures those.

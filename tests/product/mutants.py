@@ -164,7 +164,7 @@ MUTANTS = {
     "damage-is-blamed-on-the-app": Mutant(
         4,
         " blamed ",
-        (("board.safe_mode", "isinstance(error, StoreError)", "False"),),
+        (("board.supervision.safe_mode", "isinstance(error, StoreError)", "False"),),
         needs="damage",
     ),
     "snapshot-keeps-old-position": Mutant(
@@ -245,7 +245,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.listing",
+                "raft.values.listing",
                 "if key > after and key.startswith(prefix)",
                 "if key and key >= after and key.startswith(prefix)",
             ),
@@ -300,7 +300,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.counters",
+                "raft.values.counters",
                 "if parsed is None or parsed[1] != operand[1:]:",
                 "if parsed is None or not parsed[1]:",
             ),
@@ -311,7 +311,7 @@ MUTANTS = {
         "",
         (
             (
-                "raft.counters",
+                "raft.values.counters",
                 "until - now)\n        number += 1",
                 "until - now)\n        if not owner:\n            number += 1",
             ),

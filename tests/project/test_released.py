@@ -15,8 +15,8 @@ from host_tools.cli.commands import up
 from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
 from host_tools.ops.deploy.job import Job
-from host_tools.toolchain import features
-from host_tools.toolchain.usage import Usage
+from host_tools.toolchain.apps.usage import Usage
+from host_tools.toolchain.firmware import features
 from raft.server import status
 from tests.support.largest import largest
 

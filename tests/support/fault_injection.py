@@ -4,7 +4,7 @@ What a process is to fail with is told by its environment:
 
     RAFT_DESK_FAIL  "7/16": a 16th of the firmware's functions, as a hash of their names has it,
                     raise something when they are called; the next life goes on with the others
-    RAFT_DESK_SET   "board.safe_mode:RESTART_S=0 ...": numbers of the firmware that are others here
+    RAFT_DESK_SET   "board.supervision.safe_mode:RESTART_S=0 ...": changed numbers of the firmware
 
 A function fails once: the working directory's `failed.txt` has the names of those that have. Each
 prints a line when it does:
@@ -27,9 +27,13 @@ PACKAGES = ("raft", "board", "apps")
 # All that a board's life hangs on when everything else has failed.
 START = "board.start", "board.boot", "board.versions"
 SPARED = (
-    "board.safe_mode:restart", "board.halt:loosen", "board.halt:end_thread",
-    "board.watched:Watched.send", "board.watched:Watched.throw", "board.app.scale:Scale.before",
-)  # fmt: skip
+    "board.supervision.safe_mode:restart",
+    "board.supervision.halt:loosen",
+    "board.supervision.halt:end_thread",
+    "board.supervision.watched:Watched.send",
+    "board.supervision.watched:Watched.throw",
+    "board.app.scale:Scale.before",
+)
 # Of a program, for want of memory, by what lies outside; and in a coroutine, of a task that it
 # waits for.
 KINDS = (ValueError, MemoryError, OSError)

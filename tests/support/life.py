@@ -20,9 +20,9 @@ PROGRAMS = PROJECT / "tests" / "support" / "programs"
 TELLING = (
     "raft.server.events:",
     "raft.interpreter:",
-    "board.safe_mode:",
-    "board.tasks:",
-    "board.blame:",
+    "board.supervision.safe_mode:",
+    "board.supervision.tasks:",
+    "board.supervision.blame:",
 )
 # Failures of tasks that find no memory to be told: of each, and again after its pause, until the
 # node fails as well
@@ -34,11 +34,15 @@ WIFI = {"ssid": "home", "password": "secret"}
 WDT_RESET = {"RAFT_DESK_RESET": "3"}
 # Numbers of the firmware that let a life begin and end sooner than people would like it
 QUICK = {
-    "board.safe_mode:RESTART_S": 0, "board.safe_mode:WITHIN_MS": 0, "board.tasks:PAUSE_MS": 10,
-    "board.radio.wifi:STABLE_MS": 1, "board.radio.wifi:RETRY_MS": 120,
+    "board.supervision.safe_mode:RESTART_S": 0,
+    "board.supervision.safe_mode:WITHIN_MS": 0,
+    "board.supervision.tasks:PAUSE_MS": 10,
+    "board.radio.wifi:STABLE_MS": 1,
+    "board.radio.wifi:RETRY_MS": 120,
     "board.radio.wifi:POLL_MS": 20,
-    "board.blame:LEAVE_OUT_AT": 256, "board.app.probation:RECOVERY_S": 0,  # never left out
-}  # fmt: skip
+    "board.supervision.blame:LEAVE_OUT_AT": 256,
+    "board.app.probation:RECOVERY_S": 0,  # never left out
+}
 
 
 class Life:

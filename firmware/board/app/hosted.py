@@ -6,7 +6,7 @@ coroutine. Loaded only for such apps.
 
 import asyncio
 
-from board.tasks import STEP_MS
+from board.supervision.tasks import STEP_MS
 from raft.interpreter import IS_CPYTHON, sleep_ms
 
 

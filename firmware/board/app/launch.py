@@ -63,14 +63,14 @@ def prepare(folder: str, settings, events, is_trial) -> str:
 
 
 def share(settings, events, tasks) -> None:
-    """Divide with the app what it is seen to use of the node's (host_tools/toolchain/sharing.py).
+    """Divide with the app what it is seen to use of the node's (toolchain/apps/sharing.py).
 
     These modules aren't linked, so they get only what keeps its name.
     """
     lives = tasks.lives
     for name in settings.get("shared", ()):
-        __import__("board.app_" + name)
-        install = getattr(sys.modules["board.app_" + name], "install")  # noqa: B009
+        __import__("board.app.app_" + name)
+        install = getattr(sys.modules["board.app.app_" + name], "install")  # noqa: B009
         if name == "rtc":
             install(lives.record, RECORD_BYTES, lambda: lives.note_running(lives.running))
         elif name == "wifi":

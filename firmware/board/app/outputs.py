@@ -12,7 +12,7 @@ So that even the third is in time, a guarded lock counts as lost SPARE_MS before
 
 import machine
 
-from board.watchdog import START_MS, Watchdog
+from board.supervision.watchdog import START_MS, Watchdog
 from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.lock import RENEWALS, LockLost, Taking, job_of
 

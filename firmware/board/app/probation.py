@@ -4,10 +4,10 @@ From its second strike on (blame.py), the suspect is left out for a pause that d
 The node runs meanwhile. The strikes are forgotten when the suspect has run for WELL_S.
 """
 
-from board import safe_mode
-from board.blame import LEAVE_OUT_AT
 from board.record import BLAMED, MARK_BYTES, RUNNING, STRIKES, WHOLE, WHY
-from board.safe_mode import RETRY
+from board.supervision import safe_mode
+from board.supervision.blame import LEAVE_OUT_AT
+from board.supervision.safe_mode import RETRY
 from raft.interpreter import IS_CLIENT, forget, free_heap, sleep_ms, unload
 
 FIRST_PAUSE_S = 60
@@ -156,7 +156,7 @@ class Probation:
 
     def _restart(self) -> None:
         """An app makes its own node, so it can't be started beside one that runs."""
-        from board.halt import end_well
+        from board.supervision.halt import end_well
 
         end_well(RETRY)
         safe_mode.restart()
@@ -171,7 +171,7 @@ class Probation:
         tasks.parts.remove(self)
         tasks.probation = tasks.scale = None
         self._events("forgiven", task=self._name)
-        forget("board", "blame")
+        forget("board.supervision", "blame")
         for module in ("scale", "probation"):
             forget("board.app", module)
 

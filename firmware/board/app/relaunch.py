@@ -4,7 +4,7 @@ The cause often passes: after a power cut, say, the router starts later than the
 makes its own node, so it takes a restart of the board. The node runs until then.
 """
 
-from board.self_restart import rank, restart
+from board.supervision.self_restart import rank, restart
 
 FIRST_PAUSE_S = 60
 MAX_PAUSE_S = 900

@@ -5,8 +5,8 @@ import sys
 
 import machine
 
-from board.halt import OUT_OF_TURN, restart
-from board.safe_mode import UPDATING
+from board.supervision.halt import OUT_OF_TURN, restart
+from board.supervision.safe_mode import UPDATING
 from raft.interpreter import free_heap, unload
 from raft.limits import UPDATE_BYTES
 

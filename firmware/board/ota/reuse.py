@@ -5,7 +5,7 @@ Loaded while a new version comes (update.py). The functions are generators, whic
 piece of work.
 """
 
-import io  # for `open`: the built-in one may be an app's (board/app_files.py)
+import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
 import os
 from binascii import crc32
 from hashlib import sha256

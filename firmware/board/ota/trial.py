@@ -8,8 +8,8 @@ it needs at its end only then: a heap may be nearly full.
 import os
 import sys
 
-from board import safe_mode
 from board.record import FAILURE_FILE, HAS_APP
+from board.supervision import safe_mode
 from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms, unload
 
 WELL_S = 20
@@ -73,7 +73,7 @@ class Trial:
 
     def fail(self, error):
         """Keep that, and go back."""
-        from board import halt
+        from board.supervision import halt
 
         if not self._has_failed:  # jobs may fail, too, while they are stopped
             self._has_failed = True

@@ -25,7 +25,7 @@ DONE, or FAILED and why. After CLEAR and COPY it tells whether there is more.
 
 import asyncio
 import gc
-import io  # for `open`: the built-in one may be an app's (board/app_files.py)
+import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
 import json
 import os
 import struct
@@ -33,8 +33,8 @@ import sys
 from hashlib import sha256
 
 from board import versions
-from board.halt import OUT_OF_TURN, restart
 from board.ota.reuse import FOLDER_TYPE, create, fill, seal
+from board.supervision.halt import OUT_OF_TURN, restart
 from raft.interpreter import NAME, free_heap, sleep_ms, ticks_diff, ticks_ms, unload
 
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)

@@ -9,7 +9,7 @@ network at all.
 from binascii import crc32
 
 from board.radio.espnow import EVERYBODY, EspNow
-from board.tasks import STEP_MS
+from board.supervision.tasks import STEP_MS
 from raft.interpreter import sleep_ms, ticks_diff, unload
 from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
@@ -26,7 +26,7 @@ MAX_READS = 16  # of frames that complete no datagram, before the node has its t
 
 class Broadcaster(Greeter):
     """The handshake by ESP-NOW. In the place of a port, its hellos have a hash of the names of the
-    node's state machines (raft/opening.py compares them)."""
+    node's state machines (raft/api/opening.py compares them)."""
 
     def _hints(self, peer, ports):
         return (NOWHERE,)
@@ -150,7 +150,7 @@ class Link(Endpoint):
         self.greeter.step(STEP_MS)
 
     def lacks_udp(self) -> bool:
-        """Whether the board has a network, but reaches no peer there (board/health.py)."""
+        """Whether the board has a network, but reaches no peer there (board/radio/health.py)."""
         node = self._node
         if not self._wifi.ssid:
             return False

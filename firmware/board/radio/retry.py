@@ -13,7 +13,7 @@ _REASONS = {
     210: "unsupported_security",
     211: "weak_security",
     1001: "no_address",  # network.STAT_CONNECTING
-    1010: "no_traffic",  # network.STAT_GOT_IP: the board leaves by itself (board/heal.py)
+    1010: "no_traffic",  # network.STAT_GOT_IP: the board leaves by itself (board/radio/heal.py)
 }
 
 MAX_SEARCH_PAUSE_MS = 4000  # while there is no access point: such an attempt disturbs nobody

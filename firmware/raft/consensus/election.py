@@ -19,7 +19,7 @@ from raft.wire.messages import MAX_DATA, MAX_NUMBER, OUT, PRE_VOTE, PRE_VOTE_REP
 class Voting(State):
     """A node with a vote, if it has one."""
 
-    delay_ms = 0  # added to its election timeout, so that others stand first (board/replay.py)
+    delay_ms = 0  # added to its election timeout, so that others stand first (storage/replay.py)
 
     def _patience(self):
         # A leader sends to those without a vote so many times more seldom.

@@ -4,7 +4,6 @@ One object for one term's leadership, of which `core.Core` is the rest of the no
 figures as there.
 """
 
-from raft.blobs import size_of
 from raft.consensus.progress import REPLICATE
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reconfig import Reconfiguring
@@ -13,6 +12,7 @@ from raft.fsm.sessions import is_distinct, restamped
 from raft.interpreter import MAY_LEASE, forget
 from raft.refusals import Busy, HandingOver, Refused, TooLong
 from raft.storage.store import RESERVE
+from raft.values.blobs import size_of
 from raft.wire.messages import (
     APPEND_REJECT,
     APPEND_REPLY,

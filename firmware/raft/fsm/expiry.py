@@ -18,8 +18,8 @@ Any other change of the key removes its deadline. Below, a head is a key with it
 import struct
 
 from raft.kv import KEY_RAM_BYTES, MAX_EXPIRY_S, KeyValue
-from raft.records import BROKEN, DELETE, MAX_ANSWER, PUT
 from raft.refusals import Refused
+from raft.values.records import BROKEN, DELETE, MAX_ANSWER, PUT
 from raft.version import WITH_EXPIRY
 
 # Counted as contents of the store, so that they fit on the smallest member:

@@ -10,7 +10,7 @@ What each begins with:
 A chunk may thus take 20 bytes beside the machine's part, its own length (compaction.py) included.
 """
 
-from raft.records import BROKEN
+from raft.values.records import BROKEN
 
 MAX_NAME = 16  # bytes
 EXPIRY = b"\xffttl"  # the name of the machine in expiry.py: it isn't UTF-8, so no app has it
@@ -24,8 +24,8 @@ class NoMachine(Exception):
 class Machines:
     """One state machine made of several, of which `default` has the empty name.
 
-    has_blobs: `default` is a store whose chunks may be blobs (raft/blobs.py). Those have no name in
-    front of them.
+    has_blobs: `default` is a store whose chunks may be blobs (raft/values/blobs.py). Those have no
+    name in front of them.
     """
 
     has_blobs = False

@@ -11,8 +11,8 @@ import json
 import select
 
 from raft import requests
-from raft.listing import keys_answer, keys_query
 from raft.remote.connection import Connection
+from raft.values.listing import keys_answer, keys_query
 
 
 class Client:

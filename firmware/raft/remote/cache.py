@@ -10,9 +10,9 @@ from raft import requests
 from raft.fsm.changes import Changes
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import KeyValue
-from raft.listing import keys_answer, keys_query
 from raft.remote.connection import FIRST_WAIT_MS
 from raft.requests import ANY_EPOCH, ClusterError, NotCommitted, Unknown
+from raft.values.listing import keys_answer, keys_query
 from raft.wire import messages
 
 TIMEOUT_MS = 5000

@@ -15,9 +15,9 @@ from raft.limits import (
     UNCOMMITTED_BYTES,
     WINDOW_BYTES,
 )
-from raft.records import NO_NAME
 from raft.refusals import Busy
 from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
+from raft.values.records import NO_NAME
 from raft.wire.messages import COMMAND, MAX_DATA
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES

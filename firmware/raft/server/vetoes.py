@@ -1,10 +1,10 @@
 """The rare reasons to keep a command out of the log. Loaded when `Service.check` suspects one."""
 
-from raft.counters import parse_lock
 from raft.fsm.machines import EXPIRING
 from raft.kv import CAS, is_expected, value_at
 from raft.limits import LAST_INDEX
 from raft.refusals import Busy, Refused
+from raft.values.counters import parse_lock
 
 
 def check(node, payload, at: int) -> None:

@@ -22,11 +22,11 @@ watches of clients that know no epochs.
 
 import struct
 
-from raft.blobs import size_of
 from raft.interpreter import ticks_diff
 from raft.kv import GET
 from raft.limits import MAX_WATCHERS
-from raft.records import NO_NAME
+from raft.values.blobs import size_of
+from raft.values.records import NO_NAME
 from raft.wire import messages
 from raft.wire.access import OWNER
 

@@ -1,18 +1,18 @@
 """The log as the core sees it: its newest entries in RAM, more of them in the store.
 
 An entry is a tuple (term: int, kind: int, data: bytes); indexes start at 1. If the store has
-`blobs`, the data of a long command are a blob instead (raft/blobs.py). What the store
+`blobs`, the data of a long command are a blob instead (raft/values/blobs.py). What the store
 has made durable may leave the RAM, and is read back from flash when a follower needs it. What
 has left the flash as well is in the snapshot, and raises Compacted here.
 """
 
 import struct
 
-from raft.blobs import SHORT_COMMAND, size_of
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
 from raft.limits import CACHED_BYTES, SMALL_ENTRIES_BYTES
 from raft.storage.ring import Compacted, Snapshot
 from raft.storage.sector import record_bytes
+from raft.values.blobs import SHORT_COMMAND, size_of
 from raft.wire.messages import COMMAND
 
 FEW = 8  # entries that are read from flash where it isn't worth more

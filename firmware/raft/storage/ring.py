@@ -6,10 +6,10 @@
 from array import array
 from binascii import crc32
 
-from raft.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 from raft.interpreter import SMALL_HEAP
 from raft.refusals import StoreError
 from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT
+from raft.values.blobs import SHORT_COMMAND, Blobs, of_command, position_of
 from raft.wire.messages import COMMAND
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read

@@ -18,7 +18,6 @@ was programmed, or can't be erased, is left out, and what was to go there goes i
 
 import struct
 
-from raft.blobs import HEAD_BYTES, position_of
 from raft.storage.ring import RESERVE, Ring, Snapshot, StoreError, StoreFull
 from raft.storage.sector import (
     BEGIN,
@@ -46,6 +45,7 @@ from raft.storage.sector import (
     record_bytes,
     seal_again,
 )
+from raft.values.blobs import HEAD_BYTES, position_of
 
 PAGE_BYTES = 256  # what flash programs at once (W25Q32 datasheet, "Page Program")
 ERASED_AHEAD = 2  # sectors kept erased, so that none is erased while a command waits

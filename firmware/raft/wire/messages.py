@@ -87,10 +87,10 @@ MicroPython: no allocation, and 34 years of one entry a second.
 
 from struct import pack_into, unpack_from
 
-from raft.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.limits import DATAGRAM_BUFFER_BYTES, SMALL_ENTRIES_BYTES
 from raft.members import is_valid
+from raft.values.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
 
 MAX_DATAGRAM = 1400  # bytes; lwIP never delivers a fragmented one (over 1,472)

@@ -17,11 +17,12 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
-from host_tools.toolchain import budget, building, machines, symbols, tls
+from host_tools.toolchain import budget, building, machines, symbols
+from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.usage import Need
 from host_tools.ui import tables
 
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet

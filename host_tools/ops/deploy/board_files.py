@@ -14,8 +14,8 @@ from host_tools.device.flashing import Report
 from host_tools.device.repl import CHUNK, BoardFailed, Repl
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.toolchain.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
-from host_tools.toolchain.linked_firmware import MAIN
+from host_tools.toolchain.apps.app_folder import APPS, BLOCK_BYTES, DATA_LIST, FAILURE_FILE
+from host_tools.toolchain.firmware.linked_firmware import MAIN
 
 CONFIG = "raft-node.json"
 OLD_CONFIG = "config.json"  # of layout 1 (firmware/STORAGE.md); now that name is the app's

@@ -21,7 +21,7 @@ READ_S = 0.1
 ANSWER_S = 3.0  # for a node to report its heap
 TRIES = 3  # failed attempts to join the network, after which it won't
 FULL_DBM = 20  # of transmit power (firmware/board/radio/retry.py)
-LIVES = 3  # a program may bring its node down twice, then that runs without it (board/blame.py)
+LIVES = 3  # a program may bring its node down twice, then that runs without it (blame.py)
 WATCH_MS = 5000  # of a node's life, in which its program may fail yet
 # What fails beside a node, and is no part of a program (firmware/board/)
 OF_BOARD = (

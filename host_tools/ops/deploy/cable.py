@@ -22,7 +22,8 @@ from host_tools.ops.deploy.plan import (
     too_large,
 )
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import libraries, symbols
+from host_tools.toolchain import symbols
+from host_tools.toolchain.apps import libraries
 
 OLDEST = (1, 22)  # MicroPython
 

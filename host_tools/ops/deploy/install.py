@@ -20,8 +20,8 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.ops.deploy.outcome import ProgramError
-from host_tools.toolchain import libraries
-from host_tools.toolchain.usage import Need
+from host_tools.toolchain.apps import libraries
+from host_tools.toolchain.apps.usage import Need
 
 # Where the boot loader takes the flash for larger than it is, MicroPython starts and can't use it.
 CAN_READ = """

@@ -14,7 +14,7 @@ from host_tools.ops import client_boards, findings, remote_logs
 from host_tools.ops.deploy.boot_check import OF_BOARD
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import symbols
-from host_tools.toolchain.jobs import Jobs
+from host_tools.toolchain.analysis.jobs import Jobs
 
 ASK_S, LOOK_S = 2.0, 0.5
 RUN_S = 4.0  # for which jobs are seen to run; one that fails is started again every second

@@ -15,7 +15,7 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
 from host_tools.ops.deploy.transfer import Transfer, room_for
 from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, Reached, UpdateError, Updater
-from host_tools.toolchain.linked_firmware import MAIN
+from host_tools.toolchain.firmware.linked_firmware import MAIN
 
 LOOK_S = 3.0  # for its status
 PAUSE_S = 0.5  # between two looks

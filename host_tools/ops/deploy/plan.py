@@ -23,14 +23,16 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import budget, building, libraries, symbols, tls
+from host_tools.toolchain import budget, building, symbols
+from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.analysis.outputs import Output
+from host_tools.toolchain.apps import libraries
+from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.outputs import Output
-from host_tools.toolchain.usage import Need
 
 CLIENT_WATCHDOG_MS = 60_000
-# The key of a client board that leaves TLS so much of its heap (firmware/board/tls_heap.py)
+# The key of a client board that leaves TLS so much of its heap (firmware/board/memory/tls_heap.py)
 TLS, TLS_BYTES = "tls", 32_000
 
 _compiling = Lock()  # for all boards at a time ask for the same files

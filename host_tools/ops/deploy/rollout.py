@@ -45,7 +45,7 @@ from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.deploy.survey import survey
 from host_tools.toolchain import building
-from host_tools.toolchain.jobs import Jobs
+from host_tools.toolchain.analysis.jobs import Jobs
 
 # Called with whose job it is, what is being done, and its share that is done (None: unknown)
 Report = Callable[[str, str, float | None], None]

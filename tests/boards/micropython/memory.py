@@ -29,7 +29,7 @@ RELEASED_REGION, RELEASED = 62536, 39200 if os.getenv("BOARD_RELEASED") else 0
 ROOM = 1280  # the largest request that a node makes again and again
 PSRAM_LEAST = 512 * 1024  # a larger interpreter is a board with PSRAM, whose heap grows into that
 # At most, beyond a heap that has grown once (SCARCE_HEAP). What the board doesn't borrow of it
-# (firmware/board/heap_loan.py) is taken away then.
+# (firmware/board/memory/heap_loan.py) is taken away then.
 SURPLUS = 20480
 AREA_EXTRA = 2048  # that an area has beside an allocation which is larger than the heap
 # MicroPython adds this table at 300 names outside its ROM, and every node has more (seen on 1.28).
@@ -108,7 +108,7 @@ class Memory:
     def left_now(self):
         """`left`, after the heap has grown if it has to."""
         if self.heap == FIRST or self.used() + ROOM > self.heap:
-            self._measure(True)  # firmware/board/heap_loan.py asks before and after its allocation
+            self._measure(True)  # board/memory/heap_loan.py asks before and after its allocation
         return self.left
 
     def info(self):

@@ -8,7 +8,8 @@ All of them are played: no test waits.
 import asyncio
 
 from raft import client as board_client
-from raft import kv, opening, requests
+from raft import kv, requests
+from raft.api import opening
 from raft.client import Client, Unknown
 from raft.fsm import sessions
 from raft.fsm.machines import Machines

@@ -8,7 +8,8 @@ The cluster and the network are played, and so is the clock (client_world.py).
 import asyncio
 
 from raft import client as board_client
-from raft import kv, opening, requests
+from raft import kv, requests
+from raft.api import opening
 from raft.client import MAX_RESEND_MS, NotCommitted, Unknown
 from raft.fsm import sessions
 from raft.fsm.machines import Machines

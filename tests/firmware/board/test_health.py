@@ -8,7 +8,7 @@ from tests.support.board_folder import stand_in
 
 stand_in("esp32")
 
-from board import health  # noqa: E402
+from board.radio import health  # noqa: E402
 
 ALONE = "alone", {"heard": 0, "of": 4, "rssi": -60}
 REGIONS = [(40000, 9000, 8000, 700), (6000, 500, 500, 400)]

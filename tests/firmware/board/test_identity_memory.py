@@ -8,7 +8,7 @@ LINKED = False  # it changes board.identity's NVS
 
 FOLDER = BoardFolder()  # makes `esp32` known
 
-import board.identity as memory  # noqa: E402
+import board.storage.identity as memory  # noqa: E402
 
 NOT_INITIALIZED = -0x1101
 

@@ -7,9 +7,10 @@ LINKED = False  # it looks into the RTC's memory
 
 machine = stand_in("machine")
 
-from board import halt, led, safe_mode, tasks  # noqa: E402
+from board import led  # noqa: E402
 from board.app import probation  # noqa: E402
 from board.record import HAS_APP, STRIKES  # noqa: E402
+from board.supervision import halt, safe_mode, tasks  # noqa: E402
 
 SETTINGS = {"id": 2, "nodes": {"1": {}, "2": {}, "10": {}}}
 

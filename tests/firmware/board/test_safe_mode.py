@@ -13,9 +13,9 @@ LINKED = False  # it changes globals of board.safe_mode
 FOLDER = BoardFolder()
 machine = stand_in("machine")
 
-from board import halt, safe_mode  # noqa: E402
 from board.record import HAS_APP  # noqa: E402
-from board.safe_mode import Lives  # noqa: E402
+from board.supervision import halt, safe_mode  # noqa: E402
+from board.supervision.safe_mode import Lives  # noqa: E402
 from raft.interpreter import ticks_ms  # noqa: E402
 
 SECOND_MS = 1000
@@ -273,7 +273,7 @@ def test_safe_mode_switches_the_radio_off_and_says_why() -> None:
 def test_after_ctrl_c_a_thread_that_waits_for_the_network_is_brought_to_its_end() -> None:
     if sys.platform == "webassembly":  # it has no threads
         return
-    from raft import worker
+    from raft.api import worker
 
     network = stand_in("network")
     network.WLAN().active(True)

@@ -138,7 +138,7 @@ def test_a_program_can_not_keep_a_node_that_has_failed_from_starting_anew(
 ) -> None:
     board.add_apps()
     board.deploy(flash_kb=TOO_SMALL_KB, app={"name": "swallows"})
-    monkeypatch.setenv(SET, "board.safe_mode:RESTART_S=0")
+    monkeypatch.setenv(SET, "board.supervision.safe_mode:RESTART_S=0")
 
     process = board.start()
 
@@ -156,7 +156,7 @@ def test_a_configuration_that_nobody_foresaw_ends_in_safe_mode(
     board: Board, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     board.deploy(nodes=[])
-    monkeypatch.setenv(SET, "board.safe_mode:RESTART_S=0")
+    monkeypatch.setenv(SET, "board.supervision.safe_mode:RESTART_S=0")
 
     process = board.start()
 

@@ -14,8 +14,8 @@ machine = stand_in("machine")
 stand_in("esp32")
 stand_in("network")
 
-from board import failure, safe_mode, tasks, watchdog  # noqa: E402
 from board.serial import usb  # noqa: E402
+from board.supervision import failure, safe_mode, tasks, watchdog  # noqa: E402
 from raft import program  # noqa: E402
 
 PATIENCE_MS = 10000

@@ -11,7 +11,7 @@ from tests.support.life import QUICK, Life, environment_of
 from tests.support.node_process import PATIENCE_S, each_interpreter
 
 WATCHDOG_MS = 2500
-FEED_MS = 500  # firmware/board/watchdog.py
+FEED_MS = 500  # firmware/board/supervision/watchdog.py
 SLACK_MS = 6000  # a busy machine's, on which a board may stand still by itself, too
 SETTINGS = {"state_kb": 1, "board": {"watchdog_ms": WATCHDOG_MS}}
 VALUES = 200  # more than a ring of 128 KB has room for
@@ -53,7 +53,7 @@ def test_a_program_that_never_comes_to_its_node_is_left_out_at_the_third_start(
 ) -> None:
     cluster = free_cluster(tmp_path / "cluster.toml", 1)
     settings = {**SETTINGS, "app": {"name": "never"}}
-    soon = environment_of({"board.watchdog:START_MS": 800})
+    soon = environment_of({"board.supervision.watchdog:START_MS": 800})
 
     with Life(cluster, 1, interpreter, settings, soon) as life:
         life.until(lambda: life.process.events("leader"))

@@ -1,8 +1,9 @@
 """Counters and locks in the key-value store."""
 
-from raft import kv, listing, requests
+from raft import kv, requests
 from raft.fsm.machines import Machines
 from raft.kv import KeyValue
+from raft.values import listing
 from tests.support.asserts import raises
 
 PORTABLE = True

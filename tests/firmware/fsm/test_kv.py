@@ -2,10 +2,11 @@
 
 from hashlib import sha256
 
-from raft import kv, listing, requests
+from raft import kv, requests
 from raft.fsm.machines import Machines
 from raft.kv import KeyValue
-from raft.records import MAX_ANSWER
+from raft.values import listing
+from raft.values.records import MAX_ANSWER
 from tests.support.asserts import raises
 from tests.support.dice import Dice
 

@@ -1,4 +1,4 @@
-"""A node with a small heap leaves long values in its flash log (raft/blobs.py)."""
+"""A node with a small heap leaves long values in its flash log (raft/values/blobs.py)."""
 
 from random import Random
 
@@ -7,11 +7,11 @@ import pytest
 import raft.node
 import raft.storage.log
 from raft import kv, requests
-from raft.blobs import SHORT_VALUE
 from raft.fsm import sessions
 from raft.node import Node
 from raft.refusals import Full
 from raft.storage.ring import RESERVE
+from raft.values.blobs import SHORT_VALUE
 from raft.wire.messages import COMMAND
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET

@@ -6,7 +6,8 @@ import pytest
 
 from host_tools import micropython
 from host_tools.config import boards
-from host_tools.toolchain import building, linked_firmware
+from host_tools.toolchain import building
+from host_tools.toolchain.firmware import linked_firmware
 from tests.interpreter.linked import MACHINE_CODES
 
 SCRIPT = """

@@ -14,7 +14,7 @@ from host_tools.config.cluster import Member
 from host_tools.config.edit import add_node, remove_node, set_founders
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.config.tomlfile import FileError
-from host_tools.toolchain.app import compile_app
+from host_tools.toolchain.apps.app import compile_app
 from host_tools.toolchain.errors import BuildError
 from tests.support.clusters import KEYS
 

@@ -6,7 +6,8 @@ import textwrap
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from host_tools.toolchain import compiler, linker, peephole
+from host_tools.toolchain import linker
+from host_tools.toolchain.mpy import compiler, peephole
 from tests.interpreter import portable
 
 TIMEOUT_S = 60

@@ -1,6 +1,6 @@
 """Shortened bytecode does what its source does. `running.compare` checks that for every program."""
 
-from host_tools.toolchain import bytecode, compiler, peephole
+from host_tools.toolchain.mpy import bytecode, compiler, peephole
 from tests.host_tools.linker import running
 
 MAIN = """

@@ -4,11 +4,13 @@ import ast
 
 import pytest
 
-from host_tools.toolchain import building, compiler, features, linked_firmware
-from host_tools.toolchain.app import compile_app
-from host_tools.toolchain.bytecode import Module
+from host_tools.toolchain import building
+from host_tools.toolchain.apps.app import compile_app
+from host_tools.toolchain.firmware import features, linked_firmware
 from host_tools.toolchain.linker.passes import slots
 from host_tools.toolchain.linker.scopes import Function
+from host_tools.toolchain.mpy import compiler
+from host_tools.toolchain.mpy.bytecode import Module
 
 BOARD = frozenset(("led", "small_heap", "watchdog_ms"))
 HANDLER = 3  # places for whatever may catch an exception

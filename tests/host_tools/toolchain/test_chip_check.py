@@ -2,8 +2,9 @@
 
 import pytest
 
-from host_tools.toolchain import chip_check, compiler
-from host_tools.toolchain.bytecode import Module
+from host_tools.toolchain.analysis import chip_check
+from host_tools.toolchain.mpy import compiler
+from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.virtual.hardware.specs import Spec
 
 

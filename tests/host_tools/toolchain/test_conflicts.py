@@ -5,7 +5,8 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain import conflicts, sharing
+from host_tools.toolchain.analysis import conflicts
+from host_tools.toolchain.apps import sharing
 
 
 def found(folder, text, shared=sharing.ALL, is_client=False, is_small=True):

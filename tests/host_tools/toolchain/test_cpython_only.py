@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from host_tools.toolchain import cpython_only, outputs
+from host_tools.toolchain.analysis import cpython_only, outputs
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.toolchain.outputs import Declared
+from host_tools.toolchain.analysis.outputs import Declared
 
 LOW = "node.output(26, 'pump', safe=1)"
 

@@ -3,8 +3,9 @@
 import pytest
 
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain import compiler, pins
-from host_tools.toolchain.bytecode import Module
+from host_tools.toolchain.analysis import pins
+from host_tools.toolchain.mpy import compiler
+from host_tools.toolchain.mpy.bytecode import Module
 
 SETTINGS = {"pin": 8, "every_s": 9, "relays": [8, 9], "screen": {"reset": 8}, "on": True}
 CLASS = "class Led:\n def __init__(self, n, p=8):\n  self.n = n\n def on(self, q):\n  "

@@ -6,9 +6,10 @@ from pathlib import Path
 import pytest
 
 from host_tools import micropython
-from host_tools.toolchain import compiler, linked_firmware
-from host_tools.toolchain.bytecode import SHORT, Module
-from host_tools.toolchain.qstr_order import BLOCK, OWN
+from host_tools.toolchain.firmware import linked_firmware
+from host_tools.toolchain.mpy import compiler
+from host_tools.toolchain.mpy.bytecode import SHORT, Module
+from host_tools.toolchain.mpy.qstr_order import BLOCK, OWN
 
 # More names than can come first; those of the last functions are used most.
 FUNCTIONS = 90

@@ -11,9 +11,9 @@ from host_tools import micropython
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.toolchain import building, linker, symbols
-from host_tools.toolchain.bytecode import Module
-from host_tools.toolchain.linked_firmware import MAIN, told_apart
+from host_tools.toolchain.firmware.linked_firmware import MAIN, told_apart
 from host_tools.toolchain.linker.origins import Origin
+from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Reader, Symbols
 from tests.support.pty_board import PtyBoard, text_of, watched
 

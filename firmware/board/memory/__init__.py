@@ -1,0 +1,1 @@
+"""Sizes Python's heap at the start, and collects its garbage."""

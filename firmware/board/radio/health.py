@@ -1,0 +1,102 @@
+"""Notices a radio that has stopped working, and reports ESP-IDF's heap.
+
+This module stays loaded, so it only counts. What to do about a fault is in heal.py.
+"""
+
+import gc
+
+import esp32
+
+from raft.interpreter import IS_CLIENT, WAKES_LATE, free_heap
+from raft.limits import HEAL_BYTES, RADIO_BYTES
+
+INTERNAL_DATA = 0x804  # MALLOC_CAP_INTERNAL | MALLOC_CAP_8BIT: the radio can't do with PSRAM alone
+GROWTH_BYTES = 4096  # a heap that exceeds its plan by less is only rounded differently
+CHECKS_PER_MINUTE = 6
+MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
+
+
+class Health:
+    """A part of the board's beat.
+
+    link: the radio.link.Link of a board with ESP-NOW, or None. is_alone: the board is on its
+    network, and has received nothing since the last check. deaf_minutes, well_minutes: see heal.py.
+    """
+
+    NAME = "wifi"
+    EVERY = 80  # steps: ten seconds
+
+    def __init__(self, tasks, node, wifi, link) -> None:
+        self.tasks = tasks
+        self.node = node
+        self.wifi = wifi
+        self.link = link
+        self.is_alone: int = False
+        # Checks in a row without a working network, and with a driver that is out of resources
+        self._offline_checks = self._faulty_checks = 0
+        self._received = self.deaf_minutes = self.well_minutes = 0
+        self._measure()
+
+    def step(self) -> None:
+        wifi = self.wifi
+        self._listen()
+        self._measure()
+        is_offline = self.is_alone or not wifi.is_up or wifi.ip == "0.0.0.0"
+        is_faulty = self.tasks.lives.facts["idf_free"] < RADIO_BYTES
+        if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
+            if self.link:
+                is_offline = is_offline or self.link.lacks_udp()
+                self.link.radio.pending()  # which clears `jams` if a frame has left
+                is_faulty = is_faulty or self.link.radio.jams > 1
+        offline = self._offline_checks = self._offline_checks + 1 if is_offline else 0
+        faulty = self._faulty_checks = self._faulty_checks + 1 if is_faulty else 0
+        checks = max(offline, faulty)
+        if checks and checks % CHECKS_PER_MINUTE == 0:
+            if IS_CLIENT:
+                pass
+            elif WAKES_LATE:  # on a board
+                self.node.make_room(HEAL_BYTES)
+            from board.radio.heal import heal
+
+            heal(self, offline // CHECKS_PER_MINUTE, faulty // CHECKS_PER_MINUTE)
+
+    def _listen(self) -> None:
+        """Update `is_alone`. The cause may be a deaf radio, peers that are off, or an access point
+        that isolates its stations from each other."""
+        node, was_alone = self.node, self.is_alone
+        if IS_CLIENT:
+            received = node.connection.endpoint.received
+            expected: int = not node.connection.leader  # then it keeps asking all nodes
+        else:
+            received = node.endpoint.received - node.dropped
+            expected = len(node.others())
+        self.is_alone = expected and self.wifi.is_up and received == self._received
+        self._received = received
+        if IS_CLIENT:
+            pass
+        elif self.is_alone and not was_alone:
+            node.events("alone", heard=0, of=expected, **self.wifi.facts)
+            self.check_memory()
+
+    def _measure(self) -> int:
+        """Put ESP-IDF's free and lowest heap into the status. Returns its largest free block."""
+        free = largest = lowest = 0
+        for region in esp32.idf_heap_info(INTERNAL_DATA):
+            free += region[1]
+            largest = max(largest, region[2])
+            lowest += region[3]
+        facts = self.tasks.lives.facts
+        facts["idf_free"], facts["idf_min"] = free, lowest
+        return largest
+
+    def check_memory(self) -> None:
+        """End the node if Python's heap has taken what the radio needs: it never gives it back."""
+        largest = self._measure()
+        left = self.tasks.lives.facts["idf_free"]
+        # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
+        has_grown = WAKES_LATE and gc.mem_free() - largest - free_heap() > GROWTH_BYTES
+        if has_grown and left < RADIO_BYTES:
+            self.node.failed("wifi", MemoryError(
+                "Wi-Fi has %d bytes left, too few to send: the app or the store is too "
+                "large for this board (room_kb)" % left
+            ))  # fmt: skip

@@ -1,0 +1,1 @@
+"""The board's side of the Raft log: its partition, its records in NVS, and its replay."""

@@ -1,0 +1,1 @@
+"""Handles failures: restarting tasks, the watchdog, counting crashes, safe mode and stopping."""

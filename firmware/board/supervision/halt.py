@@ -1,0 +1,144 @@
+"""The end of a board's life that is no failure; and safe mode: the REPL and nothing else.
+
+Loaded when it comes to that.
+"""
+
+import asyncio
+import sys
+import time
+
+import machine
+
+from board.supervision.safe_mode import CRASHES, END, RETRY, RTC, WELL
+from board.supervision.tasks import STEP_MS
+from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
+
+HELD_MS = 500  # the button
+THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
+LONG_MS = 3600 * 1000
+FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
+OUT_OF_TURN = b"-out of turn"  # the answer to an order of raftctl (ota/update.py)
+
+_restarting = None  # the task of `restart`
+
+
+def end_well(how=WELL):
+    """From now on no node runs in this life, and its end is no failure."""
+    memory = RTC()
+    record = bytearray(memory.memory())
+    if len(record) > END:
+        record[END] = how
+        memory.memory(record)
+
+
+def interrupted(tasks, events, has_watchdog) -> None:
+    """Somebody has pressed Ctrl-C: end the jobs, and leave the board to the REPL.
+
+    tasks: the board's tasks.Tasks.
+    """
+    _note_end(tasks, WELL)
+    if tasks.node and not tasks.is_stopped:
+        try:
+            from micropython import kbd_intr
+
+            kbd_intr(-1)  # tools send several Ctrl-C; the REPL enables it again
+        except ImportError:
+            pass  # CPython
+        tasks.parts.clear()  # else the console may read what a tool has typed for the REPL
+        asyncio.run(tasks.stop())  # MicroPython continues all other tasks meanwhile
+    events("stopped")
+    if has_watchdog:
+        machine.WDT(timeout=LONG_MS)  # an ESP32's watchdog can't be stopped
+    end_thread()
+
+
+def restart(tasks, reset, how: int = WELL) -> None:
+    """End the jobs, and then call `reset`. Returns meanwhile, unless there are none."""
+    global _restarting
+    if _restarting:
+        return
+    _note_end(tasks, how)
+    if tasks.node and not tasks.is_stopped:
+        try:
+            _restarting = asyncio.create_task(_stop_and_reset(tasks, reset))
+            return
+        except (MemoryError, RuntimeError):  # the latter in CPython, if no event loop runs
+            pass
+    reset()
+
+
+async def _stop_and_reset(tasks, reset) -> None:
+    try:
+        await tasks.stop()
+    finally:
+        reset()
+
+
+def _note_end(tasks, how: int) -> None:
+    """As `end_well`, while tasks still run: each of their steps writes the record again."""
+    tasks.lives.record[END] = how
+    tasks.lives.note_running(b"")
+
+
+def end_thread():
+    """Help a call of `node.in_thread` to its end, before somebody at the REPL resets softly.
+
+    A soft reset hangs if it kills a thread that waits in a socket. Without the link, lwIP aborts
+    all connections.
+    """
+    if "raft.api.worker" not in sys.modules:
+        return
+    from raft.api.worker import is_running
+
+    if is_running():
+        _station().disconnect()
+        began = ticks_ms()
+        while is_running() and ticks_diff(ticks_ms(), began) < THREAD_MS:
+            time.sleep(0.02)
+
+
+def _station():
+    """The real one, also where the app has got another (app_wifi.py)."""
+    import network
+
+    return getattr(network, "raft_station", None) or network.WLAN(network.STA_IF)
+
+
+async def is_held(pin):
+    """Whether the button at that pin is down, and stays so."""
+    # After the reset, and not over it: then the ROM would wait for a new firmware instead.
+    button = machine.Pin(pin, machine.Pin.IN, machine.Pin.PULL_UP)
+    begun = ticks_ms()
+    while not button.value():
+        if ticks_diff(ticks_ms(), begun) >= HELD_MS:
+            return True
+        await sleep_ms(20)
+    return False
+
+
+def enter(reason, events, board, crashes=0):
+    """Switch the radio off and say why; main.py then ends, and leaves the REPL.
+
+    board: the key `board` of config.json. crashes: in a row, if they are the reason. The watchdog
+    then resets the board after a pause, which doubles with each of them.
+    """
+    if crashes:
+        rest_s = min(FIRST_REST_S << min(crashes - CRASHES, 8), MAX_REST_S)
+        end_well(RETRY)
+        machine.WDT(timeout=1000 * rest_s)
+        events("safe_mode", reason=reason, retry_s=rest_s)
+        print("No node runs here. The board tries again in %d s, or at Ctrl-D." % rest_s)
+    else:
+        end_well()
+        events("safe_mode", reason=reason)
+        print("No node runs here. Put right what is wrong, then reset the board (Ctrl-D).")
+    try:  # nothing must come in the way of the REPL
+        _station().active(False)
+        if "led" in board:
+            from board.led import SAFE_MODE, Led
+
+            led = Led(board)
+            timer = machine.Timer(0)
+            timer.init(period=STEP_MS, callback=lambda timer: led.show(SAFE_MODE))
+    except Exception as e:
+        print_exception(e)

@@ -1,0 +1,42 @@
+"""A state machine of a program's own, beside the key-value store."""
+
+from raft.interpreter import forget
+
+
+class Machine:
+    """What it is asked, here and at the leader. Commands and queries are bytes of at most 1,100."""
+
+    def __init__(self, node, name, machine=None):
+        """machine: is added to the node by that name (bytes); None if the node has it already."""
+        if machine is not None:
+            if node.supervisor:
+                raise RuntimeError("add state machines before node.run()")
+            node.sessions.machine.add_machine(name, machine)
+        self._node = node
+        self._head = bytes((len(name),)) + name
+        self._is_known = False  # to the leader, and so to all: see `command`
+
+    async def command(self, payload):
+        """Apply a command on all nodes, once; its result (bytes).
+
+        Raises ValueError if the machine takes it for malformed.
+        """
+        command = self._head + payload
+        if not self._is_known:
+            # Nodes that lack the machine can't go on once the log has a command for it. A leader
+            # that does says so to clients alone.
+            from raft.api.opening import check
+
+            forget("raft.api", "opening")
+            await self._node.client().opened()
+            await check(self._node, command)
+            self._is_known = True
+        return await self._node.client().command(command)
+
+    async def query(self, payload):
+        """The answer (bytes) at some time during the call. Raises NotCommitted if there is none."""
+        return await self._node.client().query(self._head + payload)
+
+    def local(self, payload):
+        """The answer of the node's own copy, or None if the machine takes it for malformed."""
+        return self._node.local(self._head + payload)

@@ -1,0 +1,1 @@
+"""Finds an app's pins, outputs, jobs and likely mistakes, without running it."""

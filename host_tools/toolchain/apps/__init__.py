@@ -1,0 +1,1 @@
+"""Collects an app's files, follows its imports, and compiles it."""

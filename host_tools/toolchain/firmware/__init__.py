@@ -1,0 +1,1 @@
+"""Builds the firmware for a kind of board and the features that its app uses."""

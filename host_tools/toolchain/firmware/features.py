@@ -1,0 +1,233 @@
+"""What an app uses of the firmware. The linked firmware depends on that, and on nothing else of it.
+
+A board has no room for the whole API, so the linker keeps the parts that the app names. Apps are
+not analysed deeply: an attribute counts as used if the app asks any object for that name.
+"""
+
+import ast
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cache
+
+from host_tools.folders import FIRMWARE
+from host_tools.toolchain import linker
+from host_tools.toolchain.apps.app_folder import PROJECT
+from host_tools.toolchain.apps.usage import Usage
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.linker import parser
+
+
+@dataclass(frozen=True)
+class Part:
+    """What a method of the node returns. asking: its methods that ask the cluster.
+
+    keywords: the arguments of the node's method, and of its own.
+    """
+
+    module: str
+    attributes: str
+    asking: str
+    keywords: str
+
+
+# The API of firmware/PROGRAMS.md. Each part is named by the method of the node that returns it.
+PARTS = {
+    "dict": Part(
+        "raft.shared", "keys values items local changes on_change", "get set delete cas update",
+        "name key value ttl_s default expected new function call",
+    ),
+    "counter": Part("raft.shared", "value", "get add", "name delta"),
+    "lock": Part("raft.lock", "number", "", "name ttl_s"),
+    "exclusive": Part("raft.lock", "", "", "name ttl_s"),
+    "output": Part(
+        "board.app.outputs", "value on off rested", "",
+        "pin lock safe level active_low max_on_s min_off_s",
+    ),
+    "machine": Part("raft.api.custom", "local", "command query", "name machine payload"),
+    "members": Part("raft.api.roster", "", "", ""),
+    "client": Part(
+        "raft.client", "watch after timeout_ms session number in_doubt",
+        "get put delete cas add lock unlock query command",
+        "key value expected new delta owner ttl_s prefix after payload",
+    ),
+}  # fmt: skip
+NODE_KEYWORDS = {
+    "task": "function", "leader_only": "function", "on_role": "call", "local": "query",
+    "in_thread": "function", "deep_sleep": "ms",
+}  # fmt: skip
+EVENTS = ("uptime", "lost", "write")  # of `node.events`
+MACHINE = ("apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes")
+# The objects that a node consists of. They are no API, but an app that names one gets what it asks.
+INSIDE = {
+    "codec", "compaction", "core", "endpoint", "gate", "greeter", "seal", "service", "sessions",
+    "store", "supervisor",
+}  # fmt: skip
+DOCUMENTED = (
+    "raft", "raft.interpreter", "raft.program", "raft.requests", "raft.lock", "raft.client",
+    "raft.shared",
+)  # fmt: skip
+# With these an app has tasks that aren't the node's to start (board/supervision/watched.py).
+CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
+LIMITING = {"max_on_s", "min_off_s"}
+COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
+
+
+@dataclass(frozen=True)
+class Features:
+    """parts: of PARTS, which are loaded at the start. asks: the client is too.
+
+    imports, attributes, keywords, reserved: see `linker.Outside`. as_attributes: the imported
+    modules that the app reaches through their package, without an import of their own.
+    creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
+    """
+
+    parts: tuple[str, ...] = ()
+    asks: bool = False
+    imports: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    attributes: tuple[str, ...] = ()
+    keywords: tuple[str, ...] = ()
+    reserved: tuple[str, ...] = ()
+    as_attributes: tuple[str, ...] = ()
+    creates_tasks: bool = False
+    limits_outputs: bool = False
+
+
+def computes_names(usage: Usage) -> bool:
+    """Whether the app may ask the firmware for attributes that it doesn't name."""
+    return bool(usage.computed or COMPUTING & usage.loaded)
+
+
+def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Features:
+    """imports: what the app imports of the firmware, by module; "*" for the module itself.
+
+    everything: keep the whole API. Raises BuildError.
+    """
+    named = usage.read | usage.stored | usage.opaque
+    if {"getattr", "hasattr", "setattr"} & usage.loaded:
+        named |= usage.texts
+    bases = usage.bases | {name for name, alias in usage.aliases if alias in usage.bases}
+    imported = _imported(imports, named, usage.loaded)
+    is_derived = any(not _is_error(name) for name in bases & _classes(imported))
+    goes_inside = is_derived or bool(named & INSIDE or imported.keys() - DOCUMENTED)
+    if is_derived:
+        named |= usage.own
+    parts = [name for name in PARTS if name in named]
+    if "output" in parts and not {"lock", "exclusive"} & named:
+        parts.remove("output")  # it is an attribute of the app's own
+    if everything:
+        named |= _api()
+
+    attributes, keywords = named & _of_node(), set[str]()
+    for name in named & PARTS.keys():
+        attributes |= named & {*PARTS[name].attributes.split(), *PARTS[name].asking.split()}
+        keywords.update(PARTS[name].keywords.split())
+    keywords |= {NODE_KEYWORDS[name] for name in attributes & NODE_KEYWORDS.keys()}
+    attributes |= named & set(EVENTS) if "events" in named else set()
+    attributes |= set(MACHINE) if "machine" in named else set()
+    reserved = usage.stored
+    if goes_inside:
+        reserved = named | usage.own | usage.functions | usage.defined
+        attributes |= reserved & _firmware_attributes()
+    keywords |= usage.texts & _arguments(imported, goes_inside)
+
+    asking = {name for part in parts for name in PARTS[part].asking.split()}
+    asks = bool(asking & usage.awaited or {"lock", "exclusive", "client"} & set(parts))
+    return Features(
+        tuple(parts),
+        asks,
+        tuple((module, tuple(sorted(names))) for module, names in sorted(imported.items())),
+        tuple(sorted(attributes)),
+        tuple(sorted(keywords)),
+        tuple(sorted(reserved & linker.firmware_names() - attributes)),
+        tuple(sorted(imported.keys() - imports.keys() - {"raft"})),
+        bool(CREATING_TASKS & (named | usage.loaded)),
+        "output" in parts and bool(LIMITING & (usage.texts | usage.opaque)),
+    )
+
+
+def _imported(
+    imports: Mapping[str, set[str]], attributes: set[str], loaded: set[str]
+) -> dict[str, set[str]]:
+    """Of a module that is used as a whole, the names that the app has anywhere."""
+    wanted = {module: set(names) for module, names in imports.items()}
+    for package in PROJECT:
+        if "*" in wanted.get(package, ()):  # `import raft`, then `raft.requests.Unknown`
+            for name in attributes & {file.stem for file in FIRMWARE.glob(f"{package}/*.py")}:
+                if attributes & _globals(package, name) - _api():
+                    wanted.setdefault(f"{package}.{name}", set()).add("*")
+    found: dict[str, set[str]] = {"raft": set()}
+    for module, names in wanted.items():
+        if module not in PROJECT:
+            has = _globals(*module.split("."))
+            if absent := names - has - {"*"}:
+                raise BuildError(f"the app imports {min(absent)} from {module}, which has none")
+            found[module] = (names | attributes | loaded if "*" in names else names) & has
+    return found
+
+
+@cache
+def _tree(package: str, module: str) -> ast.Module:
+    return parser.read(FIRMWARE / package / f"{module}.py", "", linker.MICROPYTHON)
+
+
+def _globals(package: str, module: str) -> set[str]:
+    """The names that a module of the firmware defines, or takes from another."""
+    names = set()
+    for node in _tree(package, module).body:
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            names.add(node.name)
+        elif isinstance(node, ast.Assign):
+            targets = [inner for target in node.targets for inner in ast.walk(target)]
+            names |= {target.id for target in targets if isinstance(target, ast.Name)}
+        elif isinstance(node, ast.ImportFrom) and (node.module or "").startswith("raft."):
+            names |= {alias.asname or alias.name for alias in node.names}
+    return names
+
+
+def _classes(imported: Mapping[str, set[str]]) -> set[str]:
+    names = {name for names in imported.values() for name in names}
+    return {"Node"} | {name for name in names if name[0].isupper() and not name.isupper()}
+
+
+def _is_error(name: str) -> bool:
+    return name in ("ClusterError", "NotCommitted", "Unknown", "Gone", "LockLost", "GiveWay")
+
+
+def _arguments(imported: Mapping[str, set[str]], goes_inside: bool) -> set[str]:
+    """The names of the arguments of the functions that are imported, or of all."""
+    modules = [module.split(".") for module in imported if module not in PROJECT]
+    if goes_inside:
+        files = FIRMWARE.glob("raft/**/*.py")
+        modules += [[file.parent.relative_to(FIRMWARE).as_posix(), file.stem] for file in files]
+    functions = [
+        node
+        for package, module in modules
+        for node in _tree(package, module).body
+        if goes_inside or getattr(node, "name", "") in imported[f"{package}.{module}"]
+    ]
+    return {arg.arg for node in functions for arg in ast.walk(node) if isinstance(arg, ast.arg)}
+
+
+def _api() -> set[str]:
+    of_parts = [f"{part.attributes} {part.asking}" for part in PARTS.values()]
+    of_node = _attributes("raft/program.py") | {"id", "events", "stop", "leave"}
+    return {*of_node, *EVENTS, *" ".join(of_parts).split()} - INSIDE
+
+
+def _of_node() -> set[str]:
+    return _attributes("raft/program.py") | _attributes("raft/node.py") | {"VERSION"}
+
+
+def _firmware_attributes() -> set[str]:
+    return _attributes("raft/**/*.py", "_") | _attributes("board/**/*.py", "_")
+
+
+@cache
+def _attributes(files: str, private: str = "") -> set[str]:
+    """The methods and attributes of the classes in these files. private: "_" to include those."""
+    member = re.compile(
+        rf"(?:^    (?:async )?def |\bself\.|^    (?=\w+ = ))([{private}A-Za-z]\w*)", re.M
+    )
+    texts = [file.read_text(encoding="utf-8") for file in FIRMWARE.glob(files)]
+    return {name for text in texts for name in member.findall(text) if name[:2] != "__"}

@@ -1,0 +1,283 @@
+"""Links and compiles the firmware, for a kind of board and for what an app uses of it."""
+
+import ast
+import re
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
+from host_tools.folders import FIRMWARE
+from host_tools.raftlib import CLIENT
+from host_tools.toolchain import linker
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware.features import PARTS, Features
+from host_tools.toolchain.linker.origins import Origin, definitions
+from host_tools.toolchain.linker.program import BESIDE
+from host_tools.toolchain.mpy import peephole, qstr_order
+from host_tools.toolchain.mpy.bytecode import SHORT, Module, apart
+from host_tools.toolchain.mpy.compiler import compiled, names_of
+from host_tools.toolchain.symbols import Symbols
+
+MAIN = "main.py"
+START = "board.start"
+NODE = "raft.node"
+PROGRAM = "raft.program"
+INTERPRETER = "raft.interpreter"
+DRIVER = "raft.remote.driver"  # a client board's NODE
+LIMITED = "board.app.limited"
+OUTPUTS = "board.app.outputs", LIMITED, "board.app.renamed"
+LINK = "board.radio.link"
+JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
+AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
+
+NODES = "nodes"  # of a program's node: all that the configuration tells of the others
+# What main.py, node.py by its name, and raftctl ask for
+CLIENT_ROOTS = (f"{START}:main", "board.versions:enter", "board.versions:now")
+ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:text")
+# Only a program ever asks anything of objects of these.
+FOR_PROGRAMS = (
+    "raft.shared", "raft.api.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
+    "raft.api.feed", "raft.jobs.release", "raft.jobs.backoff",
+)  # fmt: skip
+HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's node, beside these
+# Apps catch the errors of these, and people read them: they keep their texts.
+READABLE = (
+    *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
+    "raft.remote.cache", "raft.fsm.expiry", "raft.server.vetoes", "board.memory.no_bluetooth",
+)  # fmt: skip
+FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
+FEED = "raft.api.feed", "raft.fsm.changes"
+WORKER = "raft.api.worker"
+# What a client board loads when it has a cache, or raftctl speaks to it
+CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.agent"
+# What runs for a board's whole life, or hardly ever
+SELDOM = (
+    START, "board.boot", "board.serial.console", "board.supervision.safe_mode", "raft.config",
+    "raft.members", "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery",
+    "raft.storage.store",
+)  # fmt: skip
+WITHOUT_PSRAM = {"SMALL_HEAP": True, "HAS_PSRAM": False}  # of raft/interpreter.py
+# Its texts go to clients, who can't know the numbers that a board has for them: so in the place of
+# firmware/raft/server/texts.py comes this.
+REFUSED = "raft.refusals:Refused"
+TEXTS = """
+TEXTS = {texts}
+
+def text(error):
+    text = str(error)
+    if text[:1] != "~":
+        return text
+    number, *values = text[1:-1].split("|")
+    text = TEXTS[int(number)]
+    for value in values:
+        at = text.index("%")
+        text = text[:at] + value + text[at + 2:]
+    return text
+"""
+# MicroPython lets files replace these modules, so each import of one searches all of sys.path, at
+# hundreds of reads of the flash. With a `u` before its name it takes the built-in one at once.
+EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|io|json|machine|os|select|socket|struct|time"
+EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
+NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is linked
+SUBPACKAGES = [
+    f"{package}.{file.parent.name}"
+    for package in ("raft", "board")
+    for file in FIRMWARE.glob(f"{package}/*/__init__.py")
+]
+INTERNAL = re.compile(rf"\b(?:{'|'.join(map(re.escape, SUBPACKAGES))})\b")
+DECIDING = (
+    CLIENT, "cpu_mhz", "espnow", "lease", "led", "offline", "small_heap", "tls", "usb",
+    "watchdog_ms",
+)  # fmt: skip
+NUMBERED = "definition_%d"  # what a function is called where only that matters
+
+
+@dataclass(frozen=True)
+class Firmware:
+    """files: by their paths on a board. loaded: the paths of those that stay in its heap."""
+
+    files: Mapping[str, bytes]
+    loaded: tuple[str, ...]
+    symbols: Symbols
+
+
+class Public:
+    """The globals that keep their names: those asked for by texts, and classes that apps see."""
+
+    MODULES = (INTERPRETER, PROGRAM)
+    CLASSES = ("Client", "Counter", "Dict", "Events", "Feed", "Lock", "Machine", "Watch")
+
+    def __contains__(self, name: object) -> bool:
+        module, _, own = str(name).partition(":")
+        is_seen = module in (*FOR_PROGRAMS, "raft.server.events") and own in self.CLASSES
+        return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
+
+
+def parts() -> tuple[str, ...]:
+    """What a node is loaded in, as board/boot.py has it."""
+    tree = ast.parse((FIRMWARE / "board" / "boot.py").read_text(encoding="utf-8"))
+    for node in tree.body:
+        if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "PARTS":
+            return tuple(ast.literal_eval(node.value))
+    raise BuildError("board/boot.py has no PARTS")
+
+
+def heads(features: Features | None, board: Collection[str]) -> dict[str, list[str]]:
+    """See `linker.link`. features: None without an app. board: the keys of its configuration."""
+    around = [START, "board.radio.wifi", "board.serial.console"]
+    around += ["board.led"] if "led" in board else []
+    around += ["board.serial.usb"] if "usb" in board else []
+    around += ["board.supervision.watchdog"] if "watchdog_ms" in board else []
+    own = (DRIVER,) if CLIENT in board else parts()
+    found = {INTERPRETER: [INTERPRETER], START: around} | {part: [part] for part in own}
+    if "espnow" in board:
+        found[NODE].append(LINK)
+    if features:
+        modules = [PARTS[part].module for part in features.parts]
+        modules += [LIMITED] * features.limits_outputs
+        found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
+    return found
+
+
+def link(features: Features | None, board: Collection[str]) -> linker.Linked:
+    """The sources of the firmware's pieces. Raises LinkError."""
+    used = features or Features()
+    circle = (*FOR_PROGRAMS, *OUTPUTS, BESIDE)
+    circles: dict[str, tuple[str, ...]]
+    circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
+    if "client" not in used.attributes:  # then only the other parts ask by it
+        circles["raft.client"] = FOR_PROGRAMS
+    for name in PARTS.keys() - {"client"} | {NODES}:
+        circles[f"{PROGRAM}:{name}"] = (BESIDE,)
+    imports = {module: names for module, names in used.imports if module != "raft"}
+    if features:
+        imports[PROGRAM] = (*imports.get(PROGRAM, ()), "Node")
+    outside = linker.Outside(
+        imports, frozenset(used.attributes), frozenset(used.keywords), frozenset(used.reserved)
+    )
+    known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
+    known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
+    known |= {"APP_CREATES_TASKS": used.creates_tasks, "MAY_LIMIT": used.limits_outputs}
+    known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
+    known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
+    known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}
+    roots = CLIENT_ROOTS if CLIENT in board else ROOTS
+    readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
+    linked = linker.link(
+        [FIRMWARE], heads(features, board), roots, Public(), circles, readable, EXPORTS, known,
+        seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START,
+    )  # fmt: skip
+    refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
+    sources = dict(linked.sources)
+    if CLIENT not in board:
+        sources["raft.server.texts"] = TEXTS.format(texts=refusals)
+    if features:
+        # In place of raft/__init__.py, which would take heap
+        sources[PROGRAM] += "__import__('raft').Node = Node\n"
+        # The worker now, so that its import doesn't block the task that first wants it
+        early = (*used.as_attributes, *[WORKER] * ("in_thread" in used.attributes))
+        sources[PROGRAM] += "".join(f"__import__({name!r})\n" for name in early)
+    return replace(linked, sources={name: _built_in(text) for name, text in sources.items()})
+
+
+def _built_in(source: str) -> str:
+    """The same source, as the linker writes it, with imports that don't search the file system."""
+    source = re.sub(rf"^( *)import ({EXTENSIBLE})$", r"\1import u\2 as \2", source, flags=re.M)
+    return re.sub(rf"^( *)(import|from) ({EXTENSIBLE}) ", r"\1\2 u\3 ", source, flags=re.M)
+
+
+def build(features: Features | None, board: Collection[str]) -> Firmware:
+    """All but the machine code. See `heads` for the arguments. Raises BuildError."""
+    board = deciding(board)
+    files, functions = {MAIN: (FIRMWARE / MAIN).read_bytes()}, {}
+    try:
+        linked = link(features, board)
+    except linker.LinkError as e:
+        raise BuildError(f"the firmware can't be linked for this app: {e}") from e
+    for name, source in linked.sources.items():
+        own = flat(name)
+        files[_file(name)], functions[own] = told_apart(own, flat(source), linked.origins[name])
+    used = features or Features()
+    loaded = [*heads(features, board), *(module for module, _ in used.imports)]
+    loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
+    loaded += [WORKER] if "in_thread" in used.attributes else []
+    loaded += CLIENT_LAZY if CLIENT in board else ()
+    paths = tuple(path for path in dict.fromkeys(map(_file, loaded)) if path in files)
+    return Firmware(files, paths, Symbols(functions, linked.texts))
+
+
+def deciding(board: Collection[str]) -> list[str]:
+    """Those keys of a board's configuration on which `build` depends."""
+    return sorted(key for key in board if key in DECIDING or key.startswith(HEAP_KEY))
+
+
+def with_native(made: Firmware, board: Collection[str]) -> Firmware:
+    """The same with the machine code for that board's chip, if it has any. Raises BuildError."""
+    codes = set(board) & set(MACHINE_CODES.values())
+    return replace(made, files={**made.files, **{_file(NATIVE): native(code) for code in codes}})
+
+
+def told_apart(
+    name: str, source: str, origins: Sequence[Origin]
+) -> tuple[bytes, dict[str, list[Origin]]]:
+    """The file of that piece, and where its functions come from, by their names there.
+
+    origins: see `linker.Linked`. Raises BuildError.
+    """
+    source = ordered(name, source)
+    tree = ast.parse(source)
+    numbered: dict[str | int, Origin] = {}
+    for definition, origin in zip(definitions(tree), origins, strict=True):
+        definition.name = NUMBERED % len(numbered)
+        numbered[definition.name] = origin
+    module = Module(peephole.optimize(compiled(name, source)))
+    # With other names it has the same functions, in the same order.
+    twin = Module(compiled(name, ast.unparse(tree)))
+    names = names_of(module)
+    # Those in the ROM cost only their place in the table.
+    names += sorted(filter(str.isidentifier, linker.firmware_names().difference(names)))
+    usable = [i for i, text in enumerate(names) if text.isidentifier()]
+    places = apart(module.functions, usable)
+    found: list[Origin | None] = []
+    told = defaultdict(list)
+    for i, function in enumerate(module.functions):
+        number = twin.names[twin.functions[i].place]
+        own = numbered.get(number)
+        if not own and found and (around := found[function.around]):
+            own = Origin(around.file, f"{around.name}.{number}")  # such as <listcomp>
+        found.append(own)
+        if own:  # there is none of what a module does when it is loaded
+            told[names[places.get(i, function.place)]].append(own)
+    added = names[len(module.names) : max(places.values(), default=0) + 1]
+    return module.renamed(places, added), dict(told)
+
+
+def ordered(name: str, source: str) -> str:
+    """The same module with its names in an order in which its functions take less heap."""
+    data = compiled(name, source)
+    texts = names_of(Module(data))
+    if len(texts) <= SHORT:
+        return source  # all come first
+    module = Module(peephole.optimize(data))
+    return qstr_order.with_first(
+        source, [texts[at] for at in qstr_order.first(module) if texts[at]]
+    )
+
+
+def native(machine_code: str) -> bytes:
+    """The file of raft/wire/native.py, as boards.MACHINE_CODES names it. Raises BuildError."""
+    source = FIRMWARE.joinpath(*NATIVE.split(".")).with_suffix(".py").read_text(encoding="utf-8")
+    return compiled(flat(NATIVE), source, f"-march={machine_code}")
+
+
+def flat(text: str) -> str:
+    """A module's name, or linked source, as boards have it: `raft.wire.udp` is `raft.udp` there.
+
+    Each package would cost a board heap, and each folder slows its imports down.
+    """
+    return INTERNAL.sub(lambda match: match[0].partition(".")[0], text)
+
+
+def _file(name: str) -> str:
+    return flat(name).replace(".", "/") + ".mpy"

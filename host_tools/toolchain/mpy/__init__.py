@@ -1,0 +1,1 @@
+"""Compiles, reads and optimizes MicroPython's bytecode (.mpy files)."""
