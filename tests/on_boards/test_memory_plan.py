@@ -1,6 +1,5 @@
 """The memory plan (host_tools/toolchain/budget.py, firmware/raft/limits.py) and its promises."""
 
-import re
 import runpy
 from dataclasses import replace
 from unittest.mock import patch
@@ -70,10 +69,13 @@ def limits_of(is_small):
 @pytest.mark.parametrize(
     "row, name",
     [
-        ("keys that expire", "EXPIRY_BATCH"),
+        ("expired keys deleted", "EXPIRY_BATCH"),
         ("uncommitted commands", "UNCOMMITTED_BYTES"),
         ("waiting commands", "MAX_WAITING"),
-        ("waiting commands", "MAX_WAITING_BYTES"),
+        ("waiting reads", "MAX_WAITING"),
+        ("reads, and commands held", "MAX_WAITING_BYTES"),
+        ("history of changes", "WATCH_KB"),
+        ("printed lines", "LOG_BYTES"),
         ("keys in one reply", "LISTING_BYTES"),
         ("committed entries cached", "CACHED_BYTES"),
         ("entries read per batch", "APPLY_BYTES"),
@@ -86,4 +88,4 @@ def test_the_manual_has_the_limits_of_the_firmware(row, name):
     page = (FIRMWARE / "LIMITS.md").read_text("utf-8")
     (line,) = [line for line in page.splitlines() if line.startswith(f"| {row}")]
 
-    assert re.search(rf"\b{limits_of(False)[name]:,} \({limits_of(True)[name]:,}\b", line)
+    assert line.split(" | ")[1:3] == [f"{limits_of(small)[name]:,}" for small in (False, True)]
