@@ -27,7 +27,7 @@ PATIENCE_S = 60.0
 CONFIG = {"board": KIND.config()}
 
 
-class Desk:
+class OneBoard:
     """A board that is the only node of its cluster."""
 
     def __init__(self, folder: Path, board: Board) -> None:
@@ -81,15 +81,15 @@ def done_before(tmp_path_factory: pytest.TempPathFactory) -> Path:
     described(folder)
     with flashed(folder / PORT, CHIP) as board:
         board.until_printed(PROMPT)
-        done = Desk(folder, board).done("deploy")
+        done = OneBoard(folder, board).done("deploy")
         assert set(done["written"]) == {*plan.files(CONFIG), "raft-node.json"}
     return folder
 
 
 @pytest.fixture
-def deployed(tmp_path: Path, done_before: Path) -> Iterator[Desk]:
+def deployed(tmp_path: Path, done_before: Path) -> Iterator[OneBoard]:
     """With a node that runs."""
     shutil.copytree(done_before, tmp_path, dirs_exist_ok=True)
     with Board(tmp_path / PORT, CHIP) as board:
         board.until_printed("recovered")
-        yield Desk(tmp_path, board)
+        yield OneBoard(tmp_path, board)

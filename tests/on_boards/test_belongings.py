@@ -13,7 +13,7 @@ from host_tools.device import backup, downloads
 from host_tools.device.repl import Repl
 from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.images import LATER_STOCK_TABLE, STOCK_TABLE, description, firmware, install
-from tests.boards.one_board import CHIP, KIND, PORT, Desk, described
+from tests.boards.one_board import CHIP, KIND, PORT, OneBoard, described
 
 MAIN = "import time\nprint('waters', 'plants')\nwhile True: time.sleep(0.05)\n"
 BYTES = bytes(range(256)) * 9
@@ -40,7 +40,7 @@ def file(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> Iterator[Desk]:
+def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """Somebody's own program runs on its board, with their files."""
     described(tmp_path)
     theirs = tmp_path / "theirs"
@@ -49,7 +49,7 @@ def desk(tmp_path: Path) -> Iterator[Desk]:
         (theirs / path).write_bytes(data)
     with flashed(tmp_path / PORT, CHIP, partitions=STOCK_TABLE) as board:
         board.until_printed(PROMPT)
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         desk.told("fs", "cp", "-r", f"{theirs}/.", ":")
         board.press_reset()
         board.until_printed("waters plants")
@@ -62,7 +62,7 @@ def files(board: Board) -> bytes:
 
 
 def test_in_a_script_nothing_is_written_to_it_and_the_flags_are_named(
-    desk: Desk, file: Path
+    desk: OneBoard, file: Path
 ) -> None:
     before = files(desk.board)
 
@@ -76,7 +76,9 @@ def test_in_a_script_nothing_is_written_to_it_and_the_flags_are_named(
     desk.board.until_printed("waters plants", times=3)  # it goes on
 
 
-def test_what_was_saved_comes_back_with_mpremote(desk: Desk, file: Path, tmp_path: Path) -> None:
+def test_what_was_saved_comes_back_with_mpremote(
+    desk: OneBoard, file: Path, tmp_path: Path
+) -> None:
     command = ["flash", "--port", desk.port, "--firmware", str(file), "--wipe"]
 
     done = CliRunner().invoke(main, [*command, "--backup", str(tmp_path / "saved")])
@@ -98,7 +100,9 @@ def test_what_was_saved_comes_back_with_mpremote(desk: Desk, file: Path, tmp_pat
 
 
 @pytest.mark.parametrize("answer", ["no", "save", "--backup"])
-def test_who_is_there_is_asked(desk: Desk, monkeypatch: pytest.MonkeyPatch, answer: str) -> None:
+def test_who_is_there_is_asked(
+    desk: OneBoard, monkeypatch: pytest.MonkeyPatch, answer: str
+) -> None:
     before = files(desk.board)
     monkeypatch.setattr(prompts, "is_somebody_there", lambda: True)
     monkeypatch.setattr(downloads, "FOLDER", desk.folder)  # so that there is nothing to write yet
@@ -153,7 +157,9 @@ def write(files):
             repl.run(f"{write}\nwrite({{'boot.py': {boot!r}}})")
 
 
-def test_flash_asks_who_is_there(desk: Desk, file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_flash_asks_who_is_there(
+    desk: OneBoard, file: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     before = files(desk.board)
     command = ["flash", "--port", desk.port, "--firmware", str(file), "--wipe"]
     monkeypatch.setattr("host_tools.cli.commands.flash.is_somebody_there", lambda: True)
@@ -170,7 +176,7 @@ def test_stock_micropython_without_a_vfs_partition_is_recognised_and_saved(tmp_p
     (tmp_path / "main.py").write_text(program)
     with flashed(tmp_path / PORT, CHIP, partitions=LATER_STOCK_TABLE) as board:
         board.until_printed(PROMPT)
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         desk.told("fs", "cp", str(tmp_path / "main.py"), ":main.py")
         board.press_reset()
         board.until_printed("waters plants")
@@ -187,7 +193,7 @@ def test_firmware_that_is_not_micropython_is_named(tmp_path: Path, file: Path) -
     install(board.flash, CHIP, ARDUINO_TABLE, sketch)
     with board:
         board.until_printed("a sketch runs")
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         before = files(board)
 
         problem = desk.refusal("up", "--firmware", str(file))

@@ -28,7 +28,7 @@ from tests.boards.one_board import (  # noqa: F401
     CONFIG,
     KIND,
     PORT,
-    Desk,
+    OneBoard,
     deployed,
     described,
     done_before,
@@ -41,15 +41,15 @@ SMALL_TABLE = [
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> Iterator[Desk]:
+def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With MicroPython on its board, and nothing else."""
     described(tmp_path)
     with flashed(tmp_path / PORT, CHIP) as board:
         board.until_printed(PROMPT)
-        yield Desk(tmp_path, board)
+        yield OneBoard(tmp_path, board)
 
 
-def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: Desk) -> None:
+def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: OneBoard) -> None:
     port = str(deployed.board.port)
     deployed.board.until(lambda: deployed.board.events("leader"))
 
@@ -67,7 +67,7 @@ def test_what_is_deployed_does_not_tell_where_it_was_made() -> None:
         assert path == MAIN or Path(path).stem.encode() + b".py" not in data
 
 
-def test_what_differs_on_the_board_is_replaced_and_nothing_else(deployed: Desk) -> None:
+def test_what_differs_on_the_board_is_replaced_and_nothing_else(deployed: OneBoard) -> None:
     # given a board that somebody has changed by hand
     changed = ["raft/node.mpy", "raft/node.py", "raft/old.mpy", "notes.txt", "apps/own.py"]
     deployed.told("exec", f"for path in {changed}: open(path, 'w').close()")
@@ -82,7 +82,7 @@ def test_what_differs_on_the_board_is_replaced_and_nothing_else(deployed: Desk) 
     )
 
 
-def test_a_change_of_the_configuration_is_all_that_is_written(deployed: Desk) -> None:
+def test_a_change_of_the_configuration_is_all_that_is_written(deployed: OneBoard) -> None:
     file = deployed.folder / "cluster.toml"
     text = file.read_text() + '\n[app]\nname = "leader_led"\n'
     file.write_text(text + "pin = 4\n")
@@ -96,7 +96,7 @@ def test_a_change_of_the_configuration_is_all_that_is_written(deployed: Desk) ->
 
 @pytest.mark.filterwarnings("ignore:set:DeprecationWarning")  # of threads, in pyserial 3.5
 @pytest.mark.parametrize("scheme", ["socket", "rfc2217"])
-def test_a_board_at_a_url_is_like_any_other(deployed: Desk, scheme: str) -> None:
+def test_a_board_at_a_url_is_like_any_other(deployed: OneBoard, scheme: str) -> None:
     file = deployed.folder / "cluster.toml"
     file.write_text(file.read_text().replace("127.0.0.1", "localhost"))
     with bridged(deployed.board.port, scheme) as deployed.port:
@@ -104,7 +104,7 @@ def test_a_board_at_a_url_is_like_any_other(deployed: Desk, scheme: str) -> None
         assert deployed.done("deploy")["was_up"]
 
 
-def test_the_raft_log_survives_a_renewal_of_micropython(deployed: Desk) -> None:
+def test_the_raft_log_survives_a_renewal_of_micropython(deployed: OneBoard) -> None:
     with deployed.client() as client:
         client.put("lamp", b"on")
     newer = deployed.folder / "newer.bin"
@@ -125,7 +125,7 @@ def test_a_board_with_another_program_becomes_a_node(tmp_path: Path) -> None:
     file = tmp_path / "firmware.bin"
     file.write_bytes(firmware(CHIP, KIND.firmware_offset))
     with flashed(tmp_path / PORT, CHIP, partitions=STOCK_TABLE) as board:
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         board.until_printed(PROMPT)
         # what lies where its log and its files will be
         board.flash.program(KIND.partition(RAFT).offset, b"anything")
@@ -139,7 +139,7 @@ def test_a_board_with_another_program_becomes_a_node(tmp_path: Path) -> None:
         assert done["written"]
 
 
-def test_a_program_with_a_watchdog_makes_way(desk: Desk) -> None:
+def test_a_program_with_a_watchdog_makes_way(desk: OneBoard) -> None:
     (desk.folder / "main.py").write_text(
         "import machine, time\ndog = machine.WDT(timeout=1500)\n"
         "while True:\n    time.sleep(0.1)\n    dog.feed()\n"
@@ -156,7 +156,7 @@ def test_a_program_with_a_watchdog_makes_way(desk: Desk) -> None:
 def test_a_full_file_system_is_told_before_anything_is_written(tmp_path: Path) -> None:
     described(tmp_path)
     with flashed(tmp_path / PORT, CHIP, partitions=SMALL_TABLE) as board:
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         board.until_printed(PROMPT)
         fill = "f = open('big', 'wb'); [f.write(bytes(4096)) for _ in range(80)]; f.close()"
         desk.told("exec", fill)
@@ -169,7 +169,7 @@ def test_a_full_file_system_is_told_before_anything_is_written(tmp_path: Path) -
         assert "main.py" in desk.done("deploy")["written"]
 
 
-def test_a_board_that_goes_away_in_the_middle_starts_no_half_node(desk: Desk) -> None:
+def test_a_board_that_goes_away_in_the_middle_starts_no_half_node(desk: OneBoard) -> None:
     flash = desk.board.flash.path
 
     def pull() -> None:
@@ -188,7 +188,7 @@ def test_a_board_that_goes_away_in_the_middle_starts_no_half_node(desk: Desk) ->
     assert "raft/node.mpy" in desk.done("deploy")["written"]
 
 
-def test_a_board_whose_port_is_in_use_is_reached_by_the_network(deployed: Desk) -> None:
+def test_a_board_whose_port_is_in_use_is_reached_by_the_network(deployed: OneBoard) -> None:
     file = deployed.folder / "cluster.toml"
     file.write_text(file.read_text() + '[app]\nname = "leader_led"\npin = 4\n')
     port = ports.open_port(str(deployed.board.port))
@@ -202,14 +202,14 @@ def test_a_board_whose_port_is_in_use_is_reached_by_the_network(deployed: Desk) 
     assert again["was_up"] and not again["written"]
 
 
-def out_of_reach(desk: Desk) -> None:
+def out_of_reach(desk: OneBoard) -> None:
     """Let nobody find its node by the network."""
     file = desk.folder / "cluster.toml"
     free = on_free_ports(file, 1).nodes[1].client_port
     file.write_text(re.sub("client_port = .*", f"client_port = {free}", file.read_text()))
 
 
-def test_a_port_in_use_is_told(deployed: Desk) -> None:
+def test_a_port_in_use_is_told(deployed: OneBoard) -> None:
     out_of_reach(deployed)
     port = ports.open_port(str(deployed.board.port))
     try:
@@ -221,7 +221,7 @@ def test_a_port_in_use_is_told(deployed: Desk) -> None:
     assert "in use by another program" in result.stderr
 
 
-def test_a_board_that_does_not_answer_is_told_and_stops_no_other(deployed: Desk) -> None:
+def test_a_board_that_does_not_answer_is_told_and_stops_no_other(deployed: OneBoard) -> None:
     out_of_reach(deployed)
     deployed.board.silent = True
 
@@ -232,14 +232,14 @@ def test_a_board_that_does_not_answer_is_told_and_stops_no_other(deployed: Desk)
     assert "doesn't answer: press RESET on the board" in result.stderr
 
 
-def test_a_wrong_chip_is_told(desk: Desk) -> None:
+def test_a_wrong_chip_is_told(desk: OneBoard) -> None:
     file = desk.folder / "cluster.toml"
     file.write_text(file.read_text().replace("esp32c3_generic", "esp32_generic"))
 
     assert "has an esp32c3, and esp32_generic has an esp32: correct" in desk.refusal("deploy")
 
 
-def test_a_network_that_is_not_there_is_told(deployed: Desk) -> None:
+def test_a_network_that_is_not_there_is_told(deployed: OneBoard) -> None:
     deployed.told("exec", "f = open('wifi.off', 'w'); f.write('201'); f.close()")
 
     problem = deployed.refusal("deploy", "--force")
@@ -247,7 +247,7 @@ def test_a_network_that_is_not_there_is_told(deployed: Desk) -> None:
     assert "Wi-Fi: no_ap_found" in problem and "raftctl monitor" in problem
 
 
-def test_an_address_that_has_changed_is_told(deployed: Desk) -> None:
+def test_an_address_that_has_changed_is_told(deployed: OneBoard) -> None:
     file = deployed.folder / "cluster.toml"
     text = file.read_text()
     file.write_text(text.replace("127.0.0.1", "localhost"))

@@ -20,7 +20,7 @@ from tests.boards import images, one_board, rom
 from tests.boards.board import HEAP, PROMPT, PSRAM_HEAP, Board, flashed
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
-from tests.boards.one_board import PORT, Desk
+from tests.boards.one_board import PORT, OneBoard
 
 KB = 1024
 WROVER = "Generic ESP32 module with SPIRAM with ESP32"
@@ -39,7 +39,7 @@ def own_folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
 @contextmanager
 def desk_with(
     folder: Path, kind: str, heap: str = HEAP, machine: str = "", table: str = "", first: int = 0
-) -> Iterator[Desk]:
+) -> Iterator[OneBoard]:
     """A board at its prompt. kind: as cluster.toml says. table: the kind that it was flashed as."""
     one_board.described(folder)
     file = folder / "cluster.toml"
@@ -49,7 +49,7 @@ def desk_with(
     board.heap, board.machine, board.first_heap = heap, machine, first
     with board:
         board.until_printed(PROMPT)
-        yield Desk(folder, board)
+        yield OneBoard(folder, board)
 
 
 def init(board: Board, typed: str = "") -> tuple[str, Result]:
@@ -73,7 +73,7 @@ def log_of(board: Board) -> boards.Partition:
     return next(part for part in partition_table.decode(table) or () if part.name == RAFT)
 
 
-def room(desk: Desk) -> int:
+def room(desk: OneBoard) -> int:
     with desk.client() as client:
         client.put("led", b"on")  # which waits for a leader
         return int(client.statuses()[1]["room"])
@@ -129,7 +129,7 @@ def test_up_gives_a_blank_wrover_its_variant_and_128_kb(tmp_path):
     board = Board(tmp_path / PORT)
     board.heap, board.machine = PSRAM_HEAP, WROVER
     with board:
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         desk.done("up", *[f"--firmware={file}" for file in given])
 
         assert room(desk) == 128 * KB

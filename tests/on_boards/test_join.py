@@ -5,45 +5,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
-from host_tools.cli import main
 from host_tools.client import Client
 from host_tools.config import boards
 from host_tools.config.cluster import AUTO, load, on_free_ports
 from host_tools.config.edit import add_node
 from host_tools.config.secrets_file import Wifi
-from tests.boards.board import Board, several
+from tests.boards.board import several
+from tests.boards.several_boards import CHIP, Desk
 from tests.support.clusters import write
 
-CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
 PATIENCE_S = 60.0
-
-
-class Desk:
-    """Two boards that have MicroPython, of which the first is to be a cluster."""
-
-    def __init__(self, folder: Path, made: list[Board]) -> None:
-        self.file = folder / "cluster.toml"
-        self.boards = made
-        described = on_free_ports(self.file, 2)
-        first, self.second = (
-            replace(member, host=AUTO, mac=board.mac, board=KIND.name)
-            for member, board in zip(described.nodes.values(), made, strict=True)
-        )
-        write(replace(described, nodes={1: first}), Wifi("home", ""))
-
-    def done(self, command: str, *arguments: str) -> str:
-        """What is printed by a command that succeeds."""
-        result = CliRunner().invoke(main, [command, "--cluster", str(self.file), *arguments])
-        told = result.output, [board.text[-2000:] for board in self.boards]
-        assert result.exit_code == 0, told
-        return result.stdout
-
-    def deploy(self, *arguments: str) -> str:
-        ports = [word for board in self.boards for word in ("--port", str(board.port))]
-        return self.done("deploy", *ports, *arguments)
 
 
 @pytest.fixture
@@ -54,12 +27,18 @@ def desk(tmp_path: Path):  # type: ignore[no-untyped-def]
 
 def test_a_board_waits_until_it_is_added_and_then_takes_over_in_its_turn(desk: Desk) -> None:
     # given a cluster of one board
-    desk.deploy()
-    desk.done("put", "lamp", "on")
+    described = on_free_ports(desk.file, 2)
+    founder, newcomer = (
+        replace(member, host=AUTO, mac=board.mac, board=KIND.name)
+        for member, board in zip(described.nodes.values(), desk.boards, strict=True)
+    )
+    write(replace(described, nodes={1: founder}), Wifi("home", ""))
+    desk.told("deploy", *desk.ports)
+    desk.told("put", "lamp", "on")
 
     # when another one is written into the file by hand
-    add_node(desk.file, desk.second)
-    first, second = json.loads(desk.deploy("--json"))
+    add_node(desk.file, newcomer)
+    first, second = json.loads(desk.told("deploy", *desk.ports, "--json"))
 
     # then it waits
     assert first["is_member"] and not second["is_member"]
@@ -70,12 +49,12 @@ def test_a_board_waits_until_it_is_added_and_then_takes_over_in_its_turn(desk: D
         assert list(client.members().nodes) == [1]
 
         # and votes once it was added
-        assert desk.done("add", "2", "--wait") == "Node 2 has caught up, and votes.\n"
+        assert desk.told("add", "2", "--wait") == "Node 2 has caught up, and votes.\n"
         assert client.members().voters == [1, 2]
 
     # and when it leads, it hands over before it is restarted
-    assert desk.done("transfer", "2") == "Node 2 leads.\n"
-    said = desk.deploy("2", "--force")
+    assert desk.told("transfer", "2") == "Node 2 leads.\n"
+    said = desk.told("deploy", *desk.ports, "2", "--force")
     assert said.count("node 2: handing over to another leader") == 1
     # Either may lead now: one of two nodes has no majority while the other restarts.
     last_life = desk.boards[1].text.rpartition(" start ")[0]

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.toolchain import building
 from tests.boards.board import PROMPT, flashed, level
-from tests.boards.one_board import CHIP, PORT, Desk, described
+from tests.boards.one_board import CHIP, PORT, OneBoard, described
 
 GUARDED, PLAIN = 4, 5
 APP = f"""
@@ -48,7 +48,7 @@ def desk(tmp_path, request):
     building.forget()
     with flashed(tmp_path / PORT, CHIP) as board:
         board.until_printed(PROMPT)
-        made = Desk(tmp_path, board)
+        made = OneBoard(tmp_path, board)
         made.done("deploy")
         board.until_printed("pumping")
         assert levels(made) == [0, 1]

@@ -13,7 +13,7 @@ from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.boards.board import Board
 from tests.boards.images import firmware
-from tests.boards.one_board import CHIP, KIND, Desk, deployed, done_before  # noqa: F401
+from tests.boards.one_board import CHIP, KIND, OneBoard, deployed, done_before  # noqa: F401
 
 BEGINNING = """
 import machine
@@ -45,13 +45,13 @@ def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Write:
 
 
 @pytest.fixture
-def desk(deployed: Desk) -> Iterator[Desk]:  # noqa: F811
+def desk(deployed: OneBoard) -> Iterator[OneBoard]:  # noqa: F811
     """With a node that runs, and leads."""
     deployed.board.until(lambda: deployed.board.events("leader"))
     yield deployed
 
 
-def failure(desk: Desk) -> tuple[str, str]:
+def failure(desk: OneBoard) -> tuple[str, str]:
     """What `deploy` says of a program that fails: in one line, and all."""
     result = desk.run("deploy", "--json")
     assert result.exit_code == NOT_POSSIBLE, (result.output, desk.board.text[-3000:])
@@ -61,7 +61,7 @@ def failure(desk: Desk) -> tuple[str, str]:
 
 
 def test_one_that_fails_is_told_until_it_is_mended_while_the_node_goes_on(
-    desk: Desk, write: Write
+    desk: OneBoard, write: Write
 ) -> None:
     write(BEGINNING + "def show():\n    raise ValueError('no display')\nshow()\nnode.run()")
 
@@ -92,7 +92,7 @@ def test_one_that_fails_is_told_until_it_is_mended_while_the_node_goes_on(
     ids=["after two seconds", "to save memory"],
 )
 def test_what_fails_in_its_first_seconds_is_told(
-    desk: Desk, write: Write, program: str, why: str
+    desk: OneBoard, write: Write, program: str, why: str
 ) -> None:
     write(BEGINNING + program)
 
@@ -103,7 +103,7 @@ def test_what_fails_in_its_first_seconds_is_told(
         client.put("lamp", b"on")
 
 
-def test_what_nobody_has_is_told_before_anything_is_written(desk: Desk, write: Write) -> None:
+def test_what_nobody_has_is_told_before_anything_is_written(desk: OneBoard, write: Write) -> None:
     write(BEGINNING + "import ssd1306\nssd1306.show()\nnode.run()")
     files = (
         "import os; print([os.stat(n) for n in ('main.py', 'raft-node.json')], os.listdir('apps'))"
@@ -128,7 +128,7 @@ def test_what_nobody_has_is_told_before_anything_is_written(desk: Desk, write: W
         assert set(blank.flash.path.read_bytes()) == {0xFF}
 
 
-def test_what_lies_beside_it_or_on_the_board_gets_into_it(desk: Desk, write: Write) -> None:
+def test_what_lies_beside_it_or_on_the_board_gets_into_it(desk: OneBoard, write: Write) -> None:
     desk.told("exec", "import os; os.mkdir('lib'); f = open('lib/sensor.py', 'w'); "
               "f.write('def poweroff():\\n    return 7'); f.close()")  # fmt: skip
     write(

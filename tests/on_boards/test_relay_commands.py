@@ -10,7 +10,7 @@ from host_tools.device import flashing
 from host_tools.ops.deploy import output_survey
 from tests.boards.board import PROMPT, Board, flashed, level
 from tests.boards.images import firmware
-from tests.boards.one_board import CHIP, PORT, Desk, described
+from tests.boards.one_board import CHIP, PORT, OneBoard, described
 from tests.boards.tools import hasty
 
 PIN = 4
@@ -40,7 +40,7 @@ def template(tmp_path_factory):
         file.write('\n[app]\nname = "pump"\n')
     with flashed(folder / PORT, CHIP) as board:
         board.until_printed(PROMPT)
-        Desk(folder, board).done("deploy")
+        OneBoard(folder, board).done("deploy")
         flashing.ask(str(board.port))  # gives the lock back, so that no test waits for its TTL
     return folder
 
@@ -50,7 +50,7 @@ def desk(tmp_path, template):
     shutil.copytree(template, tmp_path, dirs_exist_ok=True)
     with Board(tmp_path / PORT, CHIP) as board:
         await_relay(board)
-        yield Desk(tmp_path, board)
+        yield OneBoard(tmp_path, board)
 
 
 def await_relay(board):

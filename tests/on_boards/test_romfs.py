@@ -13,7 +13,7 @@ from host_tools.raftlib import FIRMWARE
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
 from tests.boards.images import firmware
-from tests.boards.one_board import CHIP, KIND, PORT, Desk, described
+from tests.boards.one_board import CHIP, KIND, PORT, OneBoard, described
 
 SAVED_BYTES = 30_000  # of heap, at least
 LIBRARY = {
@@ -22,14 +22,14 @@ LIBRARY = {
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> Iterator[Desk]:
+def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With a blank board, and two firmware files: `plain`, and `rom`, which knows ROMFS."""
     described(tmp_path)
     for name, text in ("plain", b""), ("rom", romfs.FUNCTION):
         (tmp_path / name).write_bytes(firmware(CHIP, KIND.firmware_offset, text=text))
     with Board(tmp_path / PORT, CHIP) as board:
         board.until_printed("invalid header")
-        yield Desk(tmp_path, board)
+        yield OneBoard(tmp_path, board)
 
 
 def heap_of_leader(board: Board) -> int:
@@ -40,7 +40,7 @@ def heap_of_leader(board: Board) -> int:
     return board.memory.lives
 
 
-def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: Desk) -> None:
+def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBoard) -> None:
     # given a node whose MicroPython knows no ROMFS, and what was stored there
     assert ROM not in desk.done("up", "--firmware", str(desk.folder / "plain"))["written"]
     usual = heap_of_leader(desk.board)
@@ -85,7 +85,7 @@ def test_no_application_loses_its_place_and_nothing_stored_moves() -> None:
         assert romfs.table(KIND.partitions, application) == list(KIND.partitions)
 
 
-def test_a_table_without_a_place_gets_one(desk: Desk) -> None:
+def test_a_table_without_a_place_gets_one(desk: OneBoard) -> None:
     """Though MicroPython is there already."""
     contents = bytearray((desk.folder / "rom").read_bytes())
     table = partition_table.encode(KIND.partitions)
@@ -99,7 +99,7 @@ def test_a_table_without_a_place_gets_one(desk: Desk) -> None:
     assert done["flashed"] == ["partition table"] and ROM in done["written"]
 
 
-def test_half_a_library_is_none_until_the_next_deploy(desk: Desk) -> None:
+def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     place = KIND.partitions[2].end - romfs.BYTES
 
     def pull() -> None:
@@ -120,7 +120,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: Desk) -> None:
     assert desk.done("deploy")["written"] == [ROM, "raft-node.json", "main.py"]
 
 
-def test_a_board_that_has_lost_its_library_says_what_to_do(desk: Desk) -> None:
+def test_a_board_that_has_lost_its_library_says_what_to_do(desk: OneBoard) -> None:
     """As when another firmware was flashed, which knows no ROMFS."""
     images.install(desk.board.flash, CHIP, KIND.partitions)
     desk.board.until_printed(PROMPT)

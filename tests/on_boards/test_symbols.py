@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.boards.board import PROMPT, flashed
-from tests.boards.one_board import CHIP, PORT, Desk, described
+from tests.boards.one_board import CHIP, PORT, OneBoard, described
 from tests.boards.several_boards import Monitor
 
 SPOIL = """
@@ -20,17 +20,17 @@ ERROR = "the raft partition belongs to node 1, this is node 2: erase it, or corr
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> Iterator[Desk]:
+def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With a board that runs as node 1."""
     described(tmp_path)
     with flashed(tmp_path / PORT, CHIP) as board:
         board.until_printed(PROMPT)
-        desk = Desk(tmp_path, board)
+        desk = OneBoard(tmp_path, board)
         desk.done("deploy")
         yield desk
 
 
-def test_a_node_that_fails_is_told_as_its_sources_have_it(desk: Desk) -> None:
+def test_a_node_that_fails_is_told_as_its_sources_have_it(desk: OneBoard) -> None:
     # when the board is to be another node, with the log of the first
     file, board = desk.folder / "cluster.toml", desk.board
     desk.told("exec", "pass")  # the first one has ended

@@ -9,7 +9,6 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,6 @@ from click.testing import Result
 from host_tools.client import Client, Refused, Unknown, expiring, locks, operations, snapshot
 from host_tools.client.protocol import Exchange
 from host_tools.config import export_file
-from host_tools.config.cluster import Cluster
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
 from host_tools.ops.fencing import GAP
@@ -27,6 +25,7 @@ from host_tools.ops.restore import Import
 from host_tools.raftlib import expiry, kv
 from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
 from tests.support.clusters import free_cluster
+from tests.support.local_cluster import LocalCluster
 from tests.support.release import checked_out
 from tests.support.waiting import PATIENCE_S, until
 
@@ -43,11 +42,8 @@ LOOKALIKES = {
 }
 
 
-@dataclass
-class Desk:
-    cluster: Cluster
-    processes: Processes
-    client: Client
+class Store(LocalCluster):
+    """A cluster whose keys are exported, imported and wiped."""
 
     def run(self, *words: str | Path, status: int = 0, stdin: bytes | None = None) -> Result:
         timeout = () if "--timeout" in words else ("--timeout", str(PATIENCE_S))
@@ -76,25 +72,20 @@ class Desk:
         for node in self.cluster.nodes:
             self.processes.kill(node)
             shutil.rmtree(launcher.state_folder(self.cluster, node))
-        for node in self.cluster.nodes:
-            self.processes.start(node)
-        self.client.close()
-        self.client = Client(self.cluster.path, PATIENCE_S)
+        self.start_all()
+        self.close_client()
 
 
 @pytest.fixture(scope="module")
-def shared_desk(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Desk]:
+def shared_desk(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
     cluster = free_cluster(tmp_path_factory.mktemp("desk") / "cluster.toml", 3, STATE_KB)
-    with Processes(cluster, launcher.CPYTHON, lambda node, line: None) as processes:
-        for node in cluster.nodes:
-            processes.start(node)
-        desk = Desk(cluster, processes, Client(cluster.path, PATIENCE_S))
+    with Store(cluster) as desk:
+        desk.start_all()
         yield desk
-        desk.client.close()
 
 
 @pytest.fixture
-def desk(shared_desk: Desk) -> Desk:
+def desk(shared_desk: Store) -> Store:
     """With an empty store."""
     shared_desk.clear()
     until(shared_desk.is_announced)
@@ -102,7 +93,7 @@ def desk(shared_desk: Desk) -> Desk:
 
 
 @contextmanager
-def writing(desk: Desk, sequence: Sequence) -> Iterator[None]:
+def writing(desk: Store, sequence: Sequence) -> Iterator[None]:
     stop = threading.Event()
 
     def write() -> None:
@@ -132,7 +123,9 @@ def after_reading(monkeypatch: pytest.MonkeyPatch, call: Callable[[bytes], objec
     monkeypatch.setattr(operations, "get", hooked)
 
 
-def test_export_under_writes_wipe_and_import_give_the_same_keys(desk: Desk, tmp_path: Path) -> None:
+def test_export_under_writes_wipe_and_import_give_the_same_keys(
+    desk: Store, tmp_path: Path
+) -> None:
     file, sequence = tmp_path / "keys.json", Sequence(40)
     for key, value in AWKWARD.items():
         desk.client.put(key, value)
@@ -155,7 +148,7 @@ def test_export_under_writes_wipe_and_import_give_the_same_keys(desk: Desk, tmp_
 
 @pytest.mark.parametrize("trouble", ["leader dies", "history is lost"])
 def test_a_state_is_consistent_whatever_happens_between_two_reads(
-    trouble: str, desk: Desk, monkeypatch: pytest.MonkeyPatch
+    trouble: str, desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sequence, killed, troubles = Sequence(10), [], [trouble]
     for _ in range(30):
@@ -179,7 +172,7 @@ def test_a_state_is_consistent_whatever_happens_between_two_reads(
 
 
 def test_without_a_consistent_state_an_earlier_file_stays(
-    desk: Desk, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    desk: Store, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     file = tmp_path / "keys.json"
     file.write_text("earlier")
@@ -198,7 +191,7 @@ def test_without_a_consistent_state_an_earlier_file_stays(
 
 
 def test_a_credential_exports_more_keys_than_it_may_ask_for_at_once(
-    desk: Desk, monkeypatch: pytest.MonkeyPatch
+    desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     raftctl(desk.cluster.path, "credential", "backup", "--role", "read")
     file = desk.cluster.path.parent / "credentials" / "backup" / "cluster.toml"
@@ -213,7 +206,7 @@ def test_a_credential_exports_more_keys_than_it_may_ask_for_at_once(
 
 
 def test_ten_times_the_keys_take_ten_times_the_requests(
-    desk: Desk, monkeypatch: pytest.MonkeyPatch
+    desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     requests, ask = [], Exchange.ask
 
@@ -233,7 +226,7 @@ def test_ten_times_the_keys_take_ten_times_the_requests(
         assert keys <= max(kinds.values()) <= 1.05 * keys + 10 and kinds.total() <= 1.2 * keys + 20
 
 
-def test_import_lists_its_changes_and_prunes_only_the_exported_prefix(desk: Desk) -> None:
+def test_import_lists_its_changes_and_prunes_only_the_exported_prefix(desk: Store) -> None:
     desk.load({"s/gone": "x", "s/same": "x", "s/edited": "x", "other": "x"})
     export = desk.export("s/")
     desk.load({"s/edited": "y", "s/extra": "y"})
@@ -291,13 +284,15 @@ def test_a_client_outlives_its_working_directory(desk, monkeypatch, tmp_path):
             assert next(changes).value == b"on"
 
 
-def test_a_bad_file_writes_nothing(desk: Desk, tmp_path: Path) -> None:
+def test_a_bad_file_writes_nothing(desk: Store, tmp_path: Path) -> None:
     assert "stdin: line 2" in desk.load(b'{"a": 1,\n"": 2}', status=2).stderr
     assert "can't be read" in desk.run("import", tmp_path / "none", status=2).stderr
     assert desk.client.keys() == []
 
 
-def test_an_interrupted_import_can_be_repeated(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_import_can_be_repeated(
+    desk: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
     values, put = dict.fromkeys("abcd", "x"), Client.put
 
     def failing(client, key, *arguments, **options):
@@ -311,7 +306,7 @@ def test_an_interrupted_import_can_be_repeated(desk: Desk, monkeypatch: pytest.M
     assert "1 added, 0 changed, 0 deleted, 3 unchanged" in desk.load(values).stdout
 
 
-def test_room_is_checked_first_and_exactly_and_is_freed_before_it_is_needed(desk: Desk) -> None:
+def test_room_is_checked_first_and_exactly_and_is_freed_before_it_is_needed(desk: Store) -> None:
     used, limit = desk.client.statuses()[desk.client.leader]["state"]
     count, rest = divmod(limit - used - 1, 1000)
 
@@ -340,7 +335,7 @@ def test_room_is_checked_first_and_exactly_and_is_freed_before_it_is_needed(desk
     desk.load(expiring_key(0))
 
 
-def test_a_lock_that_an_app_holds_comes_back_free_and_with_a_higher_number(desk: Desk) -> None:
+def test_a_lock_that_an_app_holds_comes_back_free_and_with_a_higher_number(desk: Store) -> None:
     assert desk.client.lock("pump", APP, 60_000)[0] == 1
     export = desk.export()
     assert "1 unchanged" in desk.load(export).stdout  # its holder isn't disturbed
@@ -391,7 +386,7 @@ def format_1(values: dict[str, str]) -> dict[str, object]:
 
 @pytest.mark.parametrize("options", [(), ("--force",), ("--prune",)])
 def test_what_only_looks_like_a_lock_is_written_as_it_is(
-    options: tuple[str, ...], desk: Desk
+    options: tuple[str, ...], desk: Store
 ) -> None:
     values = LOOKALIKES | {b"copy": f"3 {APP} 90".encode()}
     put_all(desk.client, values)
@@ -404,7 +399,7 @@ def test_what_only_looks_like_a_lock_is_written_as_it_is(
         assert values_of(desk.client) == values and desk.export() == export
 
 
-def test_a_plain_object_lowers_and_prunes_numbers_but_keeps_locks(desk: Desk) -> None:
+def test_a_plain_object_lowers_and_prunes_numbers_but_keeps_locks(desk: Store) -> None:
     put_all(desk.client, LOOKALIKES)
     desk.client.add("target", 21)
     use_lock(desk.client, "pump")
@@ -418,7 +413,7 @@ def test_a_plain_object_lowers_and_prunes_numbers_but_keeps_locks(desk: Desk) ->
     }
 
 
-def test_free_and_held_locks_of_any_owner_survive_a_wipe(desk: Desk) -> None:
+def test_free_and_held_locks_of_any_owner_survive_a_wipe(desk: Store) -> None:
     names = {b"free", b"held", b"\xff"}
     use_lock(desk.client, "free", 2)
     use_lock(desk.client, b"\xff")
@@ -435,7 +430,7 @@ def test_free_and_held_locks_of_any_owner_survive_a_wipe(desk: Desk) -> None:
     assert all(desk.client.lock(name, "next", 600)[0] > issued[name] for name in names)
 
 
-def test_a_chosen_owner_that_has_the_same_number_again_does_not_keep_it(desk: Desk) -> None:
+def test_a_chosen_owner_that_has_the_same_number_again_does_not_keep_it(desk: Store) -> None:
     desk.client.lock("pump", "script", 600)
     export = desk.export()
     desk.clear()
@@ -447,7 +442,7 @@ def test_a_chosen_owner_that_has_the_same_number_again_does_not_keep_it(desk: De
 
 
 def test_an_export_marks_all_locks_of_its_prefix_and_no_former_ones(
-    desk: Desk, monkeypatch: pytest.MonkeyPatch
+    desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     names = {b"a/%060d" % i for i in range(40)}  # three pages
     for name in (*names, b"a/former", b"b"):
@@ -464,7 +459,7 @@ def test_an_export_marks_all_locks_of_its_prefix_and_no_former_ones(
     assert "at most 64 bytes" in desk.run("export", "x" * 300, status=2).stderr
 
 
-def test_a_key_that_is_named_as_a_lock_is_raised_kept_and_marked(desk: Desk) -> None:
+def test_a_key_that_is_named_as_a_lock_is_raised_kept_and_marked(desk: Store) -> None:
     desk.load({"old": 7, "kept": 3})
     assert "names no key" in desk.load({"old": 7}, "--lock=odd", status=2).stderr
     assert "omit --lock" in desk.load({"old": "on"}, "--lock=old", status=2).stderr
@@ -477,7 +472,7 @@ def test_a_key_that_is_named_as_a_lock_is_raised_kept_and_marked(desk: Desk) -> 
 
 
 @pytest.mark.parametrize("text", ["on", "", "1 6-22 30"])
-def test_text_and_a_lock_do_not_replace_each_other(text: str, desk: Desk) -> None:
+def test_text_and_a_lock_do_not_replace_each_other(text: str, desk: Store) -> None:
     desk.load({"a": "first", "pump": text})
     with_text = desk.export()
     desk.clear()
@@ -499,7 +494,7 @@ def test_text_and_a_lock_do_not_replace_each_other(text: str, desk: Desk) -> Non
 @pytest.mark.parametrize("is_held", [False, True])
 @pytest.mark.parametrize("form", ["format 2", "format 1", "plain"])
 def test_an_import_that_ends_between_raising_and_marking_a_lock_can_be_repeated(
-    form: str, is_held: bool, desk: Desk, monkeypatch: pytest.MonkeyPatch
+    form: str, is_held: bool, desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     use_lock(desk.client, "pump")
     files = {"format 2": desk.export(), "format 1": format_1({"pump": "1"}), "plain": {"pump": 1}}
@@ -523,7 +518,7 @@ def test_an_import_that_ends_between_raising_and_marking_a_lock_can_be_repeated(
     assert desk.client.get("pump") == b"%d" % (GAP + 1)
 
 
-def test_keys_that_change_after_they_were_read(desk: Desk) -> None:
+def test_keys_that_change_after_they_were_read(desk: Store) -> None:
     data = json.dumps({"count": 5, "named": 5, "taken": 5}).encode()
     plan = Import(desk.client, export_file.loads("-", data), False, [b"named"], False)
     desk.client.add("count", 9)
@@ -540,7 +535,7 @@ def test_keys_that_change_after_they_were_read(desk: Desk) -> None:
         assert desk.client.lock(key, APP, 600)[0] == GAP + 5
 
 
-def test_in_format_1_only_a_generated_owner_makes_a_lock(desk: Desk) -> None:
+def test_in_format_1_only_a_generated_owner_makes_a_lock(desk: Store) -> None:
     generated = [APP, "254-100000", "pi-0123456789ab", "a-rather-long-hostna0123456789ab"]
     chosen = ["6-22", "1-99999", "255-234567", "0-234567", "1-023456", "1-2000000000", "ab" * 16]
     file = format_1({owner: f"1 {owner} 30" for owner in generated + chosen})
@@ -566,7 +561,7 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def old_desk(release: Path, tmp_path: Path) -> Iterator[Desk]:
+def old_desk(release: Path, tmp_path: Path) -> Iterator[Store]:
     """One node of the release, with a held lock, a free one, and values that look like locks."""
 
     class OldProcesses(Processes):
@@ -574,18 +569,15 @@ def old_desk(release: Path, tmp_path: Path) -> Iterator[Desk]:
             return release_command(release) + super().command(node)[3:]
 
     cluster = free_cluster(tmp_path / "cluster.toml", 1, STATE_KB)
-    with (
-        OldProcesses(cluster, launcher.CPYTHON, lambda node, line: None) as processes,
-        Client(cluster.path, PATIENCE_S) as client,
-    ):
-        processes.start(1)
-        put_all(client, LOOKALIKES)
-        use_lock(client, "free")
-        client.lock("held", APP, 60_000)
-        yield Desk(cluster, processes, client)
+    with Store(cluster, supervisor=OldProcesses) as desk:
+        desk.start_all()
+        put_all(desk.client, LOOKALIKES)
+        use_lock(desk.client, "free")
+        desk.client.lock("held", APP, 60_000)
+        yield desk
 
 
-def test_an_export_of_the_release_imports(release: Path, old_desk: Desk, desk: Desk) -> None:
+def test_an_export_of_the_release_imports(release: Path, old_desk: Store, desk: Store) -> None:
     command = [*release_command(release), "export", "--cluster", str(old_desk.cluster.path)]
     export = subprocess.run(command, capture_output=True, check=True).stdout
     assert json.loads(export)["raftctl_export"] == 1 and old_desk.export() == export
@@ -599,7 +591,7 @@ def test_an_export_of_the_release_imports(release: Path, old_desk: Desk, desk: D
     assert locks.marked(desk.client, b"") == {b"free", b"held"}
 
 
-def test_a_leader_of_the_release_keeps_its_held_locks(old_desk: Desk) -> None:
+def test_a_leader_of_the_release_keeps_its_held_locks(old_desk: Store) -> None:
     client = old_desk.client
     assert "0 changed" in old_desk.load(old_desk.export()).stdout
     assert "held is a lock" in old_desk.load({"held": "on"}, status=2).stderr
@@ -616,7 +608,7 @@ def ttls_in(export: bytes) -> dict[bytes, int | None]:
     return {key: entry.ttl_s for key, entry in export_file.loads("-", export).entries.items()}
 
 
-def test_put_with_a_ttl_stores_a_key_that_expires(desk: Desk) -> None:
+def test_put_with_a_ttl_stores_a_key_that_expires(desk: Store) -> None:
     desk.run("put", "long", "x", "--ttl", "600")
     desk.run("put", "--ttl=1", "short", "x")
     desk.run("put", "never", "x", "--ttl", "0", status=2)
@@ -624,7 +616,7 @@ def test_put_with_a_ttl_stores_a_key_that_expires(desk: Desk) -> None:
     assert desk.client.ttls() == {"long": 600}
 
 
-def test_keys_that_expire_are_imported_with_their_ttl(desk: Desk) -> None:
+def test_keys_that_expire_are_imported_with_their_ttl(desk: Store) -> None:
     desk.client.put("alive", "7", ttl_s=600)
     desk.client.put("lamp", "on")
     export = desk.export()
@@ -654,7 +646,7 @@ RACES = {
 
 @pytest.mark.parametrize("race", RACES)
 def test_a_ttl_that_changes_during_the_export_is_not_lost(
-    race: str, desk: Desk, monkeypatch: pytest.MonkeyPatch
+    race: str, desk: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     desk.client.put("k", "x")
     desk.client.put("e", "x", ttl_s=600)
@@ -674,7 +666,7 @@ def test_a_ttl_that_changes_during_the_export_is_not_lost(
     assert ttls_in(desk.export()) == {b"k": None, b"e": 600} | expected
 
 
-def test_get_prints_raw_bytes_and_prefixes(desk: Desk) -> None:
+def test_get_prints_raw_bytes_and_prefixes(desk: Store) -> None:
     desk.load({"s/a": "1", "s/b": "two", "t": "3"})
     desk.client.put("s/c", b"\xff\n")
     assert desk.run("get", "s/c", "--raw").stdout_bytes == b"\xff\n"
@@ -688,7 +680,7 @@ def test_get_prints_raw_bytes_and_prefixes(desk: Desk) -> None:
     assert "at most 64 bytes" in desk.run("get", "x" * 65, "--prefix", status=2).stderr
 
 
-def test_delete_removes_a_prefix_but_not_the_empty_one(desk: Desk) -> None:
+def test_delete_removes_a_prefix_but_not_the_empty_one(desk: Store) -> None:
     desk.load({"s/a": "1", "s/b": "2", "t": "3"})
     assert "every key" in desk.run("delete", "--prefix", "", status=2).stderr
     assert desk.run("delete", "--prefix", "s/").stdout == "s/a\ns/b\n"

@@ -4,90 +4,52 @@ import json
 import shutil
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner, Result
 
-from host_tools.cli import main
 from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE
 from host_tools.client import Client, NotCommitted
 from host_tools.config import cluster, keys, secrets_file
-from host_tools.config.cluster import Cluster
 from host_tools.local import launcher
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster, tells, write
+from tests.support.local_cluster import LocalCluster
 from tests.support.rolling import Writers, restart_in_turn, wait_until_level
+from tests.support.waiting import PATIENCE_S, until
 
 NODES = 3
-PATIENCE_S = 60.0
-LOOK_S = 0.02
 SHORT = ("--timeout", "0.5")  # where no answer can come
 
 
-class Desk:
-    """A cluster, and raftctl; all that either has said is in `said`."""
+def copied(file: Path, name: str) -> Path:
+    """Copy a cluster's files into a new folder, and return the copy of `file`."""
+    folder = file.parent / name
+    folder.mkdir()
+    for each in (file, secrets_file.path_beside(file)):
+        shutil.copy2(each, folder / each.name)
+    return folder / file.name
 
-    def __init__(self, described: Cluster) -> None:
-        self.cluster = described
-        self.said: list[str] = []
-        self.processes = Processes(described, CPYTHON, lambda node, line: self.said.append(line))
 
-    @property
-    def file(self) -> Path:
-        return self.cluster.path
-
-    @property
-    def keys(self) -> tuple[str, ...]:
-        return keys.of(self.file)
-
-    def run(self, *arguments: str, file: Path | None = None) -> Result:
-        result = CliRunner().invoke(main, [*arguments, "--cluster", str(file or self.file)])
-        self.said.append(result.output)
-        return result
-
-    def done(self, *arguments: str, file: Path | None = None) -> str:
-        result = self.run(*arguments, file=file)
-        assert result.exit_code == 0, (result.output, self.said[-20:])
-        return result.stdout
-
-    def copied(self, name: str) -> Path:
-        """A folder with the same files as this one's now; where its cluster.toml is."""
-        folder = self.file.parent / name
-        folder.mkdir()
-        for file in (self.file, secrets_file.path_beside(self.file)):
-            shutil.copy2(file, folder / file.name)
-        return folder / self.file.name
-
-    def restart_in_turn(self) -> None:
-        with Client(self.file, PATIENCE_S) as client:
-            restart_in_turn(self.processes, client, list(self.cluster.nodes), self.processes.stop)
+def restart(made: LocalCluster) -> None:
+    with Client(made.file, PATIENCE_S) as client:
+        restart_in_turn(made.processes, client, list(made.cluster.nodes), made.processes.stop)
 
 
 @pytest.fixture(scope="module")
-def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Desk]:
+def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """Three nodes that run, with a leader, and hide what they say."""
     folder = tmp_path_factory.mktemp("keys")
     described = replace(free_cluster(folder / "cluster.toml", NODES), secrecy=True)
     write(described)
-    made = Desk(described)
-    with made.processes:
-        for node in made.cluster.nodes:
-            made.processes.start(node)
+    with LocalCluster(described) as made:
+        made.start_all()
         with Client(made.file, PATIENCE_S) as client:
             wait_until_level(client, list(made.cluster.nodes))
         yield made
-
-
-def until(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(LOOK_S)
 
 
 def visible(process: "subprocess.Popen[str]") -> bytes:
@@ -96,7 +58,7 @@ def visible(process: "subprocess.Popen[str]") -> bytes:
     return (place / "cmdline").read_bytes() + (place / "environ").read_bytes()
 
 
-def test_a_client_does_what_its_role_is_and_no_more(made: Desk) -> None:
+def test_a_client_does_what_its_role_is_and_no_more(made: LocalCluster) -> None:
     files = {}
     for role in ("read", "write", "admin"):
         made.done("credential", role, "--role", role)
@@ -107,41 +69,41 @@ def test_a_client_does_what_its_role_is_and_no_more(made: Desk) -> None:
         assert made.done("get", "lamp", file=file) == "on\n"
         assert made.done("status", file=file).count("leader") >= 1
         made.done("members", file=file)
-    refused = made.run("put", "lamp", "off", file=files["read"])
+    refused = made.raftctl("put", "lamp", "off", file=files["read"])
     assert (refused.exit_code, refused.stderr) == (
         NOT_POSSIBLE,
         "Error: the credential's role is read, and this needs write\n",
     )
     made.done("put", "lamp", "off", file=files["write"])
     for role in ("read", "write"):
-        refused = made.run("transfer", file=files[role])
+        refused = made.raftctl("transfer", file=files[role])
         assert refused.exit_code == NOT_POSSIBLE
         assert f"role is {role}, and this needs admin" in refused.stderr
     made.done("transfer", file=files["admin"])
     assert made.done("get", "lamp") == "off\n"
 
 
-def test_another_key_costs_no_write_and_shuts_out_who_has_the_old_one(made: Desk) -> None:
+def test_another_key_costs_no_write_and_shuts_out_who_has_the_old_one(made: LocalCluster) -> None:
     # given clients, a credential and a copy of all that opens the cluster now
     made.done("credential", "old", "--role", "admin")
     old_client = made.file.parent / "credentials" / "old" / "cluster.toml"
     made.done("put", "lamp", "on", file=old_client)
-    thief = made.copied("thief")
-    (old,) = made.keys
+    thief = copied(made.file, "thief")
+    (old,) = keys.of(made.file)
 
     # when it gets another key
     with Writers(made.cluster) as writers:
         made.done("key", "rotate")
-        assert "is missing at nodes 1, 2 and 3" in made.run("key", "finish").stderr
-        made.restart_in_turn()
+        assert "is missing at nodes 1, 2 and 3" in made.raftctl("key", "finish").stderr
+        restart(made)
         before = writers.count
         made.done("key", "finish")
-        made.restart_in_turn()
+        restart(made)
 
     # then no write has failed, and all hold the new one alone
     assert writers.failures == []
     assert 0 < before < writers.count
-    (new,) = made.keys
+    (new,) = keys.of(made.file)
     assert new != old
     shown = json.loads(made.done("key", "show", "--json"))
     number = keys.number(new, made.cluster.name)
@@ -149,7 +111,7 @@ def test_another_key_costs_no_write_and_shuts_out_who_has_the_old_one(made: Desk
 
     # and whoever has the old one isn't heard
     for file in (thief, old_client):
-        assert made.run("put", "lamp", "off", *SHORT, file=file).exit_code == NOT_COMMITTED
+        assert made.raftctl("put", "lamp", "off", *SHORT, file=file).exit_code == NOT_COMMITTED
     with Client(made.file, PATIENCE_S) as client, Client(thief, 0.5) as stolen:
         assert client.get("lamp") == b"on"
         with pytest.raises(NotCommitted):
@@ -169,17 +131,18 @@ def test_another_key_costs_no_write_and_shuts_out_who_has_the_old_one(made: Desk
             assert stolen.statuses([lost])[lost]["leader"] == 0
 
     # and nothing of it was seen by anybody
-    assert made.said and not [line for line in made.said for key in (old, new) if tells(line, key)]
+    said = made.outputs + [line for _, line in made.lines]
+    assert made.lines and not [line for line in said for key in (old, new) if tells(line, key)]
     running = made.processes._running.values()
     assert running and not any(key.encode() in visible(p) for p in running for key in (old, new))
 
 
 def test_the_dead_that_come_back_after_a_recovery_are_not_heard(tmp_path: Path) -> None:
     # given a cluster whose nodes 2 and 3 run somewhere else
-    made = Desk(free_cluster(tmp_path / "cluster.toml", NODES))
-    elsewhere = cluster.load(made.copied("elsewhere"))
-    others = Processes(elsewhere, CPYTHON, lambda node, line: made.said.append(line))
-    with made.processes, others, Client(elsewhere.path, PATIENCE_S) as old:
+    made = LocalCluster(free_cluster(tmp_path / "cluster.toml", NODES))
+    elsewhere = cluster.load(copied(made.file, "elsewhere"))
+    others = Processes(elsewhere, CPYTHON, lambda node, line: made.lines.append((node, line)))
+    with made, others, Client(elsewhere.path, PATIENCE_S) as old:
         made.processes.start(1)
         others.start(2)
         others.start(3)

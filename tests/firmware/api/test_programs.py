@@ -137,7 +137,7 @@ Node.from_config().run()
 STARTED = "started by the test"  # a line between those of two lives
 
 
-class Desk:
+class AppProcesses:
     """A cluster whose nodes all run that program. nodes: of them; the 4th is a learner, if there is
     one. lines: by node."""
 
@@ -208,8 +208,8 @@ class Desk:
 @contextmanager
 def running(
     folder: Path, interpreter: str, program: str, nodes: tuple[int, ...] = NODES
-) -> Iterator[Desk]:
-    desk = Desk(folder, interpreter, program, nodes)
+) -> Iterator[AppProcesses]:
+    desk = AppProcesses(folder, interpreter, program, nodes)
     try:
         for node in nodes:
             desk.start(node)
