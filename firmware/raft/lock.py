@@ -163,9 +163,11 @@ class Taking:
                 self._show(e)
                 if isinstance(e, ValueError):
                     raise
-                if e.args != told:
+                # A missing leader or reply is usual at a start: only the status shows that.
+                if e.args != told and type(e) is not requests.Unknown and "leader" not in str(e):
                     node.events("lock_failed", name=self.key.decode(), error=e)
-                seconds, told = 0, e.args
+                    told = e.args
+                seconds = 0
                 await sleep_ms(RETRY_MS)
             if node.supervisor:
                 node.supervisor.on_stop = _release

@@ -18,7 +18,7 @@ from host_tools.virtual.hardware.chip import DEEPSLEEP_RESET, PIN_WAKE, TIMER_WA
 from host_tools.virtual.hardware.circuit import Circuit
 from host_tools.virtual.hardware.modules import INPUTS, PINS
 from host_tools.virtual.hardware.specs import COMPUTER, Spec
-from host_tools.virtual.process import ProcessChip
+from host_tools.virtual.process import ProcessChip, overwrite
 from raft import interpreter
 
 MAX_INPUTS_BYTES = 16384
@@ -116,8 +116,7 @@ class DeskChip(ProcessChip):
         text = json.dumps({"inputs": inputs, "outputs": circuit.outputs})
         if text != self._written:
             try:
-                with open(config.path(PINS), "w") as file:
-                    file.write(text)
+                overwrite(config.path(PINS), text.encode())
                 self._written = text
             except OSError:
                 pass  # on Windows while somebody reads it: again at the next look

@@ -30,6 +30,19 @@ def chip() -> "ProcessChip":
     return _chips[0] if _chips else ProcessChip(Circuit(0), Spec(COMPUTER))
 
 
+def overwrite(path: str, data: bytes) -> None:
+    """Write a file in place, padded with spaces to its former size.
+
+    Truncating it would wait for the disk, within a step of an app's task.
+    """
+    try:
+        size = os.stat(path)[6]
+    except OSError:
+        size = 0
+    with open(path, "r+b" if size else "wb") as file:
+        file.write(data + b" " * (size - len(data)))
+
+
 class ProcessChip(Chip):
     """Its timers never call back, unless a subclass calls `run_due`."""
 
@@ -87,14 +100,13 @@ class ProcessChip(Chip):
             return bytes.fromhex(memory or "")
         try:
             with open(RTC_FILE, "rb") as file:
-                return file.read()
+                return file.read(int.from_bytes(file.read(2), "little"))
         except OSError:
             return b""
 
     def save_rtc(self) -> None:
         if self._is_watched:
-            with open(config.path(RTC_FILE), "wb") as file:
-                file.write(self.rtc)
+            overwrite(config.path(RTC_FILE), len(self.rtc).to_bytes(2, "little") + self.rtc)
 
     def nvs_get(self, namespace: str, key: str) -> int | bytes | None:
         return self.nvs.get(namespace, key)

@@ -32,9 +32,9 @@ class Watched:
         try:
             return self._coroutine.throw(error) if error else self._coroutine.send(value)
         finally:
+            ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
             tasks.lives.note_running(b"")
             try:
-                ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
                 self._check(ms, 0 if len(sys.modules) == modules else LOADING_MS)
                 if scale:
                     scale.after(self._mark)

@@ -171,7 +171,11 @@ class Connection:
             if status == messages.OK:
                 return result
             if status == messages.REFUSED:
-                raise NotCommitted(result.decode())
+                why = result.decode()
+                # The members of a new cluster need a moment to announce their features (expiry.py).
+                if "announced" not in why:
+                    raise NotCommitted(why)
+                await self.pause(wait_ms)
             if status == messages.STATE_FULL:
                 raise NotCommitted("the store is full: delete some keys")
             if status == messages.BAD:
