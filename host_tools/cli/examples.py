@@ -26,7 +26,7 @@ EXAMPLES = {
     "recover": ("raftctl recover",),
     "put": (
         "raftctl put lamp on",
-        "raftctl put photo - < photo.jpg",
+        "raftctl put settings/plan - < plan.json",
         "raftctl put door open --ttl 30",
     ),
     "get": ("raftctl get lamp", "raftctl get lamp --stale", "raftctl get settings/ --prefix"),

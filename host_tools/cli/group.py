@@ -17,7 +17,14 @@ from host_tools.version import version
 # Section of the help, command -> its module in host_tools/commands, loaded when it is needed:
 # `node` starts at once.
 SECTIONS = {
-    "Cluster": {"init": "init", "node": "node", "status": "status", "view": "view", "demo": "demo"},
+    "First steps": {
+        "init": "init",
+        "up": "up",
+        "deploy": "up",
+        "status": "status",
+        "manual": "manual",
+    },
+    "Cluster": {"node": "node", "view": "view", "demo": "demo"},
     "Apps": {"simulate": "simulate", "logs": "logs"},
     "Members": {
         "members": "members",
@@ -46,8 +53,6 @@ SECTIONS = {
     "Boards": {
         "boards": "boards",
         "firmware": "firmware",
-        "up": "up",
-        "deploy": "up",
         "flash": "flash",
         "monitor": "monitor",
         "doctor": "doctor",
@@ -55,7 +60,7 @@ SECTIONS = {
         "repl": "repl",
         "erase": "erase",
     },
-    "This computer": {"manual": "manual", "micropython": "micropython"},
+    "This computer": {"micropython": "micropython"},
 }
 COMMANDS = {name: module for section in SECTIONS.values() for name, module in section.items()}
 

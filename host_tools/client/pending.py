@@ -15,7 +15,8 @@ from host_tools.raftlib import messages, requests
 if TYPE_CHECKING:
     from host_tools.client.protocol import Exchange
 
-NO_EFFECT = "nothing was changed; try again"
+UNCHANGED = "nothing was changed"
+NO_EFFECT = f"{UNCHANGED}; try again"
 OPEN_OUTCOME = "the command may have taken effect, or may yet: read the key before you go on"
 
 # What a leader complains of -> what that means; and of these, where to ask again is in vain.

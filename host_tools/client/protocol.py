@@ -20,8 +20,11 @@ from host_tools.client.discovery import CAUSES, DENIED, Finder
 from host_tools.client.hints import Hints
 from host_tools.client.membership import Known, Membership
 from host_tools.client.pending import (
+    HOPELESS,
     NO_EFFECT,
     OPEN_OUTCOME,
+    PROBLEMS,
+    UNCHANGED,
     Census,
     ClusterError,
     Each,
@@ -452,7 +455,8 @@ class Exchange:
             return Refused(request.refusal)
         if request.may_have_effect():
             return Unknown(f"{self.reason(request)}; {outcome}")
-        return NotCommitted(f"{self.reason(request)}; {NO_EFFECT}")
+        is_hopeless = request.problem in (PROBLEMS[status] for status in HOPELESS)
+        return NotCommitted(f"{self.reason(request)}; {UNCHANGED if is_hopeless else NO_EFFECT}")
 
     def heard(self, since: float) -> list[int]:
         """The nodes that have answered anything."""

@@ -15,6 +15,7 @@ import sys
 assert sys.platform != "win32"
 
 import ctypes
+import errno
 import os
 import select
 import signal
@@ -93,6 +94,18 @@ def _has_children() -> bool:
     return True
 
 
+def _spawn(command: list[str]) -> int:
+    """Raises OSError. As with execvp, a script without a #! line is left to the shell."""
+    ignored_by_python = signal.SIGPIPE, signal.SIGXFSZ
+    try:
+        return os.posix_spawnp(command[0], command, os.environ, setsigdef=ignored_by_python)
+    except OSError as e:
+        if e.errno != errno.ENOEXEC:
+            raise
+    shell = ["/bin/sh", "-c", 'exec "$0" "$@"', *command]
+    return os.posix_spawn(shell[0], shell, os.environ, setsigdef=ignored_by_python)
+
+
 def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> bytes:
     received: list[int] = []
     for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM):
@@ -105,8 +118,7 @@ def guard(parent: int, term_at: float, kill_at: float, command: list[str]) -> by
     if received:  # the command doesn't exist yet, so it would miss the signal
         return REPORT.pack(-received[0], False, 0)
     try:
-        ignored_by_python = signal.SIGPIPE, signal.SIGXFSZ
-        child = os.posix_spawnp(command[0], command, os.environ, setsigdef=ignored_by_python)
+        child = _spawn(command)
     except OSError as e:
         return REPORT.pack(0, False, e.errno)
     os.setsid()  # what stops or kills the parent's group must not reach the guard

@@ -45,6 +45,7 @@ class Contents:
     retyped: keys of a plain object whose string an app's dict reads as JSON, such as "12".
     locks: the keys that are locks; None if the file can't say, as format 1 and a plain object.
     left_out: keys of etcd or Consul that end with their lease or session, which the file lacks.
+    hides_sessions: it is from `consul kv export`, which doesn't mark such keys.
     """
 
     entries: dict[bytes, Entry]
@@ -53,6 +54,7 @@ class Contents:
     retyped: list[bytes] = field(default_factory=list)
     locks: frozenset[bytes] | None = None
     left_out: list[bytes] = field(default_factory=list)
+    hides_sessions: bool = False
 
 
 def dumps(contents: Contents) -> bytes:
@@ -174,7 +176,8 @@ class _Parser:
                 left_out.append(key)
             else:
                 self._add(item, key, Entry(self._from_base64(item, fields.get("value") or "")))
-        return Contents(self._entries, is_export=False, left_out=left_out)
+        hides = any("flags" in fields for fields in records.value)
+        return Contents(self._entries, is_export=False, left_out=left_out, hides_sessions=hides)
 
     def _items(self, member: _Member) -> Iterator[_Member]:
         if not isinstance(member.value, list):

@@ -26,6 +26,7 @@ RESETS = 3  # the program may have been faster
 QUIET_S = 0.3  # without an answer, after which none is under way any more
 ENTER_S = 5.0  # for a soft reset, boot.py included
 READ_S = 10.0  # the longest that a board may be silent in the middle of something
+SLOW_BYTES_PER_S = 2048  # allowed for a file system that has to erase and move blocks
 CHUNK = 2048  # bytes of a file sent at a time; a board holds them three times over
 PROMPT = b">>> "
 CTRL_B, CTRL_C, CTRL_D = b"\x02", b"\x03", b"\x04"
@@ -99,7 +100,7 @@ class Repl:
                 return True
         raise Unstoppable(
             f"{self.port} runs a program that can't be stopped, not even after a reset: `raftctl "
-            f"erase --port {self.port}` erases it with all its files; then `raftctl up`"
+            f"erase --port {self.port}` erases it with all its files, and says how to go on"
         )
 
     def _open(self, stop: Callable[[], None]) -> None:
@@ -126,14 +127,23 @@ class Repl:
         """A soft reset: the heap is empty again."""
         self._call(self._transport.enter_raw_repl, True, ENTER_S)
 
-    def run(self, code: str) -> str:
-        """What it prints. Raises ReplError; BoardFailed for an exception there."""
-        printed: bytes = self._call(self._transport.exec, code)
+    def run(self, code: str, size: int = 0) -> str:
+        """What it prints. Raises ReplError; BoardFailed for an exception there.
+
+        size: the bytes of flash that the code works on, for which it gets more time.
+        """
+        printed: bytes = self._call(self._execute, code, READ_S + size / SLOW_BYTES_PER_S)
         return printed.decode(errors="replace")
 
-    def value(self, code: str) -> Any:
+    def _execute(self, code: str, wait_s: float) -> Any:
+        printed, error = self._transport.exec_raw(code, wait_s)
+        if error:
+            raise TransportExecError(printed, error.decode(errors="replace"))
+        return printed
+
+    def value(self, code: str, size: int = 0) -> Any:
         """The value whose `repr` the code prints."""
-        printed = self.run(code).strip()
+        printed = self.run(code, size).strip()
         try:
             return ast.literal_eval(printed)
         except (ValueError, SyntaxError):
@@ -159,14 +169,14 @@ class Repl:
         """Write a file. progress: is told how many bytes are there."""
         self.run(f"file = open({path!r}, 'wb')")
         self.send("file.write", data, progress)
-        self.run("file.close()")
+        self.run("file.close()", len(data))
 
     def send(self, function: str, data: bytes, progress: Callable[[int], None]) -> None:
         """Call a function there with the data, piece by piece. progress: as in `write`."""
         self.run("from binascii import a2b_base64")
         for at in range(0, len(data), CHUNK):
             text = binascii.b2a_base64(data[at : at + CHUNK], newline=False)
-            self.run(f"{function}(a2b_base64({text!r}))")
+            self.run(f"{function}(a2b_base64({text!r}))", len(data))
             progress(min(at + CHUNK, len(data)))
 
     def restart(self) -> serial.Serial:

@@ -89,7 +89,7 @@ def image(files: Mapping[str, bytes]) -> bytes:
 def hash_there(repl: Repl, size: int) -> str:
     """Of the first bytes of a board's ROMFS."""
     repl.run(ON_BOARD)
-    return str(repl.value(f"print(repr(hash_of_rom({size})))"))
+    return str(repl.value(f"print(repr(hash_of_rom({size})))", size))
 
 
 def write(repl: Repl, data: bytes, progress: Callable[[int], None]) -> bool:

@@ -3,6 +3,7 @@
 import math
 import os
 import secrets
+import shutil
 import socket
 import time
 from collections.abc import Callable
@@ -121,7 +122,7 @@ class LockedCommand:
                         loss = self._renew()
                         guarded.set_deadline(*((0.0, 0.0) if loss else self._deadlines()))
         except OSError as e:
-            raise NotStarted(f"{command[0]}: {e.strerror}") from e
+            raise NotStarted(f"{command[0]}: {e.strerror}{_start_advice(command[0], e)}") from e
         if loss or guarded.is_overdue:
             cause = loss or self._problem or "it wasn't renewed in time"
             raise Lost(f"the lock {self._name} was lost, and the command ended: {cause}")
@@ -146,3 +147,11 @@ class LockedCommand:
             self._client.unlock(self._name, self._owner)
         except ClusterError:
             self._report(f"the lock {self._name} wasn't released; it expires in {self._ttl_s} s")
+
+
+def _start_advice(program: str, error: OSError) -> str:
+    if isinstance(error, FileNotFoundError) and shutil.which(program):
+        return "; its #! line names a missing interpreter, or has a Windows line ending"
+    if isinstance(error, PermissionError) and os.path.isfile(program) and os.name == "posix":
+        return "; make it executable with `chmod +x`"
+    return ""

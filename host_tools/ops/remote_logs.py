@@ -154,7 +154,7 @@ class Reader:
             facts = {"name": "", "reason": "restarted"}
             yield Item(now, self.name, node, "reset", "reset: it has restarted", facts)
         elif self._stream and not self._member.sleeps:
-            said = "lines dropped, while it kept none"
+            said = "some lines were dropped: the board keeps none without a reader or spare memory"
             yield Item(now, self.name, node, "line", said, {"dropped": None}, raw=said.encode())
         is_first = not self._stream
         self._known = symbols.load(self._folder, node, found.deployed)

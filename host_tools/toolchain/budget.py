@@ -61,14 +61,13 @@ GAIN = 28_672
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
 
+USE_PSRAM = "use a board with PSRAM, such as the kind esp32_psram (`raftctl manual boards`)"
 MORE_MEMORY = (
-    "use a board with PSRAM, such as the kind esp32_psram (`raftctl manual boards`), or run the "
-    "app on a client board, a [[client]] in cluster.toml (`raftctl manual client-boards`)"
+    f"{USE_PSRAM}, or run the app on a client board, a [[client]] in cluster.toml "
+    "(`raftctl manual client-boards`)"
 )
-WAYS_OUT = (
-    f"import less, or smaller libraries; {MORE_MEMORY}; use a MicroPython with ROMFS; or try "
-    "anyway with --force"
-)
+TLS, TLS_BYTES = "tls", 32_000  # the key of a client board that leaves TLS so much of its heap
+NAMES_ROW = "table of names"
 
 
 @dataclass(frozen=True)
@@ -80,6 +79,7 @@ class Budget:
     loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
     app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
     has_thread: whether the node or its app starts one. gain: GAIN or 0, a part of `heap`.
+    for_tls: TLS_BYTES or 0, by which `heap` is smaller.
     """
 
     node: int
@@ -93,6 +93,7 @@ class Budget:
     in_flash: int = 0
     has_thread: bool = False
     gain: int = 0
+    for_tls: int = 0
 
     @property
     def usual_loan(self) -> int:
@@ -180,12 +181,23 @@ class Budget:
 
     @property
     def ways_out(self) -> str:
-        may_gain = self.max_loan and self.heap == HEAP and self.missing <= GAIN
-        return (
-            "lower `room_kb` in cluster.toml; " * bool(self.chosen_kb)
-            + "on a plain ESP32, let `raftctl up` release Bluetooth's memory; " * bool(may_gain)
-            + WAYS_OUT
-        )
+        """Only those that apply to this board and this app."""
+        is_node = bool(self.max_loan)
+        may_gain = is_node and self.heap == HEAP and self.missing <= GAIN
+        has_imports = len(self.modules.keys() - {NAMES_ROW}) > 1
+        shrink = "import less, or smaller libraries" if has_imports else "make the app smaller"
+        ways = {
+            "lower `room_kb` in cluster.toml": self.chosen_kb > 1,
+            "on a plain ESP32, let `raftctl up` release Bluetooth's memory": may_gain,
+            f"do without TLS, for which the heap is {self.for_tls:,} bytes smaller": self.for_tls,
+            'set link = "wifi" in cluster.toml, since "both" takes more memory': self.roaming,
+            shrink: sum(self.modules.values()) > self.missing,
+            "do without locks, jobs and counters, which add code to the node": self.counting,
+            MORE_MEMORY if is_node else USE_PSRAM: True,
+            "use a MicroPython with ROMFS": is_node and not self.in_flash,
+            "or try anyway with --force": True,
+        }
+        return "; ".join(way for way, applies in ways.items() if applies)
 
 
 def estimate(
@@ -223,7 +235,7 @@ def estimate(
         {n for n in known if isinstance(n, str)} - linker.firmware_names()
     )
     if tables := sum(size for count, size in TABLES.items() if in_heap > count):
-        sizes["table of names"] = tables
+        sizes[NAMES_ROW] = tables
     roams = "espnow" in board and "offline" not in board
     counting = any(part in parts for part in COUNTING_PARTS) * COUNTING
     counting += ("output" in parts) * GUARDING
@@ -233,6 +245,7 @@ def estimate(
     return Budget(
         node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
         is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
+        (TLS in board) * TLS_BYTES,
     )  # fmt: skip
 
 

@@ -24,6 +24,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
 
+MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its own
 PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the user
 
 
@@ -179,7 +180,8 @@ def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:
     short, functions = short_names.shortened(app, kept)
     smaller = _with_firmware(short, used, board)
     saved = smaller.budget.free - built.budget.free
-    if not saved or smaller.budget.missing:
+    is_worthwhile = built.budget.missing or saved >= MIN_SAVED_BYTES
+    if not is_worthwhile or smaller.budget.missing:
         return built
     note = (
         f"the app's private names are shortened, which saves {saved:,} bytes of heap; raftctl "

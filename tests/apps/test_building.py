@@ -185,6 +185,31 @@ def test_tls_on_a_client_board_is_no_warning_and_has_a_sound_budget(tmp_path, mo
     assert "80,000" in printed.stdout and not re.search(r" -\d", printed.stdout)
 
 
+def test_a_client_that_is_too_large_fits_once_it_does_without_tls(tmp_path, monkeypatch):
+    monkeypatch.setattr(folders, "work", tmp_path)
+    tables = "".join(f"T{i} = b'{i:0900}'\n" for i in range(36))
+    file = deployed.cluster(tmp_path, 1, {}).path
+    client = f'mac = "{deployed.mac(9)}"\nboard = "{deployed.KIND}"\napp = "mine"\n'
+    file.write_text(f"{file.read_text()}\n[[client]]\nid = 9\n{client}")
+
+    def checked(program):
+        running.write(tmp_path, program, before=NODE, after="node.run()\n")
+        return CliRunner().invoke(main, ["deploy", "--check", "--cluster", str(file)])
+
+    advice = checked(f"import ssl\n{tables}").stderr.splitlines()[-1]
+
+    assert "without TLS, for which the heap is 32,000 bytes smaller" in advice
+    assert not re.search("client board|ROMFS|Bluetooth|import less", advice)
+    assert checked(tables).exit_code == 0
+
+
+def test_a_small_app_is_told_what_makes_its_node_large():
+    plan = budget.Budget(budget.HEAP, {"mine.py": 480}, budget.ROAMING, counting=budget.COUNTING)
+
+    assert 'link = "wifi"' in plan.refusal() and "locks" in plan.refusal()
+    assert not re.search("import less|app smaller", plan.refusal())
+
+
 def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(build, tmp_path):
     built = build(steps(170))
 

@@ -105,7 +105,7 @@ def test_what_can_not_run_is_refused_in_one_line(compiled, program, why):
         ("machine.py", "class Pin: pass", "gives MicroPython's own"),
         ("lib/asyncio/__init__.py", "", "gives MicroPython's own"),
         ("lib/raft/node.py", "", "gives the node's own"),
-        ("boot.py", "", "call it from the app"),
+        ("boot.py", "", "rename it, and import it"),
         ("json/defaults.txt", "", "rename it"),
         ("raft-node.json", "{}", "rename it"),
         ("versions/now", "", "rename it"),
@@ -204,3 +204,14 @@ def test_a_compiled_module_that_the_board_can_not_load_is_refused(compiled):
 
 def test_zlib_is_looked_for_on_the_board_since_stock_firmware_lacks_it():
     assert "zlib" not in libraries.BUILT_IN and "deflate" in libraries.BUILT_IN
+
+
+@pytest.mark.parametrize("line", ["import boot", "from boot import pins", "import apps.boot"])
+def test_an_imported_boot_file_is_refused_until_it_is_renamed(compiled, tmp_path, line):
+    with pytest.raises(BuildError, match=r"rename apps/boot\.py"):
+        compiled(line, {"boot.py": b"pins = 1"})
+
+    (tmp_path / "apps/boot.py").rename(tmp_path / "apps/setup.py")
+    app = compiled(line.replace("boot", "setup"))
+
+    assert "apps/setup.mpy" in app.loaded and not app.notes and not app.missing

@@ -307,3 +307,16 @@ def test_it_takes_turns_with_an_app(tmp_path):
         stack.enter_context(Client(file, PATIENCE_S)).put("app/done", "true")
 
         assert (waiter.wait(), waiter.lines) == (0, ["waiting for the lock pump", "2"])
+
+
+def test_a_script_runs_without_a_shebang_once_the_advice_is_followed(words, tmp_path):
+    script = tmp_path / "water it.sh"
+    script.write_bytes(b"#!/bin/sh\r\n")
+    assert "chmod +x" in run(*words, "--", str(script)).stderr
+    script.chmod(0o755)
+    assert "Windows line ending" in run(*words, "--", str(script)).stderr
+    script.write_text('echo "$1"; exit 7')
+
+    done = run(*words, "--", str(script), "$HOME; *")
+
+    assert (done.returncode, done.stdout) == (7, "$HOME; *\n")

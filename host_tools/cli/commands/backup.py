@@ -115,7 +115,8 @@ def _write(path: Path, data: bytes) -> None:
 @click.option(
     "--force",
     is_flag=True,
-    help="Take no unmarked value for a held lock; let --prune with an empty file delete all.",
+    help="Import values that look like held locks unchanged, and let --prune with an empty file "
+    "delete all keys.",
 )
 @cluster_option
 @timeout_option
@@ -157,6 +158,12 @@ def import_(
     if contents.left_out:
         click.echo(
             f"Left out, because a lease or a session holds them: {named(contents.left_out)}.",
+            err=True,
+        )
+    if contents.hides_sessions:
+        click.echo(
+            "`consul kv export` doesn't mark the keys that sessions hold, so they don't expire "
+            "here: remove them with `raftctl delete KEY`.",
             err=True,
         )
     if contents.retyped:

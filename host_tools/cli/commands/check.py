@@ -54,7 +54,8 @@ def report(described: Cluster, as_json: bool) -> None:
         for note in dict.fromkeys(note for row in rows for note in row["warnings"]):
             click.echo(f"warning: {note}", err=True)
     if missing := max(row["missing"] for row in rows):
-        ways_out = max(built.budget.ways_out for _, built, *_ in builds)
+        worst = [row["missing"] for row in rows].index(missing)
+        ways_out = builds[worst][1].budget.ways_out
         raise Failure(
             f"the app is too large: {missing:,} bytes of memory are missing: {ways_out}",
             NOT_POSSIBLE,
@@ -133,8 +134,8 @@ def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[st
         )
     if not built.budget.missing and built.budget.is_tight:
         notes.append(
-            f"the app nearly fills the heap, which borrows {built.budget.loan:,} bytes from the "
-            "radio: many clients at once are slower, and MicroPython 1.29 may not lend that much"
+            f"node and app nearly fill the heap, which borrows {built.budget.loan:,} bytes from "
+            "the radio: many clients at once are slower, and MicroPython 1.29 may not lend as much"
         )
     return notes
 

@@ -13,10 +13,13 @@ from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
 from host_tools.terminal import is_somebody_there
 
+REJOIN = (
+    "If it was a voter and the other nodes keep their logs, it needs a new id, because its old one "
+    "may undo committed writes: run `raftctl remove OLD`, `raftctl add NEW` and `raftctl up NEW`."
+)
 LOST = (
-    "MicroPython, all files, the raft log and its identity will be gone. If this board is a "
-    "voter, it forgets its votes and can't detect the loss: before it joins again, give it a new "
-    "id in cluster.toml and deploy all. To keep a copy of its files: --backup FOLDER. To keep the "
+    "MicroPython, all files, the raft log and its identity will be gone. "
+    f"{REJOIN} To keep a copy of its files: --backup FOLDER. To keep the "
     "cluster's keys and values: `raftctl export`, while a majority still runs."
 )
 
@@ -32,8 +35,15 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
     asks for confirmation first.
 
     An erased voter forgets its votes and can't detect the loss, so with its old id it may undo
-    committed writes. Give it a new id in cluster.toml, and deploy to all boards. To empty only the
-    log, which is safe and keeps the id, use `raftctl flash --wipe`.
+    committed writes. Remove the old id, which would still count as a voter, and add a new one:
+
+    \b
+      raftctl remove OLD
+      raftctl add NEW
+      raftctl up NEW
+
+    That needs a majority of the old voters, so of two voters, remove one before you erase it. To
+    empty only the log, which is safe and keeps the id, use `raftctl flash --wipe`.
 
     Before you erase a cluster's boards, save its keys and values with `raftctl export`.
     """
@@ -60,7 +70,4 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
         if is_whole
         else f", except the flash beyond {REACHED_BYTES >> 20} MB, which no node uses"
     )
-    click.echo(
-        f"{which}: erased{rest}. Next: `raftctl up` or `raftctl flash`. If it was a voter, and the "
-        "others keep their logs, give it a new id first: its old one may undo committed writes."
-    )
+    click.echo(f"{which}: erased{rest}. {REJOIN} Otherwise, run `raftctl up`.")

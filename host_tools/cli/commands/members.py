@@ -127,6 +127,7 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
     refused.
     """
     with _written(cluster_file, node, facts) as member, connected(cluster_file, timeout) as client:
+        unlisted = _unlisted(client.members(), client.cluster)
         was_in = procedures.add(client, member)
     if wait:
         _tell_waiting(member)
@@ -142,6 +143,8 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
         until = ", a standby until it has caught up" if member.voter else ", a learner"
         click.echo(f"Node {node} is a member{until}. If it doesn't run yet:")
         click.echo(f"  {_start(member)}")
+    for sentence in unlisted:
+        click.echo(f"warning: {sentence}", err=True)
 
 
 @click.command()
@@ -362,12 +365,16 @@ def _remarks(told: Membership, described: Cluster) -> list[str]:
         for node in sorted(described.nodes)
         if node not in told.nodes
     ]
-    found += [
-        f"node {node} is a member, and {described.path} doesn't know it"
+    return found + _unlisted(told, described)
+
+
+def _unlisted(told: Membership, described: Cluster) -> list[str]:
+    return [
+        f"node {node} is a member, and {described.path} doesn't know it: if it is gone or has a "
+        f"new id, run `raftctl remove {node}`"
         for node in told.nodes
         if node not in described.nodes
     ]
-    return found
 
 
 def _as_object(told: Membership, node: int) -> dict[str, Any]:

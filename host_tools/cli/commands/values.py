@@ -23,7 +23,7 @@ from host_tools.cli.options import (
     timeout_option,
 )
 from host_tools.client import Client, ClusterError, Gone, snapshot
-from host_tools.client.pending import NO_EFFECT, OPEN_OUTCOME
+from host_tools.client.pending import OPEN_OUTCOME, UNCHANGED
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
 from host_tools.raftlib import kv
@@ -242,7 +242,7 @@ def resumable(done: int, total: int) -> Iterator[None]:
     except ClusterError as e:
         if not done:
             raise
-        cause = str(e).removesuffix(f"; {NO_EFFECT}").removesuffix(f"; {OPEN_OUTCOME}")
+        cause = str(e).partition(f"; {UNCHANGED}")[0].removesuffix(f"; {OPEN_OUTCOME}")
         raise Failure(
             f"stopped after {done} of {total} changes: {cause}. Run the command again to finish",
             UNKNOWN,

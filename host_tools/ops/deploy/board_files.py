@@ -109,7 +109,8 @@ def synchronise(
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The paths that were written, and those that were removed. Raises DeployError, ReplError."""
     repl.run(ON_BOARD)
-    held = repl.value("print('{', end='')\nheld()\nprint('}')")
+    largest = max(map(len, wanted.values()), default=0)
+    held = repl.value("print('{', end='')\nheld()\nprint('}')", largest)
     free, listed, has_versions, has_old_config = repl.value("facts()")
     if ROM in wanted:
         held[ROM] = romfs.hash_there(repl, len(wanted[ROM]))
@@ -128,7 +129,7 @@ def synchronise(
     for path in [MAIN] * (is_code_new and MAIN in held) + stale:
         repl.run(f"os.remove({path!r})")
     if has_versions:
-        repl.run(f"drop({VERSIONS!r})")
+        repl.run(f"drop({VERSIONS!r})", sum(map(len, wanted.values())))
     if stale or ROM in wanted:  # an empty folder would hide a module, or a package in ROMFS
         repl.run(f"for name in os.listdir():\n    name in {FOLDERS!r} and prune(name)")
     differing.sort(key=lambda path: (path == MAIN, path == CONFIG))  # these last
@@ -181,11 +182,11 @@ def _write(repl: Repl, contents: Mapping[str, bytes], report: Report) -> None:
             is_whole = romfs.write(repl, data, tell)
         elif len(data) <= CHUNK:  # in one round trip, and not five
             text = base64.b64encode(data)
-            is_whole = repl.value(f"put({path!r}, {text!r}, {sha256(data)!r})")
+            is_whole = repl.value(f"put({path!r}, {text!r}, {sha256(data)!r})", len(data))
             tell(len(data))
         else:
             repl.write(path + NEW, data, tell)
-            is_whole = repl.value(f"take({path!r}, {sha256(data)!r})")
+            is_whole = repl.value(f"take({path!r}, {sha256(data)!r})", len(data))
         if not is_whole:
             raise DeployError(
                 f"{repl.port}: {path} didn't arrive as it was sent: deploy again, with a better "

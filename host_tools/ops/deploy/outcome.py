@@ -35,10 +35,10 @@ class Heap(NamedTuple):
         if self.free - self.room >= LEAST_RESERVE:
             return ""
         return (
-            f"the heap is low: {self.free:,} bytes are free, and the node needs {self.room:,} for "
-            f"more keys and values and {LEAST_RESERVE:,} to work. The node's code for clients and "
-            "updates comes and goes; if it stays that low, let the app allocate less, or the board "
-            "may lose its radio under load"
+            f"the heap is low: {self.free:,} bytes are free, and the node needs "
+            f"{self.room + LEAST_RESERVE:,} bytes to work with a full store. If `raftctl status` "
+            "keeps showing so little, let the app allocate less, or the board may lose its radio "
+            "under load"
         )
 
 

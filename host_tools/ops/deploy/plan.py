@@ -32,8 +32,6 @@ from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 
 CLIENT_WATCHDOG_MS = 60_000
-# The key of a client board that leaves TLS so much of its heap (firmware/board/memory/tls_heap.py)
-TLS, TLS_BYTES = "tls", 32_000
 
 _compiling = Lock()  # for all boards at a time ask for the same files
 
@@ -111,8 +109,8 @@ def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, A
     config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
     is_scarce = not kind.has_psram and kind.measured_bytes < 2 * USUAL_HEAP_BYTES
     if is_scarce and _uses_tls(described.app_of(member), kind):
-        kind = replace(kind, measured_bytes=kind.measured_bytes - TLS_BYTES)
-        config[TLS] = True
+        kind = replace(kind, measured_bytes=kind.measured_bytes - budget.TLS_BYTES)
+        config[budget.TLS] = True
     config = kind.config() | config
     is_dark = member.sleeps  # an RGB LED would stay lit through the sleep
     return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}

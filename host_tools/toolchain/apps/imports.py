@@ -43,7 +43,7 @@ class Modules:
         self._main = main
         self._machine_code = machine_code
         self._broken: set[str] = set()
-        self._hidden: dict[str, str] = {}  # the name of a module of PROJECT -> the app's own file
+        self._hidden: dict[str, str] = {}  # a module name that the node has -> the app's own file
         code = [path for path in files if path.endswith(CODE)]
         self._folders = _folders(code)
         self.paths = list(filter(self._is_usable, code))
@@ -81,7 +81,8 @@ class Modules:
         if not path.isprintable():
             why = "its name isn't printable"
         elif stem == "boot":
-            why = "the node starts the board; call it from the app"
+            why = "the node starts the board; rename it, and import it from the app"
+            self._hidden[stem] = path
         elif top in FIXED or top in NODE_IMPORTS and not self._extends(top):
             why = f"`import {top}` gives {'the node' if top in PROJECT else 'MicroPython'}'s own"
             path = path[: path.index(top) + len(top) + 1] if f"{top}/" in path else path
@@ -162,6 +163,11 @@ class Modules:
 
     def _import(self, module: str, found: Import, by: Importer) -> None:
         parts = module.split(".")
+        own = self._hidden.get(module.removeprefix(f"{APPS}.").partition(".")[0])
+        if own and (parts[0] in PROJECT or by.need == Need.CERTAIN):
+            raise BuildError(
+                f"{by.file} imports {module}, which is the node's: rename {APPS}/{own}"
+            )
         if parts[0] in PROJECT:
             if not found.names:  # `import raft.lock` gives the package
                 self._import_firmware(parts[0], (), by)
@@ -195,10 +201,6 @@ class Modules:
         return False
 
     def _import_firmware(self, module: str, names: Iterable[str], by: Importer) -> None:
-        if own := self._hidden.get(module.partition(".")[0]):
-            raise BuildError(
-                f"{by.file} imports {module}, which is the node's: rename {APPS}/{own}"
-            )
         if FIRMWARE.joinpath(*module.split(".")[:2], "__init__.py").is_file() and "." in module:
             raise BuildError(
                 f"{by.file} imports {module}, which is internal to the node: see "

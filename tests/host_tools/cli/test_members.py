@@ -113,7 +113,8 @@ def test_members_are_shown_as_the_leader_knows_them_where_the_file_has_them(file
         "9 dead 0 snapshot 50 1m30s a:7103",
     ]
     assert no_member == "node 2 is no member: `raftctl add 2`"
-    assert unknown == f"node 9 is a member, and {file} doesn't know it"
+    assert unknown.startswith(f"node 9 is a member, and {file} doesn't know it")
+    assert unknown.endswith("`raftctl remove 9`")
     assert (shown["index"], shown["leader"]) == (7, 1)
     assert shown["nodes"]["3"] == {
         "id": 3, "role": "learner", "priority": 0, "host": LOOPBACK, "port": 3,
