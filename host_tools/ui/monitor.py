@@ -19,7 +19,7 @@ from rich.text import Text
 
 from host_tools import compat
 from host_tools.client.status import leader_of
-from host_tools.device import app_failures, healing, ports
+from host_tools.device import app_failures, event_words, healing, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
 from host_tools.raftlib import ROLES
@@ -186,16 +186,17 @@ class Glance:
 
 
 class Lines:
-    """The stream as plain lines."""
+    """The stream as plain lines. in_words: see `shown`."""
 
-    def __init__(self, names: Iterable[str], out: IO[str]) -> None:
+    def __init__(self, names: Iterable[str], out: IO[str], in_words: bool = False) -> None:
+        self._in_words = in_words
         self._width = max(len(tables.short(name)) for name in names)
         self._out = out
 
     def show(self, items: list[Item]) -> None:
         for item in items:
-            for line in item.text.split("\n"):
-                print(prefix(item, self._width), marked(item, line), file=self._out)
+            for line in shown(item, self._in_words):
+                print(prefix(item, self._width), line, file=self._out)
         self._out.flush()
 
 
@@ -214,8 +215,11 @@ class JsonLines:
 class Terminal(Screenful):
     """The cluster at a glance, and below it the stream."""
 
-    def __init__(self, names: Iterable[str], glance: Glance, console: Console) -> None:
+    def __init__(
+        self, names: Iterable[str], glance: Glance, console: Console, in_words: bool
+    ) -> None:
         super().__init__(console)
+        self._in_words = in_words
         self._width = max(len(tables.short(name)) for name in names)
         self._glance = glance
         self._refreshed = 0.0
@@ -226,12 +230,12 @@ class Terminal(Screenful):
             style = PORT_STYLES.get(item.facts.get("state", ""), style)
             style = "dim" if item.facts.get("noise") else style
             colour = "" if item.node is None else NODE_STYLES[item.node % len(NODE_STYLES)]
-            for line in item.text.split("\n"):
+            for line in shown(item, self._in_words):
                 clock, rest = prefix(item, self._width).split(" ", 1)
                 name, at = rest[: self._width], rest[self._width :]
                 text = Text.assemble(
                     (clock, "dim"), " ", (name, colour), (at, "dim"), " ",
-                    (marked(item, line), style), no_wrap=True, overflow="ellipsis",
+                    (line, style), no_wrap=True, overflow="ellipsis",
                 )  # fmt: skip
                 self.add(text)
         now = time.monotonic()
@@ -255,12 +259,14 @@ class Terminal(Screenful):
 class Filter:
     """What of the boards' lines is shown: where the pattern is found in `n2 leader term=4`."""
 
-    def __init__(self, pattern: str) -> None:
-        """Raises re.error."""
+    def __init__(self, pattern: str, in_words: bool = False) -> None:
+        """in_words: it may also be found in an event's sentence. Raises re.error."""
+        self._in_words = in_words
         self._pattern = re.compile(pattern)
 
     def passes(self, item: Item) -> bool:
-        return item.kind == "port" or self._pattern.search(f"{label(item)} {item.text}") is not None
+        texts = [item.text, *(shown(item, True) if self._in_words and item.what else ())]
+        return item.kind == "port" or any(self._pattern.search(f"{label(item)} {t}") for t in texts)
 
 
 class LogError(Exception):
@@ -316,6 +322,13 @@ def prefix(item: Item, width: int) -> str:
     clock = f"{host_time(item):%H:%M:%S.%f}"[:-3]
     at = "" if item.ms is None else f"{item.ms / 1000:.3f}"
     return f"{clock} {label(item):{width}} {OWN if item.kind == 'port' else at:>10}"
+
+
+def shown(item: Item, in_words: bool) -> list[str]:
+    """Its lines. in_words: an event becomes a sentence, in place of its name and fields."""
+    if in_words and item.kind == "event":
+        return [event_words.sentence(item.what, item.facts)]
+    return [marked(item, line) for line in item.text.split("\n")]
 
 
 def marked(item: Item, line: str) -> str:

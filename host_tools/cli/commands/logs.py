@@ -19,13 +19,24 @@ from host_tools.ui.monitor import JsonLines, Lines
 LOOK_S = 0.1
 LISTEN_S = ANSWER_S + 1  # without --follow
 
+words_option = click.option(
+    "--words/--raw",
+    "in_words",
+    default=None,
+    callback=lambda context, option, value: sys.stdout.isatty() if value is None else value,
+    help="Show events as sentences, or with all of their fields.  [default: words on a terminal]",
+)
+
 
 @click.command()
 @click.argument("nodes", nargs=-1, type=int, metavar="[NODES]", shell_complete=completion.nodes)
 @cluster_option
 @click.option("--follow", "-f", is_flag=True, help="Go on until Ctrl-C, also across restarts.")
+@words_option
 @json_option
-def logs(nodes: tuple[int, ...], cluster_file: Path, follow: bool, as_json: bool) -> None:
+def logs(
+    nodes: tuple[int, ...], cluster_file: Path, follow: bool, in_words: bool, as_json: bool
+) -> None:
     """Show what boards print, over the network.
 
     Shows each board's last failure with its traceback, and then for a few seconds what its app
@@ -40,7 +51,7 @@ def logs(nodes: tuple[int, ...], cluster_file: Path, follow: bool, as_json: bool
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     described = cluster.load(cluster_file)
     readers = Readers(described, members_named(described, nodes))
-    screen = JsonLines(sys.stdout) if as_json else Lines(readers.names, sys.stdout)
+    screen = JsonLines(sys.stdout) if as_json else Lines(readers.names, sys.stdout, in_words)
     end = time.monotonic() + LISTEN_S
     with suppress(KeyboardInterrupt), readers:
         while follow or time.monotonic() < end:

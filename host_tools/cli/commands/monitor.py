@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from host_tools.cli import completion
-from host_tools.cli.commands.logs import members_named
+from host_tools.cli.commands.logs import members_named, words_option
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_of
 from host_tools.config import cluster
 from host_tools.device import ports
@@ -36,13 +36,14 @@ LOOK_S = 0.1  # between two looks at the keyboard, and of the screen
 @click.command()
 @click.argument("names", nargs=-1, metavar="[NODES|PORTS]", shell_complete=completion.found_ports)
 @cluster_option
+@words_option
 @json_option
 @click.option(
     "--filter",
     "pattern",
     default="",
     metavar="REGEX",
-    help="Show only matching lines; a line looks like 'n2 leader term=4'.",
+    help="Show only lines that match in words, or raw, like 'n2 leader term=4'.",
 )
 @click.option(
     "--log-dir",
@@ -53,6 +54,7 @@ LOOK_S = 0.1  # between two looks at the keyboard, and of the screen
 def monitor(
     names: tuple[str, ...],
     cluster_file: Path,
+    in_words: bool,
     as_json: bool,
     pattern: str,
     log_dir: Path | None,
@@ -74,14 +76,14 @@ def monitor(
     """
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
-        chosen = Filter(pattern)
+        chosen = Filter(pattern, in_words and not as_json)
         if all(map(str.isdecimal, names)) and cluster_file.exists() and not ports.found():
             described = cluster.load(cluster_file)
             readers = remote_logs.Readers(described, members_named(described, map(int, names)))
-            watch(readers.names, readers, as_json, chosen, log_dir)
+            watch(readers.names, readers, in_words, as_json, chosen, log_dir)
         else:
             found = ports_of(names, may_reset=False) or ports.candidates()
-            watch(found, Watcher(found, cluster_file.parent), as_json, chosen, log_dir)
+            watch(found, Watcher(found, cluster_file.parent), in_words, as_json, chosen, log_dir)
     except re.error as e:
         raise click.BadParameter(f"{pattern!r} is not a valid regular expression: {e}") from e
     except (ports.PortError, LogError) as e:
@@ -93,6 +95,7 @@ def monitor(
 def watch(
     names: Sequence[str],
     watcher: Watcher | remote_logs.Readers,
+    in_words: bool,
     as_json: bool,
     chosen: Filter,
     log_dir: Path | None,
@@ -109,9 +112,9 @@ def watch(
         if as_json:
             screen = JsonLines(sys.stdout)
         elif keyboard:
-            screen = stack.enter_context(Terminal(names, glance, console))
+            screen = stack.enter_context(Terminal(names, glance, console, in_words))
         else:
-            screen = Lines(names, sys.stdout)
+            screen = Lines(names, sys.stdout, in_words)
         while not (keyboard and keyboard.pressed(QUIT_KEYS)):
             items = watcher.items(LOOK_S)
             if logs:

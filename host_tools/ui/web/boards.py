@@ -8,7 +8,7 @@ from typing import Any
 
 from host_tools import text
 from host_tools.config.cluster import Cluster
-from host_tools.device import healing
+from host_tools.device import event_words
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.raftlib import ROLES
@@ -16,32 +16,7 @@ from host_tools.ui.monitor import Watcher
 
 LISTEN_S = 0.05
 SILENT_S = 5.0  # a node tells how it stands every 2 s
-# Events (firmware/EVENTS.md) in words that go on behind "Node 3: "
-WORDS = {
-    "start": "its board has started",
-    "boot": "it has started, with the log in its flash",
-    "wifi_up": "it has joined its network",
-    "wifi_down": "it isn't in its network ({reason})",
-    "tx_power": "it tries to join with {dbm} dBm of transmit power",
-    "address": "its network has given it another address, {ip}",
-    "alone": "it hears no other node",
-    "moved": "it has found node {peer} at another address, {ip}",
-    "flash_fault": "it leaves out a part of its flash that doesn't hold what is written",
-    "damage": "some of its log can't be read any more",
-    "wiped": "its flash is empty, and should not be",
-    "swapped": "its flash is another one",
-    "trusted": "it has again all that it may ever have acknowledged, and votes",
-    "crash": "it has failed, and restarts: {error}",
-    "failure": "a background task has failed: {task}, {error}",
-    "restarted": "its last run has ended badly: {after}",
-    "blamed": "the app's {task} has reset it ({cause}); left out: {left_out}",
-    "retry": "it tries the app's {task} again",
-    "handover": "it hands over to node {to}: the app's {task} doesn't work here",
-    "blocked": "the app's {task} has blocked it for {ms} ms",
-    "updating": "it has started without its app, for a new version to have room",
-    "safe_mode": "no node runs on it: {reason}",
-    "stopped": "somebody has stopped it, by Ctrl-C",
-}
+UNTOLD = "recovered", "members", "found", "board", "link", "links"  # they would crowd the page
 
 
 class Boards:
@@ -126,9 +101,7 @@ class Boards:
             self._on_state(node, {name: facts[name] for name in ("role", "term", "leader")})
             if link := text.link(facts):
                 self._on_state(node, {"link": link})
-        elif words := healing.explain(item.what, facts):
-            self._on_line(node, words)
-        elif item.what in WORDS:
-            self._on_line(node, WORDS[item.what].format_map(facts))
+        elif item.kind == "event" and item.what not in UNTOLD:
+            self._on_line(node, event_words.sentence(item.what, facts))
         elif item.kind != "event" and "noise" not in facts:
             self._on_line(node, item.text.rsplit("\n", 1)[-1])  # of a traceback, what it was

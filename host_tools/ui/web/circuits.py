@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools import compat
+from host_tools.device import event_words
 from host_tools.device.log_parser import ROUTINE_EVENTS, parse
 from host_tools.local.launcher import state_folder
 from host_tools.local.twin import Twin
@@ -69,7 +70,8 @@ class Circuits:
     def take_line(self, id: int, line: str) -> None:
         event = parse(line)
         if event is None or event.what not in (*ROUTINE_EVENTS, "leader"):
-            self._lines[id].append((line.split(" ", 3)[3] if event else line)[:LINE_CHARACTERS])
+            words = event_words.sentence(event.what, event.facts) if event else line
+            self._lines[id].append(words[:LINE_CHARACTERS])
 
     def set_input(self, id: int, name: str, text: str) -> None:
         """Raises ValueError."""

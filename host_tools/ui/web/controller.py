@@ -9,6 +9,7 @@ from typing import Any
 from host_tools.aio import AsyncClient, ClusterError, Gone
 from host_tools.client.status import leader_of
 from host_tools.config.cluster import LOOPBACK, Cluster
+from host_tools.device import event_words
 from host_tools.device.log_parser import parse
 from host_tools.local.twin import Twin
 from host_tools.text import link as link_of
@@ -158,7 +159,7 @@ class Stage:
             return self._circuits.take_line(node, line)
         event = parse(line)
         if event is None or event.what in ("crash", "alarm", "damage", "wiped", "restored"):
-            self.tell(["p", node, line])
+            self.tell(["p", node, event_words.sentence(event.what, event.facts) if event else line])
 
     def _take_words(self, node: int, words: str) -> None:
         self.tell(["p", node, words])

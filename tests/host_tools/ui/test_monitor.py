@@ -531,6 +531,8 @@ def test_on_a_terminal_the_cluster_stands_above_the_lines_and_a_key_leaves(
         boards[0].say(STAT)
         boards[1].say("hello from 1", *TRACEBACK)
         shown.until("2 boards, leader: 2", "Ctrl-] quits", "-61 dBm", "| hello", "| OSError")
+        boards[0].say(LEADER)
+        shown.until("it leads in term")
         os.write(terminal, b"\x1d")
         assert process.wait(PATIENCE_S) == 0
 
