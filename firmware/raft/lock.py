@@ -32,6 +32,7 @@ from raft.requests import ClusterError
 
 WAITING, ASKING, HELD, LOST, LEAVING = 0, 1, 2, 3, 4
 
+MAY_RESUME = True  # the linker knows whether a schedule of the app names `resume`
 LOOK_MS = 100  # between two checks whether another's lock is free, or one's own is lost
 READ_MS = 500  # the former on a client board, which has to ask the leader
 RETRY_MS = 200  # after the cluster could not be asked
@@ -75,7 +76,7 @@ def job_of(node, key: bytes) -> list:
 
 
 def _release(node):
-    from raft.jobs.release import release
+    from raft.api.release import release
 
     return release(node, takings)
 
@@ -140,6 +141,8 @@ class Taking:
         is_job = "jobs" in node.about and key.decode() in node.about["jobs"]
         self.job: list = job_of(node, key) if is_job else None  # type: ignore[assignment]
         self.helpers: list = []
+        if MAY_RESUME:
+            self.replayed: dict | None = None  # see `end_replay`
         # From a renewal on, the lock is certainly its own for so long. Less a second, because the
         # cluster counts whole ones.
         self.sure_ms = (ttl_s - 1) * (1000 - 1000 // CLOCK_SHARE)
@@ -203,16 +206,25 @@ class Taking:
 
     def _end_job(self, error, state: int) -> None:
         if self.has_overrun or state == HELD and isinstance(error, Exception):
-            from raft.jobs.backoff import note_failure
+            from raft.api.backoff import note_failure
 
             note_failure(self, error, isinstance(error, GiveWay))
         elif self.job[0] != "done" or state == LOST:
-            self.job[:] = "waiting", 0, ""
+            self.job[:3] = "waiting", 0, ""
 
     def disarm(self) -> None:
         """Stop all of its helpers."""
         while self.helpers:
             self.helpers.pop().cancel()
+
+    def rest_outputs(self) -> None:
+        """Switch off the outputs of its lock, if that has any."""
+
+    def end_replay(self) -> None:
+        """A resumed run has reached the point where it was cut: put out the levels it has set."""
+        levels, self.replayed = self.replayed, None
+        for output in levels or ():
+            output.value(levels[output])  # type: ignore[index]
 
     def left_ms(self) -> int:
         """How long it is certainly this task's. When that is over, it goes from HELD to LOST."""
@@ -246,7 +258,7 @@ class Taking:
                 break
             await sleep_ms(READ_MS if IS_CLIENT else LOOK_MS)
         if self.job and self.job[1]:
-            from raft.jobs.backoff import pause
+            from raft.api.backoff import pause
 
             await pause(self)
 

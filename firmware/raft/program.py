@@ -10,13 +10,14 @@
 firmware/PROGRAMS.md tells more. Until `run`, nothing of this touches flash or network.
 """
 
-from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import IS_CLIENT, forget, sleep_ms, ticks_diff, ticks_ms, unload
 
 if IS_CLIENT:
     from raft.remote.driver import Driver
 else:
     from raft.node import Node as Driver  # type: ignore[assignment]
 
+MAY_USE_CLOCK = True  # the linker knows whether the app does
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
 # A leader hands over after so many failures of leader-only tasks in a row, then ever more seldom.
@@ -42,6 +43,8 @@ class Node(Driver):
         super().__init__(config, machine, events)
         self.settings = config.get("app", {})
         self.nodes = config["nodes"]
+        if MAY_USE_CLOCK:
+            self.clock_config = config.get("clock", {})
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.supervisor = None
@@ -108,6 +111,36 @@ class Node(Driver):
             return function
 
         return start
+
+    def schedule(
+        self, name, *, at=None, days=None, every_s=None, resume=False, late_s=3600, ttl_s=10
+    ):
+        """A decorator: one board runs the coroutine function at those times (SCHEDULES.md)."""
+        from raft.jobs.declare import declare
+
+        forget("raft.jobs", "declare")
+        return declare(self, _checked(name), at, days, every_s, resume, late_s, ttl_s)
+
+    def utc(self):
+        """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""
+        from raft.jobs.clock import clock_of
+
+        return clock_of(self).seconds()
+
+    def local_time(self):
+        """The same as (year, month, day, hour, minute, second, weekday) in the cluster's zone."""
+        from raft.jobs.clock import clock_of
+
+        return clock_of(self).in_zone()
+
+    def set_time(self, utc) -> bool:
+        """Give the cluster the time of a clock chip. Returns whether that is plausible.
+
+        utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC.
+        """
+        from raft.jobs.clock import clock_of, seconds_of
+
+        return clock_of(self).correct(1000 * seconds_of(utc) + 500, "app")
 
     def output(
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0

@@ -36,6 +36,7 @@ class Record(NamedTuple):
     cut: int
     asked: int
     problem: str
+    every_s: int
 
 
 @dataclass(frozen=True)

@@ -2,11 +2,15 @@
 
 import textwrap
 from contextlib import contextmanager
+from dataclasses import replace
 
+from host_tools.config.model import Clock
 from host_tools.simulation import Simulation
 from tests.product.observers import relay_overlap
 from tests.product.pump import Pump, cluster
 
+SIX = 1_800_079_200  # 2027-01-16 06:00 UTC
+SNTP = Clock(server=("time.example", 123))
 HEAD = """
 import asyncio, time
 import machine, probe
@@ -29,18 +33,26 @@ async def pump(number):
 
 
 @contextmanager
-def running(folder, program, nodes=3, has_client=False, safe=0, seed=1, **options):
+def running(folder, program, nodes=3, has_client=False, safe=0, seed=1, date=None, **options):
+    """date: in Unix seconds. With it, the cluster has an SNTP server."""
     (folder / "apps").mkdir()
     app = folder / "apps" / "pump.py"
     app.write_text(HEAD + textwrap.dedent(program) + "\nnode.run()\n")
-    with Simulation(cluster(nodes, has_client, safe=safe, options=options), seed) as simulation:
+    described = cluster(nodes, has_client, safe=safe, options=options)
+    with Simulation(replace(described, clock=SNTP) if date else described, seed) as simulation:
         safe |= options.get("active_low", 0)
         pump = Pump(simulation, safe, app=app)
         for board in pump.boards:
             board.habits = {"flash", "wakeups", "wrap"}
+        if date:
+            set_date(pump, date)
         pump.start()
         yield pump
         assert not relay_overlap(pump.boards, safe, simulation.now)
+
+
+def set_date(pump, utc):
+    pump.simulation.timeline.start_utc = utc - pump.simulation.now / 1000
 
 
 def until(pump, condition, seconds=30):

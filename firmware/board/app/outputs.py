@@ -17,6 +17,7 @@ from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.lock import RENEWALS, LockLost, Taking, job_of
 
 MAY_LIMIT = True  # the linker knows whether the app names `max_on_s` or `min_off_s`
+MAY_RESUME = True  # and `resume`
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
 TIMER_MS = 100
 GRACE_MS = 300  # for the timer, before the watchdog bites
@@ -55,6 +56,14 @@ class Output:
         For any but the safe level, raises LockLost if the lock has just been lost, and
         RuntimeError if this board doesn't hold it.
         """
+        if MAY_RESUME:
+            replayed = self.taking and self.taking.replayed
+            if replayed is not None:  # a resumed run is skipping what is done
+                if level is not None:
+                    replayed[self] = 1 if level else 0
+                    return None
+                if self in replayed:
+                    return replayed[self]
         if level is None:
             return self._safe ^ self._off ^ self.is_active
         if bool(level) == self._safe ^ self._off:
@@ -133,6 +142,11 @@ class GuardedTaking(Taking):
                     await take_former(self, output.former)
                 output.rest()
                 output.taking = self
+
+    def rest_outputs(self) -> None:
+        for output in self._guard.outputs:
+            if output.taking is self:
+                output.rest()
 
     def disarm(self) -> None:
         for output in self._guard.outputs:

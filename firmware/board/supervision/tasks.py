@@ -20,7 +20,7 @@ class Tasks:
     Each has `step()`, called every `EVERY` steps of STEP_MS, and a NAME. node: None until it is
     open. probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     excused_ms: what the node has taken of the running step of an app's task (watched.py).
-    on_stop: None, or a coroutine function that gives the node's locks back (raft/jobs/release.py).
+    on_stop: None, or a coroutine function that gives the node's locks back (raft/api/release.py).
     log: None unless somebody reads what the board prints (logs.py).
     """
 

@@ -1,1 +1,1 @@
-"""Jobs that one board does at a time: their locks' helpers, schedules and the time of day."""
+"""Scheduled jobs, and the time of day."""

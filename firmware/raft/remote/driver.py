@@ -2,15 +2,16 @@
 
 import asyncio
 
-from raft import interpreter
+from raft import interpreter, requests
 from raft.consensus.state import FOLLOWER
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
 from raft.kv import DELETE
-from raft.remote.connection import Connection, Session
+from raft.remote.connection import TIMEOUT_MS, Connection, Session
+from raft.requests import ClusterError
 from raft.server.events import Events
-from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER
+from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events
@@ -142,6 +143,26 @@ class Driver:
             if result != b"\0" or payload[1] == DELETE and cache.store.record(payload[2:]):
                 await cache.catch_up()
         return result
+
+    async def read_when_current(self, key: bytes):
+        """A key's value, as soon as the leader replies and the cache is complete."""
+        while True:
+            try:
+                reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False)
+                if not self.cache or self.cache.is_current:
+                    return requests.get_answer(reply)
+            except ClusterError:
+                pass
+            await sleep_ms(TICK_MS)
+
+    async def ask_epoch(self) -> bytes:
+        """The cluster's epoch (server/publisher.py), as soon as a node replies; it may be zeros."""
+        request = requests.watch(None, b"", requests.ANY_EPOCH)
+        while True:
+            try:
+                return (await self.connection.call(WATCH, request, ticks_ms(), TIMEOUT_MS))[4:]
+            except ClusterError:
+                await sleep_ms(TICK_MS)
 
     def new_session(self):
         """A board that sleeps has only the one that it keeps through its sleep."""

@@ -40,6 +40,10 @@ PARTS = {
     "counter": Part("raft.shared", "value", "get add", "name delta"),
     "lock": Part("raft.lock", "number", "", "name ttl_s"),
     "exclusive": Part("raft.lock", "", "", "name ttl_s"),
+    "schedule": Part(
+        "raft.jobs.schedule", "sleep number done_s", "",
+        "name at days every_s resume late_s ttl_s seconds",
+    ),
     "output": Part(
         "board.app.outputs", "value on off rested", "",
         "pin lock safe level active_low max_on_s min_off_s",
@@ -54,7 +58,7 @@ PARTS = {
 }  # fmt: skip
 NODE_KEYWORDS = {
     "task": "function", "leader_only": "function", "on_role": "call", "local": "query",
-    "in_thread": "function", "deep_sleep": "ms",
+    "in_thread": "function", "deep_sleep": "ms", "set_time": "utc",
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`
 MACHINE = ("apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes")
@@ -70,6 +74,9 @@ DOCUMENTED = (
 # With these an app has tasks that aren't the node's to start (board/supervision/watched.py).
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
 LIMITING = {"max_on_s", "min_off_s"}
+LOCKING = {"lock", "exclusive", "schedule"}
+TIMING = {"at", "every_s", "resume"}  # the arguments of `schedule` that decide what is linked
+CLOCK = {"utc", "local_time", "set_time"}
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
 
@@ -80,6 +87,7 @@ class Features:
     imports, attributes, keywords, reserved: see `linker.Outside`. as_attributes: the imported
     modules that the app reaches through their package, without an import of their own.
     creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
+    timing: those of TIMING that it uses. has_clock: the time of day is loaded at the start.
     """
 
     parts: tuple[str, ...] = ()
@@ -91,6 +99,8 @@ class Features:
     as_attributes: tuple[str, ...] = ()
     creates_tasks: bool = False
     limits_outputs: bool = False
+    timing: tuple[str, ...] = ()
+    has_clock: bool = False
 
 
 def computes_names(usage: Usage) -> bool:
@@ -112,11 +122,16 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     goes_inside = is_derived or bool(named & INSIDE or imported.keys() - DOCUMENTED)
     if is_derived:
         named |= usage.own
+    timing = _timing(usage) if "schedule" in named else set()
+    if not timing:
+        named.discard("schedule")
+    # A driver of a clock chip may have methods of the same names.
+    has_clock = "at" in timing or bool(CLOCK & named - usage.functions - usage.own - usage.stored)
     parts = [name for name in PARTS if name in named]
-    if "output" in parts and not {"lock", "exclusive"} & named:
+    if "output" in parts and not LOCKING & named:
         parts.remove("output")  # it is an attribute of the app's own
     if everything:
-        named |= _api()
+        named |= _api() - CLOCK - {"schedule"}  # these would cost such an app too much heap
 
     attributes, keywords = named & _of_node(), set[str]()
     for name in named & PARTS.keys():
@@ -132,7 +147,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     keywords |= usage.texts & _arguments(imported, goes_inside)
 
     asking = {name for part in parts for name in PARTS[part].asking.split()}
-    asks = bool(asking & usage.awaited or {"lock", "exclusive", "client"} & set(parts))
+    asks = bool(asking & usage.awaited or {*LOCKING, "client"} & set(parts) or has_clock)
     return Features(
         tuple(parts),
         asks,
@@ -143,7 +158,18 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         tuple(sorted(imported.keys() - imports.keys() - {"raft"})),
         bool(CREATING_TASKS & (named | usage.loaded)),
         "output" in parts and bool(LIMITING & (usage.texts | usage.opaque)),
+        tuple(sorted(timing)),
+        has_clock,
     )
+
+
+def _timing(usage: Usage) -> set[str]:
+    """Empty if the app's `schedule` is another one, such as that of the module `micropython`."""
+    timing = TIMING & (usage.texts | usage.opaque)
+    if timing - {"resume"}:
+        return timing
+    is_another = "schedule" in usage.functions | usage.own or "micropython" in usage.loaded
+    return set() if is_another or not usage.unpacks else TIMING
 
 
 def _imported(

@@ -11,7 +11,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.firmware.features import PARTS, Features
+from host_tools.toolchain.firmware.features import CLOCK, PARTS, Features
 from host_tools.toolchain.linker.origins import Origin, definitions
 from host_tools.toolchain.linker.program import BESIDE
 from host_tools.toolchain.mpy import peephole, qstr_order
@@ -27,6 +27,7 @@ INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED = "board.app.limited"
 OUTPUTS = "board.app.outputs", LIMITED, "board.app.renamed"
+TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
@@ -38,7 +39,8 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 # Only a program ever asks anything of objects of these.
 FOR_PROGRAMS = (
     "raft.shared", "raft.api.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.api.feed", "raft.jobs.release", "raft.jobs.backoff",
+    "raft.api.feed", "raft.api.release", "raft.api.backoff", "raft.jobs.declare",
+    "raft.jobs.schedule", TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
 )  # fmt: skip
 HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's node, beside these
 # Apps catch the errors of these, and people read them: they keep their texts.
@@ -135,6 +137,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         found[NODE].append(LINK)
     if features:
         modules = [PARTS[part].module for part in features.parts]
+        modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
@@ -159,6 +162,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
     known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks, "MAY_LIMIT": used.limits_outputs}
+    known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
+    known |= {"MAY_RESUME": "resume" in used.timing}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

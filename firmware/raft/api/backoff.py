@@ -45,5 +45,5 @@ async def pause(taking) -> None:
         if ticks_diff(now, changed_at) >= 1000 * (job[1] + taking.ttl_s * (len(words) > 1)):
             return
         if ticks_diff(now, taken_at) >= 1000 * WELL_S:
-            job[:] = "waiting", 0, ""
+            job[:3] = "waiting", 0, ""
         await sleep_ms(POLL_MS)

@@ -1,0 +1,180 @@
+"""The time of day, in Unix seconds, which boards pass to each other through the key `_clock`.
+
+A board counts it from its ticks and forgets it at any reset, since an ESP32's own clock can be
+hours off after a panic. Locks never use it.
+
+The key's value is the JSON list [state, utc, set_at, source]. A stored time is right only at the
+moment of its write, and both writes and reads can be delayed, so it is passed on in two steps:
+
+1. A board writes its time as OFFERED. The others note when that appears between two of their reads.
+2. If that write was prompt, the board changes it to CONFIRMED, and the others adopt the time.
+
+So a value from an old log or a backup sets no clock. A board that lacks the time, or has missed an
+offer, writes ASKED. While no board knows the time, nothing more is written.
+"""
+
+import json
+
+from raft import requests
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.timetable import local_time
+from raft.requests import ClusterError
+
+KEY = b"_clock"
+SIZE = 48  # fixed, because a full store refuses a value that grows
+ASKED, OFFERED, CONFIRMED = 0, 1, 2
+
+POLL_MS = 1000
+PROMPT_MS = 1000  # for the write of an offer
+GAP_MS = 2500  # between the two reads around it, at most
+CONFIRM_MS = 3000  # after the offer
+STALE_POLLS = 6  # until an offer is abandoned, or a board with an older time answers
+ASK_POLLS = 15  # between two requests of a board
+STEP_MS = 2000  # a smaller difference is no news to the other boards
+REFRESH_S = 3600  # unless their time is so old
+EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
+
+_clocks: dict = {}
+
+
+def clock_of(node):
+    """The node's clock, which starts at the first call."""
+    if node not in _clocks:
+        _clocks[node] = Clock(node)
+    return _clocks[node]
+
+
+def seconds_of(utc) -> int:
+    """Of Unix seconds, or (year, month, day, hour, minute, second). 0 if that is no date."""
+    if isinstance(utc, (int, float)):
+        return int(utc)
+    year, month, day, hour, minute, second = utc[:6]
+    years, months = divmod((year - 1968) * 12 + month - 3, 12)  # since 1 March 1968
+    days = years * 1461 // 4 + (153 * months + 2) // 5 + day - 672
+    seconds = ((days * 24 + hour) * 60 + minute) * 60 + second
+    return seconds if local_time(None, seconds)[:6] == tuple(utc[:6]) else 0
+
+
+def packed(state: int, utc: int, set_at: int, source: str) -> bytes:
+    text = json.dumps([state, utc, set_at, source])
+    return (text + " " * (SIZE - len(text))).encode()
+
+
+def unpacked(value) -> list:
+    """[state, utc, set_at, source]. The state is None if the value is absent or malformed."""
+    try:
+        fields = json.loads(value)
+        if len(value) <= SIZE and list(map(type, fields)) == [int, int, int, str]:
+            return fields
+    except (TypeError, ValueError, RuntimeError):
+        pass
+    return [None, 0, 0, ""]
+
+
+class Clock:
+    """zone: see timetable.py. set_at: when `source` gave the time; None while that is unknown."""
+
+    def __init__(self, node) -> None:
+        config = node.clock_config
+        self.node = node
+        self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see lock.py
+        self.set_at = self._offer = self._read_at = self._value = None
+        self._utc_ms = self._same_polls = self._ask_in = 0
+        self._ticks = ticks_ms()
+        self._has_news = False
+        node.about["clock"] = None
+        node.beside("clock", self._share)
+        if "server" in config:
+            from raft.jobs.sntp import keep_time
+
+            node.beside("sntp", keep_time, self, *config["server"])
+
+    def seconds(self):
+        """The time, or None. It must be called more often than the ticks wrap."""
+        now = ticks_ms()
+        self._utc_ms += ticks_diff(now, self._ticks)
+        self._ticks = now
+        return self.set_at and self._utc_ms // 1000
+
+    def in_zone(self):
+        """See `Node.local_time`."""
+        utc = self.seconds()
+        return utc and local_time(self.zone, utc)
+
+    def correct(self, utc_ms: int, source: str) -> bool:
+        """Take the time from a source of this board. Returns whether it is plausible."""
+        utc = utc_ms // 1000
+        if not EARLIEST_DAY <= utc // 86400 < LATEST_DAY:
+            self.node.events("clock_refused", source=source, utc=utc)
+            return False
+        if self._differs(utc_ms) or utc - self.set_at >= REFRESH_S:
+            self._adopt(utc_ms, utc, source)
+            self._has_news = True
+        return True
+
+    def _differs(self, utc_ms: int) -> bool:
+        return not self.seconds() or abs(utc_ms - self._utc_ms) >= STEP_MS
+
+    def _adopt(self, utc_ms: int, set_at: int, source: str) -> None:
+        if self._differs(utc_ms):
+            step_s = (utc_ms - self._utc_ms) // 1000 if self.set_at else 0
+            self.node.events("clock_set", source=source, utc=utc_ms // 1000, step_s=step_s)
+        self._utc_ms, self.set_at, self.source = utc_ms, set_at, source
+
+    async def _share(self) -> None:
+        while True:
+            try:
+                await self._act(*await self._read())
+            except ClusterError:
+                self._read_at = self._offer = None
+            await self._pause()
+
+    async def _pause(self) -> None:
+        self.node.about["clock"] = self.seconds() and [self.seconds(), self.set_at, self.source]
+        await sleep_ms(POLL_MS)
+
+    async def _read(self) -> tuple:
+        """Follow the key, and return its state and `set_at`."""
+        before, self._read_at = self._read_at, ticks_ms()
+        value = requests.get_answer(await self.node.client().query(requests.get_query(KEY)))
+        state, utc, set_at, source = unpacked(value)
+        self._same_polls = min(self._same_polls + 1, STALE_POLLS)
+        if value != self._value:
+            now, offer = ticks_ms(), self._offer
+            self._value, self._same_polls, self._offer = value, 0, None
+            if state == OFFERED and before is not None and ticks_diff(now, before) < GAP_MS:
+                # The middle of its second, and of the time between the reads
+                self._offer = utc, 1000 * utc + 500 + ticks_diff(now, before) // 2, now
+            elif state == CONFIRMED and offer and offer[0] == utc:
+                utc_ms = offer[1] + ticks_diff(now, offer[2])
+                self._has_news &= self._differs(utc_ms)
+                if not self._has_news and (set_at != self.set_at or self._differs(utc_ms)):
+                    self._adopt(utc_ms, set_at, source)
+        return state, set_at
+
+    async def _act(self, state, set_at: int) -> None:
+        is_current, is_stale = set_at == self.set_at, self._same_polls == STALE_POLLS
+        self._ask_in -= self._ask_in > 0
+        if state == OFFERED and not is_stale:
+            return
+        if self._has_news or state == ASKED and self.set_at and (is_current or is_stale):
+            await self._publish()
+        elif state != ASKED and not is_current and not self._ask_in:
+            if await self._swap(packed(ASKED, 0, set_at, "")):
+                self._ask_in = ASK_POLLS
+
+    async def _publish(self) -> None:
+        began, fields = ticks_ms(), (self.seconds(), self.set_at, self.source)
+        if await self._swap(packed(OFFERED, *fields)) and ticks_diff(ticks_ms(), began) < PROMPT_MS:
+            for _ in range(CONFIRM_MS // POLL_MS):
+                await self._pause()
+            # A time that was corrected meanwhile is offered again.
+            if fields[1] == self.set_at and await self._swap(packed(CONFIRMED, *fields)):
+                self._has_news = fields[1] != self.set_at
+
+    async def _swap(self, new: bytes) -> bool:
+        began = ticks_ms()
+        if await self.node.client().command(requests.cas(KEY, self._value, new)) != b"\1":
+            return False
+        self._value, self._read_at, self._same_polls, self._offer = new, began, 0, None
+        return True

@@ -1,0 +1,42 @@
+"""The record of a schedule, at the key `_jobs/NAME`: a JSON list, changed only by compare-and-set.
+
+It is padded to a fixed size, because a full store refuses a value that grows.
+"""
+
+import json
+
+PREFIX = b"_jobs/"
+SIZE = 96
+
+FORMAT = 0  # always 1
+EPOCH = 1  # of the cluster in which it was written; 0 if that had none yet
+NUMBER = 2  # of runs that were started
+RESULT = 3  # of the last run: "new", "running", "done", "cut", "failed" or "missed"
+BOARD = 4  # that started or resumed it
+DUE = 5  # when it was due, in UTC; 0 without a time of day
+DONE_S = 6  # for a run that can be resumed: no board has gone further than this
+NEXT = 7  # when the next run is due, in UTC; 0 without a time of day
+WAIT_S = 8  # until the next run of an interval, at most
+MISSED = 9  # runs that never started
+CUT = 10  # runs that were cut or have failed
+ASKED = 11  # 1 if a client wants a run now
+PROBLEM = 12  # "", "time" (unknown), "setting" (bad) or "overdue" (a run delays the next)
+EVERY_S = 13  # the interval from which WAIT_S counts down
+
+BLANK = (1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0)
+
+
+def pack(record: list) -> bytes:
+    text = json.dumps(record).replace(" ", "")
+    return (text + " " * (SIZE - len(text))).encode()
+
+
+def unpack(value):
+    """The record (a list) in that value of the store; None if it is absent or malformed."""
+    try:
+        record = json.loads(value)
+        if list(map(type, record)) == list(map(type, BLANK)) and record[FORMAT] == 1:
+            return record
+    except (TypeError, ValueError, RuntimeError):
+        pass
+    return None
