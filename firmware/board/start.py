@@ -335,9 +335,10 @@ def forget_start(objects):  # noqa: F811
     if IS_CLIENT:
         pass  # it has loaded none of this
     else:
-        from raft import node
+        from raft.node import Node
+        from raft.runtime import wiring
 
-        node.forget_start()
+        wiring.forget_start(Node)
         unload("board.storage", "identity")
         unload("board.storage", "flash")
         unload("raft.storage", "recovery")

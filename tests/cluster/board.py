@@ -1,7 +1,7 @@
 """One node of a simulated cluster and its hardware: flash, clock, power, sockets; portable."""
 
-import raft.node
 from raft.node import Node
+from raft.runtime import wiring
 from raft.server.reaper import reap
 from raft.storage.ring import StoreError
 from raft.wire.handshake import Greeter
@@ -160,15 +160,15 @@ class SimNode(Node):
             "resolve": lambda host, port: (board.id, port),
         }
         stand_ins.update(world.parts)
-        real = {name: getattr(raft.node, name) for name in stand_ins}
+        real = {name: getattr(wiring, name) for name in stand_ins}
         for name in stand_ins:
-            setattr(raft.node, name, stand_ins[name])
+            setattr(wiring, name, stand_ins[name])
         try:
             super().__init__(world.config(board), WatchedMachine(), self._event)
             self.open(board.flash, board if world.plan.remembers else None)
         finally:
             for name in real:
-                setattr(raft.node, name, real[name])
+                setattr(wiring, name, real[name])
         self.store.forgets = world.plan.forgets  # type: ignore[attr-defined]
         self.compaction.eager_at = world.plan.eager_at  # type: ignore[attr-defined]
         self.core.uncommitted_bytes = world.plan.uncommitted_bytes

@@ -83,7 +83,7 @@ class World:
     """Everything: boards, network, clients, faults, and the list of what happens next.
 
     trace: called with each line of what happens, or None. parts: what to use in place of the
-    real parts of a node, by their names in `raft.node`. adapt: may change the plan that it is
+    real parts of a node, by their names in wiring.py. adapt: may change the plan that it is
     called with. chance: decides what happens; by default, what the seed's dice have drawn.
     steps: events so far.
     """

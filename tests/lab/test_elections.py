@@ -3,7 +3,7 @@
 from tests.lab.lab import ELECTION_MS, Lab
 
 PORTABLE = True
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 
 ROUNDS = 9  # of ManyElections
 

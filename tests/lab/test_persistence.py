@@ -7,7 +7,7 @@ from tests.lab.lab import ELECTION_MS, Lab, of_many
 
 PORTABLE = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 240
 
 QUORUM = 3  # of five

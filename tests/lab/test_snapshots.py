@@ -11,7 +11,7 @@ from tests.lab.lab import Lab, of_many
 
 PORTABLE = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 240
 
 VALUE_BYTES = 300

@@ -4,9 +4,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-import raft.node
 from raft.consensus.core import Core
 from raft.consensus.leader import Leading
+from raft.runtime import wiring
 from tests.cluster.simulator import World
 
 STEPS = 3000  # of one seed
@@ -48,12 +48,10 @@ class Mutant:
 
     @property
     def parts(self) -> dict[str, type]:
-        """What of a node is to be exchanged, by its name in `raft.node`."""
+        """What of a node is to be exchanged, by its name in `raft.runtime.wiring`."""
         if self.core:
             return {"Core": self.core}
         real = [
-            base.__name__
-            for base in self.made.__mro__
-            if vars(raft.node).get(base.__name__) is base
+            base.__name__ for base in self.made.__mro__ if vars(wiring).get(base.__name__) is base
         ]
         return {real[0]: self.made}

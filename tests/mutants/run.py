@@ -19,11 +19,11 @@ def main() -> None:
     def apply_and_err() -> None:
         """Not earlier: faults are applied before anything of the node is imported."""
         apply()
-        import raft.node
+        from raft.runtime import wiring
         from tests.mutants.named import mistake
 
         for name, part in mistake(os.environ["RAFT_MUTANT"]).parts.items():
-            setattr(raft.node, name, part)
+            setattr(wiring, name, part)
 
     habits.apply = apply_and_err
     runpy.run_path(str(RUN), run_name="__main__")

@@ -113,7 +113,9 @@ MUTANTS = {
         needs="fill",
     ),
     "time-is-not-logged": Mutant(
-        27, "is taken again after a restart", (("raft.node", "            self._log_time()\n", ""),)
+        27,
+        "is taken again after a restart",
+        (("raft.runtime.housekeeping", "            self._log_time()\n", ""),),
     ),
     "cache-skips-expiring-writes": Mutant(
         30,

@@ -10,7 +10,7 @@ from tests.cluster.churn import ChurnWorld
 from tests.cluster.simulator import check
 
 PORTABLE = True
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900
 
 IS_CPYTHON = sys.implementation.name == "cpython"

@@ -20,7 +20,8 @@ class Clock:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.ms = 1000
-        monkeypatch.setattr("raft.node.ticks_ms", lambda: self.ms)
+        for module in "raft.node", "raft.runtime.wiring":
+            monkeypatch.setattr(f"{module}.ticks_ms", lambda: self.ms)
 
 
 def pause_before_receiving(clock: Clock, socket: FakeSocket, come: bytes) -> None:

@@ -12,7 +12,7 @@ from tests.cluster.script import Line, Script, parsed
 from tests.cluster.scripted import record, replay
 
 PORTABLE = True
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900
 
 SCRIPTS = __file__.rsplit("/", 2)[0] + "/cluster/scripts"

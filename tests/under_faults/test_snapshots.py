@@ -14,7 +14,7 @@ from tests.support.flash import RamFlash
 
 PORTABLE = True
 NEWEST = False  # it takes long
-LINKED = False  # a simulated board changes globals of raft.node
+LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900
 
 IS_CPYTHON = sys.implementation.name == "cpython"

@@ -242,7 +242,8 @@ def _api() -> set[str]:
 
 
 def _of_node() -> set[str]:
-    return _attributes("raft/program.py") | _attributes("raft/node.py") | {"VERSION"}
+    files = "raft/program.py", "raft/node.py", "raft/runtime/*.py"
+    return {"VERSION"}.union(*map(_attributes, files))
 
 
 def _firmware_attributes() -> set[str]:

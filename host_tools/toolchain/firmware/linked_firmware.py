@@ -42,7 +42,9 @@ FOR_PROGRAMS = (
     "raft.api.feed", "raft.api.release", "raft.api.backoff", "raft.jobs.declare",
     "raft.jobs.schedule", TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
 )  # fmt: skip
-HOSTS = (PROGRAM, NODE, DRIVER, START, "board.app.hosted")  # which ask an app's node, beside these
+NODE_BASES = [f"raft.runtime.{file.stem}" for file in FIRMWARE.glob("raft/runtime/[a-z]*.py")]
+# These use an app's node too.
+HOSTS = (PROGRAM, NODE, *NODE_BASES, DRIVER, START, "board.app.hosted")
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",

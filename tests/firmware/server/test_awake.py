@@ -1,4 +1,4 @@
-"""node.py on a board that is woken late: it stays awake while answers are due, as others do."""
+"""A node on a board that is woken late: it stays awake while answers are due, as others do."""
 
 import asyncio
 import itertools
@@ -6,6 +6,7 @@ import itertools
 import pytest
 
 import raft.node
+from raft.runtime import pacing, wiring
 from raft.wire import messages
 from tests.firmware.consensus.group import letter
 from tests.support.keys import SECRET
@@ -30,7 +31,7 @@ async def turns(node, ms: int) -> int:
 @pytest.fixture
 def node(monkeypatch: pytest.MonkeyPatch):
     """It leads by itself, and is woken by ticks of 10 ms."""
-    monkeypatch.setattr(raft.node, "WAKES_LATE", True)
+    monkeypatch.setattr(pacing, "WAKES_LATE", True)
     node = Solo(Chip()).node
     node._heartbeat_ms = node.core.heartbeat_ms = HEARTBEAT_MS
     return node
@@ -57,19 +58,19 @@ def slept(monkeypatch: pytest.MonkeyPatch) -> list[int]:
         times.append(ms)
         await asyncio.sleep(ms / 1000)
 
-    monkeypatch.setattr(raft.node, "sleep_ms", sleep_ms)
+    monkeypatch.setattr(pacing, "sleep_ms", sleep_ms)
     return times
 
 
 def test_it_goes_to_sleep_when_nobody_has_asked_for_a_while(node, slept, monkeypatch) -> None:
-    monkeypatch.setattr(raft.node, "AWAKE_MS", 60_000)
+    monkeypatch.setattr(pacing, "AWAKE_MS", 60_000)
     node._hear_clients()
     awake = node._awake
 
     asyncio.run(turns(node, 100 + awake))
 
     assert awake > 0 and slept[:awake] == [0] * awake
-    assert node._awake == 0 and set(slept[awake:]) == {raft.node.LATE_MS}
+    assert node._awake == 0 and set(slept[awake:]) == {pacing.LATE_MS}
     assert node.has_ticked
 
 
@@ -78,16 +79,16 @@ def test_it_goes_to_sleep_in_time_however_long_a_turn_takes(node, slept, monkeyp
     node._hear_clients()
 
     for _ in range(20):  # on a busy machine the time may be over before the node's next turn
-        asyncio.run(turns(node, 4 * raft.node.AWAKE_MS))
-        if raft.node.LATE_MS in slept:
+        asyncio.run(turns(node, 4 * pacing.AWAKE_MS))
+        if pacing.LATE_MS in slept:
             break
 
     assert slept[0] == 0 and node._awake == 0
-    assert raft.node.LATE_MS in slept
+    assert pacing.LATE_MS in slept
 
 
 def test_a_follower_stays_awake_for_reads_and_not_for_heartbeats(monkeypatch) -> None:
-    monkeypatch.setattr(raft.node, "ticks_ms", lambda: 0)
+    stop_clock(monkeypatch)
     node = of_three()
     leader = codec_to(node, 2)
 
@@ -120,8 +121,8 @@ def test_a_follower_reads_an_append_in_one_call_and_sleeps_after_a_batch(count):
 
 @pytest.mark.parametrize("waits", ["nobody", "write", "read"])
 def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, monkeypatch) -> None:
-    monkeypatch.setattr(raft.node, "WAKES_LATE", True)
-    monkeypatch.setattr(raft.node, "ticks_ms", lambda: 0)  # so it never misses its followers
+    monkeypatch.setattr(pacing, "WAKES_LATE", True)
+    stop_clock(monkeypatch)  # so it never misses its followers
     node = of_three()
     node.core.term = 1
     node.core._lead()
@@ -139,6 +140,11 @@ def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, mo
 
     assert next(node.idle) > 0
     assert bool(node.is_awaited()) == (waits != "nobody")
+
+
+def stop_clock(monkeypatch):
+    for module in raft.node, pacing, wiring:
+        monkeypatch.setattr(module, "ticks_ms", lambda: 0)
 
 
 def of_three():

@@ -10,6 +10,7 @@ from raft import kv, requests
 from raft.fsm import sessions
 from raft.node import Node
 from raft.refusals import Full
+from raft.runtime import housekeeping, wiring
 from raft.storage.ring import RESERVE
 from raft.values.blobs import SHORT_VALUE
 from raft.wire.messages import COMMAND
@@ -22,7 +23,7 @@ LENGTHS = 0, 1, SHORT_VALUE, SHORT_VALUE + 1, 100, 490, 512, 700, kv.MAX_VALUE
 
 @pytest.fixture(autouse=True)
 def small_heap(monkeypatch):
-    for module in (raft.node, raft.storage.log):
+    for module in (raft.node, housekeeping, wiring, raft.storage.log):
         monkeypatch.setattr(module, "SMALL_HEAP", True)
     monkeypatch.setattr("raft.server.memory.free_heap", lambda: 20_000)
 

@@ -1,0 +1,115 @@
+"""What a node does regularly besides consensus."""
+
+from raft.consensus.core import Refused
+from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
+from raft.interpreter import SMALL_HEAP, forget, ticks_diff
+from raft.runtime.pacing import Pacing
+from raft.server.on_demand import review_capacity, unload_snapshot_code
+from raft.wire import messages
+from raft.wire.seal import version_in
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
+PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
+STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
+HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
+
+
+class Housekeeping(Pacing):
+    """Logs the time for locks, compacts the log, reports, and keeps in touch with peers."""
+
+    _drive: "Callable"  # defined by `Node`
+
+    def _propose_due(self) -> None:
+        """Propose the node's own entries: the time, its capacity and the cluster's table."""
+        if self.core.leading:
+            self._log_time()
+            if self.published != self.core.term:
+                self.review_in = min(self.review_in or PUBLISH_TICKS, PUBLISH_TICKS)
+        if self.review_in and self.core.leader:
+            self.review_in -= 1
+            if not self.review_in:
+                self.review(None)
+
+    def _log_time(self) -> None:
+        """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
+        time, now = self.sessions.time, self.core.leading.stamp()
+        for until in self.own_kv.locks.values():
+            is_due = time < until and min(until, time + CHECKPOINT_S) <= now
+            if is_due and self.applied == self.core.log.last:
+                try:
+                    self.core.propose(messages.COMMAND, entry(now, BY_LEADER + NO_EFFECT))
+                except Refused:
+                    return  # again at the next tick
+
+    def review(self, data):
+        """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
+        review_capacity(self, data)
+
+    def _keep_house(self) -> None:
+        """The end of a tick, after its messages are sent."""
+        self._check_progress()
+        self.greet()
+        self.has_ticked = True
+        self.service.pace -= self.service.pace > 0
+        if self.service.watching:
+            self.service.watching.tick()
+        if self.core.due_ms() >= self._heartbeat_ms // 2:
+            self._use_quiet()
+        if ticks_diff(self.now, self._reported) >= self._report_ms:
+            self._reported = self.now
+            if self.seal.renew():
+                self.greeter.look()
+            self._teller.report()
+            self.service.rest()
+            if SMALL_HEAP:
+                unload_snapshot_code(self.core)
+
+    def _use_quiet(self):
+        """Nothing is to be sent for a while: erase a sector, or write a slice of a snapshot."""
+        self.store.idle() or self.compaction.step(self.applied)
+
+    def _check_progress(self) -> None:
+        core = self.core
+        if not self.store.has_room(messages.MAX_DATA):
+            self._hurry()
+        elif core.commit != self._checked_commit or core.commit >= core.goal():
+            self._checked_at, self._checked_commit, self.stuck = self.now, core.commit, 0
+        if not core.leader:
+            self._checked_at = self.now
+        elif ticks_diff(self.now, self._checked_at) >= STUCK_MS + core.election_high:
+            self._checked_at = self.now
+            self.stuck += 1
+            if core.leading:
+                from raft.server.stuck import give_way
+
+                forget("raft.server", "stuck")
+                give_way(self)
+                self._drive()
+
+    def _hurry(self) -> None:
+        """The log is full: finish the snapshot before elections use up the rest of the ring."""
+        for _ in range(HURRIED_SLICES):
+            if self.compaction.step(self.applied) or not self._pause_ms():
+                self.core.put_off_campaign(0)
+
+    def greet(self):
+        """Ask other nodes who and where they are, if it is time to."""
+        self.greeter.step(ticks_diff(self.now, self._greeted))
+        self._greeted = self.now
+
+    def meet(self):
+        """The configuration is another one: look for members that aren't known yet."""
+        for peer in self.others():
+            self.addresses.setdefault(peer, None)
+            if peer not in self.seal.sessions:
+                self.greeter.meet(peer)
+
+    def met(self, peer: int, incarnation: bytes) -> None:
+        """A peer has started: perhaps with another version, and with gaps in its table."""
+        self.published = 0
+        if version_in(incarnation) < self.own_kv.version:  # until the review
+            self.own_kv.version, self.own_kv.outdated = version_in(incarnation), peer
+            self.review_in = 1

@@ -1,0 +1,245 @@
+"""Builds a node's parts from its configuration, and connects them."""
+
+from raft import interpreter, version
+from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready
+from raft.fsm.machines import Machines
+from raft.fsm.sessions import SESSION_S, Sessions
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, forget, ticks_ms
+from raft.kv import KeyValue
+from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
+from raft.server.events import Events
+from raft.server.memory import make_room
+from raft.server.reporter import Teller
+from raft.server.service import Service
+from raft.storage.compaction import Compaction, sectors_needed
+from raft.storage.log import Log
+from raft.storage.ring import Snapshot
+from raft.storage.sector import Reader
+from raft.storage.store import Store
+from raft.values.blobs import Blobs
+from raft.wire import messages, udp
+from raft.wire.access import Gate
+from raft.wire.handshake import Greeter
+from raft.wire.messages import Codec, Message
+from raft.wire.seal import Key, Seal
+from raft.wire.udp import Endpoint, resolve
+
+FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
+MAX_FLASH_KB = 120
+REPORT_MS = 2000  # between two `stat` events
+DEAD_S = 600  # without a word from a voter: it is taken for dead
+LEAST_VOTERS = 3  # that are left when the dead are removed
+NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
+
+
+class Wiring:
+    """The parts of a node, and the state that they share.
+
+    config: as in `raft-node.json` (host_tools/CONFIGURATION.md). machine: the state machine; by
+    default a key-value store. events: where its event lines go; by default to stdout.
+    now: when the clock was last looked at, in ticks. has_ticked: set whenever it has run
+    (board/supervision/watchdog.py). facts: dicts of what `stat` events and the status tell beside
+    the node's own; about: what only the status does. on_update: None, or answers orders of the
+    cluster's owner that bring another version (board/ota/update.py). idle: None, or an iterator
+    that takes a step whenever the node has nothing to do (board/memory/heap.py). evict: None, or
+    frees heap that the board can do without (server/memory.py). Raises ConfigError.
+
+    own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
+    `smallest`. own_flash_bytes: its room for long values besides.
+    `review` is due in `review_in` ticks (0: never), and when `counted` exceeds `review_above`.
+    stuck: for how many periods in a row its log was full, or its commit index has stood still.
+    relief: None, or what it keeps while a member is overfull (overfull.py).
+
+    epoch: of the cluster (4 bytes); empty while it isn't known. is_mixed: whether a leader of an
+    earlier version may follow. published: the term in which this node has logged the cluster's
+    table, 0 if a peer has restarted since. See publisher.py.
+    """
+
+    VERSION = version.VERSION
+    core: "Core" = None  # type: ignore[assignment] # until it is opened
+    is_offline = False  # it is open, and its board's first attempt to join is under way
+    own_flash_bytes = 0
+
+    def __init__(self, config, machine=None, events=None):
+        found = config.get("checked")
+        if found is None:
+            from raft.config import checked  # here: a board has unloaded it (board/boot.py)
+
+            found = checked(config)
+        self.id, self.cluster, keys, peers, self._founders = found
+        self._given = config, keys, peers  # until it is opened
+        self.events = events or Events(self.id)
+        state_kb = STATE_KB if HAS_PSRAM else config.get("room_kb", SMALL_STATE_KB)
+        self.own_max_bytes = config.get("state_kb", state_kb) * 1024
+        self.own_kv = KeyValue(self.own_max_bytes)
+        self.sessions = Sessions(Machines(machine or self.own_kv))
+        self.smallest = self.id
+        self.review_in = self.review_above = self.published = 0
+        self.epoch = NO_EPOCH if machine else b""
+        # No attribute may be added once it runs: a fragmented heap has no piece for a larger dict.
+        self.is_mixed = False
+        self.app_watches = False  # then `changes` stay, however short the heap is
+        self.recovered_in = 0  # the term in which `raftctl recover` has made it the leader
+        self.relief = None
+        self.applied = self.stuck = self._checked_commit = 0
+        self.changes = None  # the latest, once they are wanted
+        self._watch_kb = config.get("watch_kb", WATCH_KB)
+        if HAS_PSRAM:  # else a board has no room for them before somebody watches
+            self.keep_changes(False)
+        self.dropped = 0  # datagrams that were no messages
+        self.appended = 0  # entries made durable since start
+        self.has_ticked = False
+        self.facts = []
+        self.about = {}
+        self.on_update = self.idle = self.evict = None
+        self._heartbeat_ms = config.get("heartbeat_ms", HEARTBEAT_MS)
+        self.dead_ms = config.get("dead", {}).get("after_s", DEAD_S) * 1000
+        self._report_ms = config.get("report_ms", REPORT_MS)
+        self.is_secret = config.get("secrecy", False)
+        self._message = Message()
+        self._is_amid = False  # a step has begun, and not ended
+        self._awake = 0  # turns for which it doesn't go to sleep
+        # The last append had several entries. The leader is the bottleneck then, so a follower
+        # gains nothing by staying awake.
+        self._is_batched = False
+        self._tasks = []
+        self._failure = None  # has its place now: there may be no memory for that then
+        self._is_stopped = False
+
+    def open(self, partition, memory=None):
+        """Read the flash log, and open the sockets.
+
+        partition: its block device. memory: a second place for the identity of the flash, with
+        `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
+        isn't recognised. Raises ConfigError, StoreError, OSError.
+        """
+        from raft.storage.recovery import identify, needs_mending, tell  # a board unloads it
+
+        config, keys, peers = self._given
+        del self._given  # some heap
+        dead = config.get("dead", {})
+        self.draw = interpreter.draw
+        self.store = Store(partition, self.id)
+        needed = sectors_needed(self.sessions.max_bytes)
+        if self.store.sectors < needed:
+            from raft.config import refuse_partition
+
+            refuse_partition(self.store.sectors, needed, self.sessions.max_bytes)
+        mended = 0, 0
+        if needs_mending(self.store):
+            from raft.storage.mending import mend
+
+            forget("raft.storage", "mending")
+            mended = mend(self.store, partition, "trial" not in self.about)
+        stranger = identify(self.store, memory, self.draw) if memory else None
+        self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
+        self.codec = Codec(self.id, self.seal.sessions)
+        self.gate = Gate(self.id, keys, self.draw, self.codec.buf)
+        self.core = Core(
+            self.id, self._founders, Log(self.store), self.store.term, self.store.vote,
+            self.draw, self._heartbeat_ms, config.get("election_ms", ELECTION_MS),
+            self.store.doubt, config.get("lease", False),
+            self.dead_ms if dead.get("remove") else 0, dead.get("least", LEAST_VOTERS),
+        )  # fmt: skip
+        self.compaction = Compaction(self.store, self.core, self.sessions)
+        if SMALL_HEAP:
+            self.compaction.make_room = self.make_room  # type: ignore[assignment]
+            self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
+        if HAS_PSRAM:
+            from raft.server.admission import Admission
+
+            self.admission = Admission(self)
+        self._teller = Teller(self)
+        self.now = self._reported = self._greeted = self._checked_at = ticks_ms()
+        places = {
+            peer: (entry["host"], entry["port"], entry["client_port"])
+            for peer, entry in peers.items()
+        }
+        _, port, client_port = places[self.id]
+        heads = messages.heads_of(self.id, keys)
+        self.endpoint = Endpoint(port, self.codec.buf, heads)
+        self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"")
+        self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
+        self.core.admit = self.service.admit  # type: ignore[assignment]
+        # Of other nodes, those that were members too; None: not known yet
+        self.addresses = {peer: None for peer in places if peer != self.id}
+        # Where nodes listen to clients, as far as that is known
+        self.clients = {self.id: resolve(udp.OWN, client_port)}
+        self.greeter = Greeter(self, self.seal, self._clients, places, self.addresses, self.clients)
+        tell(self, stranger, interpreter.NAME, mended)
+
+    def _use_blobs(self, partition, flash_bytes: int) -> None:
+        """Leave long commands and values in the flash; of the values as many as its log allows."""
+        blobs = Blobs(self.store, partition, self.codec.view, self.failed)
+        self.store.blobs = self.codec.blobs = self.own_kv.blobs = blobs
+        if self.changes:  # its app has asked for them already
+            self.changes.blobs = blobs
+        machines, in_ram = self.sessions.machine, self.sessions.max_bytes
+        if machines.default is self.own_kv:
+            machines.has_blobs = True
+            flash_bytes -= flash_bytes % FLASH_STEP_BYTES
+            while flash_bytes and sectors_needed(in_ram + flash_bytes) > self.store.sectors:
+                flash_bytes -= FLASH_STEP_BYTES
+            self.own_flash_bytes = flash_bytes
+            self.compaction.reserve(in_ram + flash_bytes)
+
+    def keep_changes(self, is_for_app: bool = True) -> None:
+        """Know the latest changes from now on: the app or a client watches."""
+        if is_for_app:
+            self.app_watches = True
+        if self.changes is None:
+            from raft.fsm.changes import Changes
+
+            self.changes = Changes(self._watch_kb * 1024, self.applied, self.own_kv.blobs)
+            self.sessions.machine.default.on_change = self.changes.add
+
+    def make_room(self, size: int = SNAPSHOT_BYTES) -> None:
+        """See server/memory.py."""
+        make_room(self, size)
+
+    def counted(self) -> int:
+        """What the store's contents take of `own_max_bytes`."""
+        return self.own_kv.counted(self.own_flash_bytes)
+
+    def age_ms(self):
+        """How old its copy of the state may be, in ms: see `Core.age_ms`."""
+        if self.applied < self.core.commit:
+            return messages.MAX_NUMBER
+        return self.core.age_ms()
+
+    def others(self):
+        """The ids of all other members; where it knows none, of all other nodes."""
+        return sorted([node for node in self.core.members.ids or self.addresses if node != self.id])
+
+    def failed(self, name, error):
+        """End `serve` with that error; whoever is around the node starts it anew."""
+        self._failure = self._failure or error
+        self._is_stopped = True  # first: to tell it may take more memory than there is
+        self.events("crash", task=name, error=repr(error))
+
+    def _begin_step(self):
+        """Whether another step may begin; who has begun one sets `_is_amid` back at its end.
+
+        Not after one that has failed in the middle: what that has left in RAM must not get into
+        the flash, nor to other nodes, while the node comes to its end.
+        """
+        if self._is_amid:
+            return False
+        self._is_amid = True
+        return True
+
+
+def forget_start(node_class):  # noqa: F811
+    """Forget what only makes a node: some KB of heap for who has made the only one."""
+    global forget_start
+    for made in (
+        node_class, Store, Seal, Key, Codec, Gate, Core, Log, Compaction, Greeter, Service,
+        Sessions, Machines, KeyValue, Teller, Ready, Reader, Blobs,
+    ):  # fmt: skip
+        made.__init__ = None  # type: ignore[assignment, method-assign]
+    node_class.open = node_class._use_blobs = None
+    Snapshot.copy = None  # type: ignore[assignment, method-assign]
+    Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
+    Log.configurations = None  # type: ignore[assignment, method-assign]
+    Sessions.max_bytes = Machines.max_bytes = None  # type: ignore[assignment, method-assign]
+    forget_start = None  # type: ignore[assignment]
