@@ -23,6 +23,7 @@ GUIDES = {
 }
 REFERENCE = {
     "apps": "firmware/PROGRAMS.md",
+    "schedules": "firmware/SCHEDULES.md",
     "locks": "firmware/LOCKS.md",
     "outputs": "firmware/OUTPUTS.md",
     "client-boards": "firmware/CLIENTS.md",

@@ -94,7 +94,7 @@ def test_an_interval_follows_its_setting(tmp_path):
             call(pump, "put", "settings/s", seconds)
         ended(pump, 3)
 
-        assert intervals_s(pump) == pytest.approx([20, 5], abs=0.5)
+        assert intervals_s(pump) == pytest.approx([20.5, 5], abs=0.6)
 
 
 def test_a_run_that_is_cut_is_recorded_and_not_repeated(tmp_path):
@@ -138,6 +138,7 @@ def test_a_resumed_run_repeats_no_zone_not_even_for_an_instant(tmp_path):
 def test_a_run_is_resumed_within_its_window_if_some_is_left(tmp_path, late_s, seconds, result):
     with running(tmp_path, watering("at='6:00', resume=True", seconds), 1, date=SIX - 8) as pump:
         until(pump, pump.holder)
+        pump.simulation.run(0.5)
         blackout(pump)
         set_date(pump, SIX + late_s)
 

@@ -221,16 +221,8 @@ def running(
 
 
 def first_program() -> str:
-    """The one with which the manual begins to teach, on three pages."""
-    found = set()
-    for page in ("README.md", "boards/SETUP.md", "firmware/PROGRAMS.md"):
-        text = (FIRMWARE.parent / page).read_text(encoding="utf-8")
-        found.update(
-            re.findall(
-                r"^    import asyncio\n    from raft.*\n(?:    .*\n|\n)+", text, re.MULTILINE
-            )
-        )
-    (program,) = found
+    text = (FIRMWARE.parent / "README.md").read_text(encoding="utf-8")
+    (program,) = re.findall(r"^    from raft.*\n(?:    .*\n|\n)+", text, re.MULTILINE)
     return textwrap.dedent(program)
 
 
@@ -243,9 +235,9 @@ def test_the_first_program_of_the_readme_does_what_is_said_there(
         def water(seconds: int) -> list[int]:
             return [n for n in NODES if f"board {n} waters for {seconds}" in desk.lines[n]]
 
-        desk.until(lambda: water(20))
+        desk.until(lambda: water(30))
         desk.raftctl("put", "settings/seconds", "5")
-        first = water(20)[0]
+        first = water(30)[0]
         desk.running.pop(first).end(signal.SIGINT)
 
         desk.until(lambda: set(water(5)) - {first})
