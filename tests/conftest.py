@@ -1,5 +1,6 @@
 """Runs portable tests under MicroPython too, and says at the end which interpreters ran."""
 
+import gc
 import os
 import platform
 import re
@@ -14,7 +15,7 @@ from xdist.scheduler import LoadScopeScheduling
 from host_tools.config import cluster
 from host_tools.micropython import Interpreter
 from tests.interpreter import portable
-from tests.support import own_network, tiers
+from tests.support import own_network, sample, tiers
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
@@ -33,15 +34,27 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--tier", choices=choices, default=tiers.ALL, help="see tests/support/tiers.py"
     )
-    parser.addoption("--sample", action="store_true", help="with --tier slow: see there too")
+    parser.addoption("--sample", action="store_true", help="fewer interpreters and seeds")
 
 
+@pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the portable modules' marker
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    slow_files = {file for file in {item.path for item in items} if portable.is_slow(file)}
+    for item in items:
+        if item.path in slow_files:
+            item.add_marker(tiers.SLOW)
     all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
     tiers.select(config, items, all_but_first)
 
 
+def pytest_collection_finish() -> None:
+    # The collected tests live to the end, so later collections need not scan them.
+    gc.collect()
+    gc.freeze()
+
+
 def pytest_configure(config: pytest.Config) -> None:
+    sample.is_on = config.getoption("sample")
     # Linked firmware is cached for all tests, and not in the user's own cache.
     os.environ["XDG_CACHE_HOME"] = str(config.rootpath / ".tools" / "cache")
     if not hasattr(config, "workerinput"):  # workers of xdist are started in the same network

@@ -19,6 +19,8 @@ from tests.apps import running
 from tests.apps.running import BOARD, NODE
 from tests.boards import deployed
 
+pytestmark = pytest.mark.slow
+
 BLINK = "import machine\nsettings = node.dict('settings')\nprint(settings.local('ms'))\n"
 
 

@@ -9,6 +9,8 @@ from tests.apps import running
 from tests.apps.corpus import API, LANGUAGE
 from tests.apps.running import NODE
 
+pytestmark = pytest.mark.slow
+
 DONE = f"print({running.END!r})\n"
 
 
@@ -49,6 +51,7 @@ FAILING = """
 """
 
 
+@pytest.mark.quick
 def test_a_traceback_has_the_apps_files_lines_and_names(tmp_path):
     with running.board(running.write(tmp_path, FAILING)) as board:
         said = running.until_printed(board, " leader ")

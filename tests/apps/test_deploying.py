@@ -18,6 +18,8 @@ from tests.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP
 from tests.boards.one_board import KIND, deployed, done_before  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def desk(deployed):  # noqa: F811

@@ -6,6 +6,8 @@ from host_tools.local import launcher
 from tests.apps import running
 from tests.apps.running import NODE
 
+pytestmark = pytest.mark.slow
+
 TUTORIAL = """
 import network, time
 station = network.WLAN(network.STA_IF)

@@ -18,6 +18,8 @@ from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import BLOCKING
 
+pytestmark = pytest.mark.slow
+
 HOST = "10.0.0.100"  # of the broker, for the boards
 OUTAGE_S = 600
 HEALING_S = 400  # the longest pause, and the time that a leader lets others recover

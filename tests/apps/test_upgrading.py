@@ -15,6 +15,8 @@ from tests.boards import callers, deployed
 from tests.boards.greenhouse import Greenhouse
 from tests.support.release import checked_out
 
+pytestmark = pytest.mark.slow
+
 BUILD = """
 import json
 from host_tools import boards, building

@@ -2,6 +2,8 @@
 
 import statistics
 
+import pytest
+
 from raft.consensus.core import LEADER, PRE_CANDIDATE
 from raft.wire.messages import APPEND, Message
 from tests.cluster.board import US
@@ -37,6 +39,7 @@ def test_a_trial_is_decided_by_its_seed() -> None:
     assert run(lab((12, 24)), 7) != run(lab((12, 24)), 8)
 
 
+@pytest.mark.slow
 def test_it_makes_no_difference_how_many_processes_measure() -> None:
     one = Experiment("test", "one", lab((12, 24)))
     rare = Experiment("test", "rare", lab((25, 50)), share=10)

@@ -6,6 +6,8 @@ import pytest
 
 from tests.installation import manual_path, trial, ways
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def raftctl(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -22,6 +22,8 @@ from tests.boards.board import several
 from tests.boards.tools import mpremote
 from tests.support.clusters import free_cluster
 
+pytestmark = pytest.mark.slow
+
 PACKAGE = FIRMWARE / "package.json"
 
 # It counts on, by one, whenever it is given a line.

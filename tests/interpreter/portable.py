@@ -11,7 +11,8 @@ One more item, `test_rule[linked]`, runs the test as a part of what boards get: 
 the firmware (linked.py). `LINKED = False` says that this can't be, for the module changes globals
 of others or uses modules as objects.
 
-A module that takes long may say `NEWEST = False`, and does without the newest MicroPython; or
+`SLOW = True` stands for the marker `slow`, since a portable module can't import pytest.
+A module that takes long may also say `NEWEST = False`, and does without the newest MicroPython; or
 `ONLY = "micropython-oldest"`, and of all MicroPythons it runs in that one.
 """
 
@@ -169,8 +170,16 @@ def constants(tree: ast.Module) -> dict[str, Any]:
 
 
 def is_portable(path: Path) -> bool:
+    return _declares(path, "PORTABLE")
+
+
+def is_slow(path: Path) -> bool:
+    return _declares(path, "SLOW")
+
+
+def _declares(path: Path, name: str) -> bool:
     try:
-        return constants(parse(path)).get("PORTABLE") is True
+        return name.encode() in path.read_bytes() and constants(parse(path)).get(name) is True
     except SyntaxError:
         return False  # pytest's own collector reports it
 

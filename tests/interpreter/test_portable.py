@@ -12,6 +12,8 @@ from host_tools.micropython import Interpreter
 from tests import conftest
 from tests.interpreter import portable
 
+pytestmark = pytest.mark.slow
+
 MISBEHAVING = "tests.interpreter.data.misbehaving"
 FOUND = portable.machine_survey()[0]
 LONG_S = 180

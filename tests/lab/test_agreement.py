@@ -4,6 +4,7 @@ from tests.cluster.simulator import Plan
 from tests.lab.lab import ELECTION_MS, Lab
 
 PORTABLE = True
+SLOW = True
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 
 # RPCs that the course allows three nodes: for an election; for so many entries; in idle seconds

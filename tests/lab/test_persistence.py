@@ -6,6 +6,7 @@ Where the course kills a process, the power of a node fails here, and only its f
 from tests.lab.lab import ELECTION_MS, Lab, of_many
 
 PORTABLE = True
+SLOW = True
 NEWEST = False  # it takes long
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 240

@@ -10,6 +10,7 @@ from tests.cluster.simulator import Plan
 from tests.lab.lab import Lab, of_many
 
 PORTABLE = True
+SLOW = True
 NEWEST = False  # it takes long
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 240

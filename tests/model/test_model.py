@@ -33,6 +33,7 @@ def searched() -> Search:
     return search
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", [ONE_TERM, Bounds(terms=2, crashes=1, letters=1)], ids=str)
 def test_no_state_of_a_small_instance_breaks_a_property(bounds: Bounds) -> None:
     result = Search(Core, bounds).run()
@@ -40,12 +41,14 @@ def test_no_state_of_a_small_instance_breaks_a_property(bounds: Bounds) -> None:
     assert result.states > 1000 and result.steps > result.states
 
 
+@pytest.mark.slow
 def test_entries_are_committed_in_the_states_that_are_searched(searched: Search) -> None:
     committed = [past.committed for past in searched.space.pasts.things]
     assert max(len(entries) for entries in committed) >= 3  # two of leaders and the command
     assert {term for entries in committed for _, term in entries} == {1, 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "prop"),
     [
@@ -73,6 +76,7 @@ def test_a_search_stops_when_its_time_is_over() -> None:
 # What makes the search small
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", [Bounds(terms=1, commands=0, letters=1), ONE_TERM], ids=str)
 def test_each_state_stands_for_those_with_other_names(bounds: Bounds) -> None:
     search = Search(Core, bounds)
@@ -83,6 +87,7 @@ def test_each_state_stands_for_those_with_other_names(bounds: Bounds) -> None:
     assert len(states) < every.result.states
 
 
+@pytest.mark.slow
 def test_a_dead_letter_does_nothing(searched: Search) -> None:
     space = searched.space
     dead = 0
@@ -95,6 +100,7 @@ def test_a_dead_letter_does_nothing(searched: Search) -> None:
     assert dead > 1000
 
 
+@pytest.mark.slow
 def test_what_is_left_out_of_a_node_changes_nothing_that_it_does(searched: Search) -> None:
     """Of what is put in its place when a node is made of a value, anything would do as well."""
     space = searched.space

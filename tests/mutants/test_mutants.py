@@ -9,6 +9,8 @@ from tests.mutants.catalogue import MUTANTS, TEN
 from tests.mutants.hunting import simulate
 from tests.mutants.mutant import Mutant
 
+pytestmark = pytest.mark.slow
+
 # Others live in worlds as any seed has
 SPECIAL = {
     (mutant.kind, mutant.adapt, mutant.first, mutant.steps): mutant

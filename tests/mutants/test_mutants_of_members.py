@@ -6,6 +6,8 @@ from tests.mutants.hunting import simulate
 from tests.mutants.members import MUTANTS
 from tests.mutants.mutant import Mutant
 
+pytestmark = pytest.mark.slow
+
 SEEDS = 400  # at most
 
 

@@ -10,6 +10,8 @@ from host_tools.toolchain import building
 from host_tools.toolchain.firmware import cache, linked_firmware
 from tests.boards.ageing import APPS, ROUND, aged
 
+pytestmark = pytest.mark.slow
+
 # By the resource that then grows: a file, a text in it, and its replacement
 FAULTS = {
     "nvs_handles": ("board/storage/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),

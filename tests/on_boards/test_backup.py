@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from host_tools.client import Client
 from host_tools.ops.fencing import GAP
 from host_tools.toolchain import building
@@ -10,6 +12,8 @@ from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
 from tests.support.backups import AWKWARD, Sequence, raftctl, values_in, values_of
+
+pytestmark = pytest.mark.slow
 
 FILLING = {b"fill/%02d" % i: b"." * 20 for i in range(30)}
 PLAN = b"1 6-22 30"  # looks like a held lock

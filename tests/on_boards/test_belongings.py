@@ -15,6 +15,8 @@ from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.images import LATER_STOCK_TABLE, STOCK_TABLE, description, firmware, install
 from tests.boards.one_board import CHIP, KIND, PORT, OneBoard, described
 
+pytestmark = pytest.mark.slow
+
 MAIN = "import time\nprint('waters', 'plants')\nwhile True: time.sleep(0.05)\n"
 BYTES = bytes(range(256)) * 9
 ARDUINO_TABLE = (

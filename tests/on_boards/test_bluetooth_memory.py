@@ -13,6 +13,8 @@ from tests.boards import images
 from tests.boards.board import several
 from tests.boards.several_boards import Desk
 
+pytestmark = pytest.mark.slow
+
 KEEP = "keep_bluetooth = true\n"
 APP = """
 from raft import Node

@@ -16,6 +16,8 @@ from tests.boards import boot
 from tests.boards.board import MAC, PATIENCE_S, PROMPT, PSRAM_HEAP, Board, flashed, several
 from tests.boards.tools import mpremote
 
+pytestmark = pytest.mark.slow
+
 PARTITIONS = boards.load("esp32_generic").partitions
 RAFT_LOG, VFS = PARTITIONS[-2:]
 

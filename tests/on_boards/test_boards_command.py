@@ -20,6 +20,8 @@ from tests.boards.tools import hasty, mpremote
 from tests.support.clusters import KEYS, give_key
 from tests.support.terminals import PATIENCE_S, on_terminal
 
+pytestmark = pytest.mark.slow
+
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
 PASSWORD = "correct horse"

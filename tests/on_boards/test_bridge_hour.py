@@ -3,7 +3,11 @@
 import subprocess
 import sys
 
+import pytest
+
 from host_tools.local.supervisor import PROJECT
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_bridge_causes_no_election_on_boards() -> None:

@@ -12,6 +12,8 @@ from tests.boards.greenhouse import Greenhouse
 from tests.boards.watched import Watched
 from tests.boards.world import SCARCE_HEAP
 
+pytestmark = pytest.mark.slow
+
 SIZE = 200  # of a value: 1,100 of them fill the ring
 AFTERWARDS = 200  # writes
 

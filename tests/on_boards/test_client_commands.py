@@ -2,10 +2,14 @@
 
 import json
 
+import pytest
+
 from host_tools.config import cluster
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.clusters import free_cluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_up_status_and_doctor_treat_a_client_like_the_other_boards(tmp_path):

@@ -16,6 +16,8 @@ from tests.boards.clients import Site, section
 from tests.boards.fill import PROGRAMS
 from tests.support.keys import SECRET
 
+pytestmark = pytest.mark.slow
+
 SLEEPER = section(21, '{ name = "sleeper", every_s = 30 }', sleeps="true")
 WATCHER = '{ name = "watcher", competes = false }'
 

@@ -34,6 +34,8 @@ from tests.boards.one_board import (  # noqa: F401
     done_before,
 )
 
+pytestmark = pytest.mark.slow
+
 # With a file system for the firmware and little more
 SMALL_TABLE = [
     replace(part, size=384 << 10) if part.name == "vfs" else part for part in KIND.partitions
@@ -49,6 +51,7 @@ def desk(tmp_path: Path) -> Iterator[OneBoard]:
         yield OneBoard(tmp_path, board)
 
 
+@pytest.mark.quick
 def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: OneBoard) -> None:
     port = str(deployed.board.port)
     deployed.board.until(lambda: deployed.board.events("leader"))

@@ -17,6 +17,8 @@ from tests.boards.board import PROMPT, Board, several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.clusters import tells
 
+pytestmark = pytest.mark.slow
+
 NEGATIVE = 1
 PROBES = 40  # between two nodes, both ways
 # So that this machine, busy with other tests, doesn't pass for a bad network

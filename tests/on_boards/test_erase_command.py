@@ -15,6 +15,8 @@ from tests.boards.rom import FLASH_BEGIN, FLASH_BYTES
 from tests.boards.tools import hasty
 from tests.support.terminals import PATIENCE_S, on_terminal
 
+pytestmark = pytest.mark.slow
+
 CHIP = "esp32c3"
 DATA = b"what somebody has written"
 PLACES = (0, 0x8000, FLASH_BYTES // 2, FLASH_BYTES - len(DATA))

@@ -2,11 +2,15 @@
 
 import json
 
+import pytest
+
 from host_tools.config import secrets_file
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.clusters import free_cluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_blank_boards_elect_a_leader_by_espnow_alone(tmp_path, monkeypatch):

@@ -10,6 +10,8 @@ from tests.boards import callers
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
 
+pytestmark = pytest.mark.slow
+
 SETTLE_MS = 20_000  # the status code is unloaded by then
 PRESENCE = """
 # "app": {"name": "mine"}

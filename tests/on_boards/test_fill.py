@@ -13,6 +13,8 @@ from tests.benchmarks import heap
 from tests.boards import deployed
 from tests.boards.fill import NODES, OWN, PROGRAMS, filled
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)

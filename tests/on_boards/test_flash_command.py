@@ -33,6 +33,8 @@ from tests.boards.rom import (
 )
 from tests.boards.tools import PATIENCE_S, hasty
 
+pytestmark = pytest.mark.slow
+
 # The chip that most tests use: esptool finds it out at once, and an ESP32 in half a second.
 CHIP = "esp32c3"
 BOARD = boards.load(f"{CHIP}_generic")

@@ -13,6 +13,8 @@ from tests.boards.watched import Watched
 from tests.boards.world import IN_WORLD, SCARCE_HEAP
 from tests.cluster.scenario import Checker
 
+pytestmark = pytest.mark.slow
+
 KEYS = [b"settings/%02d" % number + b"k" * 53 for number in range(24)]
 RING_BYTES = 256 * 1024
 

@@ -1,10 +1,14 @@
 """Deployed boards keep room in their heap: they collect in time, and take long values."""
 
+import pytest
+
 from host_tools.client import Client
 from tests.benchmarks import garbage
 from tests.boards import callers
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_leader_collects_between_writes_and_seldom_when_idle() -> None:

@@ -22,6 +22,8 @@ from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.one_board import PORT, OneBoard
 
+pytestmark = pytest.mark.slow
+
 KB = 1024
 WROVER = "Generic ESP32 module with SPIRAM with ESP32"
 S3_OCTAL = "Generic ESP32S3 module with Octal-SPIRAM with ESP32S3"

@@ -5,12 +5,16 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from host_tools.local.supervisor import PROJECT
 from host_tools.toolchain.budget import MAX_LOAN
 from host_tools.toolchain.symbols import Symbols
 from tests.boards import deployed, hour
 from tests.boards.watched import Watched
 from tests.boards.world import Board, World
+
+pytestmark = pytest.mark.slow
 
 SECONDS = 5
 

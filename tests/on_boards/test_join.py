@@ -15,6 +15,8 @@ from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.clusters import write
 
+pytestmark = pytest.mark.slow
+
 KIND = boards.load(f"{CHIP}_generic")
 PATIENCE_S = 60.0
 

@@ -13,6 +13,8 @@ from tests.boards.several_boards import Desk
 from tests.support.node_process import Process
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 APP = """\
 import asyncio
 import os

@@ -13,6 +13,8 @@ from host_tools.toolchain import budget, building
 from tests.boards import deployed
 from tests.boards.fill import NODES, PROGRAMS
 
+pytestmark = pytest.mark.slow
+
 # At 546fdb9, `deploy --check` gave these apps' node so many bytes. It left keys and values what was
 # over beside a reserve of 14,000, and refused an app that left less than 10,240 beside 2 KB.
 RELEASED_NODES = {("shared_settings", WIFI): 83_519, ("everything", WIFI): 90_938}

@@ -14,6 +14,8 @@ from tests.boards.mixed import COMPUTER, PATIENCE_S, Mixed, running
 from tests.support.release import checked_out
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 ROOM = 8 * 1024
 WRITERS = 24
 

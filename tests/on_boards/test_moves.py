@@ -12,6 +12,8 @@ from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.world import Board, World
 
+pytestmark = pytest.mark.slow
+
 NODES = (1, 2, 3)
 START_MS = 4000  # of a board, until its node takes part
 SOON_MS = 10_000  # until there is a leader, and a client has found it

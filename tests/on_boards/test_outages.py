@@ -12,6 +12,8 @@ from tests.boards.callers import Caller
 from tests.boards.outages import site_in, start
 from tests.boards.radio import EVERYBODY
 
+pytestmark = pytest.mark.slow
+
 OUTAGE_MS = 24_000
 
 

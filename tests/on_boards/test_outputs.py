@@ -8,6 +8,8 @@ from host_tools.toolchain import building
 from tests.boards.board import PROMPT, flashed, level
 from tests.boards.one_board import CHIP, PORT, OneBoard, described
 
+pytestmark = pytest.mark.slow
+
 GUARDED, PLAIN = 4, 5
 APP = f"""
 import asyncio, os, time

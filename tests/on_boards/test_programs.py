@@ -15,6 +15,8 @@ from tests.boards.board import Board
 from tests.boards.images import firmware
 from tests.boards.one_board import CHIP, KIND, OneBoard, deployed, done_before  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 BEGINNING = """
 import machine
 from raft import Node

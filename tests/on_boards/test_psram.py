@@ -12,6 +12,8 @@ from tests.boards import callers
 from tests.boards.board import PSRAM_HEAP
 from tests.boards.greenhouse import Greenhouse
 
+pytestmark = pytest.mark.slow
+
 KB = 1024
 KEYS, VALUE_BYTES = 205, 500
 

@@ -14,6 +14,8 @@ from tests.boards import callers, world
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
 
+pytestmark = pytest.mark.slow
+
 CLIENTS = 8
 LOAD_MS = 10_000
 SETTLE_MS = 1000

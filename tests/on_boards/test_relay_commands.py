@@ -13,6 +13,8 @@ from tests.boards.images import firmware
 from tests.boards.one_board import CHIP, PORT, OneBoard, described
 from tests.boards.tools import hasty
 
+pytestmark = pytest.mark.slow
+
 PIN = 4
 APP = f"""
 import asyncio

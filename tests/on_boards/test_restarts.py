@@ -7,6 +7,8 @@ from host_tools.client.pending import Refused
 from tests.boards import callers
 from tests.boards.restarts import Restarting
 
+pytestmark = pytest.mark.slow
+
 ENTRIES = 1400  # the first member takes a snapshot after 1,511, and the last after 1,700
 
 

@@ -15,6 +15,8 @@ from tests.boards.callers import Caller
 from tests.boards.greenhouse import LONGEST_MS, STEP_MS, Greenhouse
 from tests.support.release import checked_out
 
+pytestmark = pytest.mark.slow
+
 OLD = 3  # the node that runs the release
 REFUSAL = f"node {OLD} has not announced"
 BUILD = """

@@ -15,10 +15,14 @@ from tests.boards.board import PROMPT, Board
 from tests.boards.images import firmware
 from tests.boards.one_board import CHIP, KIND, PORT, OneBoard, described
 
+pytestmark = pytest.mark.slow
+
 SAVED_BYTES = 30_000  # of heap, at least
-LIBRARY = {
-    path for path in plan.files({"board": KIND.config()}) if path.startswith(("raft/", "board/"))
-}
+
+
+def library() -> set[str]:
+    files = plan.files({"board": KIND.config()})
+    return {path for path in files if path.startswith(("raft/", "board/"))}
 
 
 @pytest.fixture
@@ -54,7 +58,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
     # then its library is there, and nowhere else, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
     assert done["written"] == [ROM, "raft-node.json", "main.py"]
-    assert set(done["removed"]) == LIBRARY and done["room_kb"] == 24
+    assert set(done["removed"]) == library() and done["room_kb"] == 24
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
     assert heap < usual - SAVED_BYTES
@@ -68,7 +72,9 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
 
     # when it gets the old one again, its library is a file system's as before
     done = desk.done("up", "--firmware", str(desk.folder / "plain"))
-    assert set(done["written"]) == LIBRARY | {"main.py", "raft-node.json"} and done["room_kb"] == 8
+    assert (
+        set(done["written"]) == library() | {"main.py", "raft-node.json"} and done["room_kb"] == 8
+    )
     with desk.client() as client:
         assert client.get("lamp") == b"on"
 

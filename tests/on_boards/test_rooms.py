@@ -18,6 +18,8 @@ from tests.boards.fill import VALUE, fill_up
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.world import SCARCE_HEAP
 
+pytestmark = pytest.mark.slow
+
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
 

@@ -1,11 +1,14 @@
 """`raftctl salvage` through the REPL of a virtual board."""
 
+import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.backups import raftctl, values_in
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_running_board_is_read_and_runs_again(tmp_path):

@@ -5,6 +5,8 @@ import pytest
 from host_tools.config.model import BOTH, ESPNOW, WIFI
 from tests.boards.outages import site_in
 
+pytestmark = pytest.mark.slow
+
 
 def steps(site):
     return [

@@ -13,6 +13,8 @@ from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.node_process import Process
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def desk(tmp_path_factory):

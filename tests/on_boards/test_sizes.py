@@ -13,6 +13,8 @@ from host_tools.device import downloads, partition_table
 from tests.boards.board import PROMPT, several
 from tests.boards.several_boards import PATIENCE_S, PROJECT, Desk
 
+pytestmark = pytest.mark.slow
+
 MINE = "mine"
 
 

@@ -17,6 +17,8 @@ from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.images import STOCK_TABLE
 from tests.boards.tools import hasty, mpremote
 
+pytestmark = pytest.mark.slow
+
 CHIP = "esp32c3"
 RUNS = "reads its sensor"
 CATCHES = f"""

@@ -10,6 +10,8 @@ from tests.boards.board import PROMPT, flashed
 from tests.boards.one_board import CHIP, PORT, OneBoard, described
 from tests.boards.several_boards import Monitor
 
+pytestmark = pytest.mark.slow
+
 SPOIL = """
 import json
 with open("raft-node.json") as f: config = json.load(f)

@@ -11,6 +11,8 @@ from tests.boards import boot
 from tests.boards.board import PROMPT, several
 from tests.boards.several_boards import CHIP, Desk
 
+pytestmark = pytest.mark.slow
+
 STARTS = " start deployed="  # the radio has come on a moment ago
 
 

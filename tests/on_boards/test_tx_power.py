@@ -1,7 +1,11 @@
 """Boards that can't join at full transmit power, as many a C3 SuperMini."""
 
+import pytest
+
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, PATIENCE_S, Desk
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_blank_board_becomes_a_leader_and_up_names_the_setting(tmp_path, monkeypatch):

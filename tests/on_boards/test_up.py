@@ -17,6 +17,8 @@ from tests.boards.several_boards import CHIP, PASSWORD, PATIENCE_S, Desk, Monito
 from tests.support.clusters import tells
 from tests.support.rolling import Writer
 
+pytestmark = pytest.mark.slow
+
 KIND = boards.load(f"{CHIP}_generic")
 FAIL_OVER_S = 10.0  # on a machine that has other things to do; `make bench` measures it
 

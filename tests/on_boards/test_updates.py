@@ -26,6 +26,8 @@ from tests.boards.fill import fill_up
 from tests.boards.greenhouse import START_MS, Greenhouse
 from tests.boards.world import SCARCE_HEAP
 
+pytestmark = pytest.mark.slow
+
 APP = "apps/shared_settings.mpy"
 CUTS = Path(__file__).parents[1] / "boards" / "micropython" / "cuts.py"
 SONG_BYTES = 5 * 4000
@@ -88,6 +90,7 @@ def seconds_of_update(house, session_s):
     return (house.world.timeline.now - began) / 1000
 
 
+@pytest.mark.quick
 def test_a_changed_setting_takes_seconds_beside_the_start_and_the_trial(built):
     house = built(1)
 

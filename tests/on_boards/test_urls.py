@@ -19,6 +19,8 @@ from tests.boards.one_board import CHIP, KIND, PORT
 from tests.boards.rom import CHANGE_BAUDRATE
 from tests.support.terminals import PATIENCE_S, on_terminal
 
+pytestmark = pytest.mark.slow
+
 SCHEMES = ["socket", "rfc2217"]
 
 

@@ -28,6 +28,8 @@ from tests.boards.wired import (
 )
 from tests.support import terminals
 
+pytestmark = pytest.mark.slow
+
 RAFTCTL = [sys.executable, "-m", "host_tools.cli"]
 S3, C3 = "esp32s3", "esp32c3"
 

@@ -24,6 +24,8 @@ from tests.support import worked_example, world_loop
 from tests.support.backups import raftctl
 from tests.support.bridged import Dashboard, need_mosquitto
 
+pytestmark = pytest.mark.slow
+
 SENSOR = 21
 EVERY_S = 20  # in place of the page's ten minutes
 STEP_MS = 250

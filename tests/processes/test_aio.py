@@ -15,6 +15,8 @@ from host_tools.local.supervisor import Processes
 from host_tools.raftlib import sessions
 from tests.support.clusters import INTERPRETERS, free_cluster
 
+pytestmark = pytest.mark.slow
+
 PATIENCE_S = 60.0
 IN_FLIGHT = 64
 BEFORE = 5  # writes of each of them before something happens ...

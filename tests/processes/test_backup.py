@@ -29,6 +29,8 @@ from tests.support.local_cluster import LocalCluster
 from tests.support.release import checked_out
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 STATE_KB = 32
 WITHOUT_MARKS = "546fdb9"  # the last release that writes export file 1
 APP, OTHER_APP = "1-234567890", "2-345678901"  # owners as apps generate them

@@ -23,6 +23,8 @@ from host_tools.raftlib import messages
 from tests.support.clusters import free_cluster, write
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 KB = 1024
 PATIENCE_S = 30.0
 VALUE = b"v" * 1000

@@ -9,6 +9,8 @@ from tests.support.backups import raftctl
 from tests.support.versions import cluster_of, next_change
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def cluster(tmp_path, tmp_path_factory):

@@ -17,6 +17,8 @@ from tests.support.node_process import each_interpreter
 from tests.support.release import checked_out
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 PATIENCE_S = 30.0
 
 

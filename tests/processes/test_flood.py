@@ -11,6 +11,8 @@ from host_tools.client import Client
 from tests.cluster.flood import running
 from tests.support.clusters import INTERPRETERS
 
+pytestmark = pytest.mark.slow
+
 SECONDS = 0.5
 # (kind, port, cause by which nearly all of it is counted)
 FLOODS = (

@@ -12,6 +12,8 @@ from tests.support.clusters import write
 from tests.support.versions import KB, Nodes, cluster_of
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 FULL = "the store is full"
 REPORTER = """
 import asyncio, os

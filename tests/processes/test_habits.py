@@ -19,6 +19,8 @@ from host_tools.virtual.lwip import MOST_BYTES
 from tests.support.clusters import INTERPRETERS, free_cluster, write
 from tests.support.killing import SETTLE_S, Writer, kill_at_random, lacks_or_repeats, settled_commit
 
+pytestmark = pytest.mark.slow
+
 NODES = 3
 WRITERS = 2
 KILLS = 2

@@ -17,6 +17,8 @@ from tests.cluster.recording import READINGS, SHARES
 from tests.cluster.workers import CHILDREN, THREADS
 from tests.support.faulty_process import FaultyProcesses
 
+pytestmark = pytest.mark.slow
+
 SEED = 1
 SECONDS = 5.0
 LEAST = 400  # operations

@@ -21,6 +21,8 @@ from tests.support.local_cluster import LocalCluster
 from tests.support.rolling import Writers, restart_in_turn, wait_until_level
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 NODES = 3
 SHORT = ("--timeout", "0.5")  # where no answer can come
 

@@ -20,6 +20,8 @@ from tests.support.killing import (
     settled_commit,
 )
 
+pytestmark = pytest.mark.slow
+
 NODES = 5
 WRITERS = 3
 LIFE_S = 0.6  # between two kills, at most
@@ -33,7 +35,7 @@ SMALL_FLASH_WRITES = 180  # more than it has room for: some were erased
     [
         (CPYTHON, 50, {}),
         (CPYTHON, 20, {**SMALL_FLASH, "habits": ("flash",)}),
-        ("micropython", 15, SMALL_FLASH),
+        pytest.param("micropython", 15, SMALL_FLASH, marks=pytest.mark.quick),
     ],
     ids=["cpython", "cpython-compacts-slow-flash", "micropython-compacts"],
 )

@@ -21,7 +21,10 @@ from tests.support.node_process import PROJECT, Process
 from tests.support.terminals import on_terminal
 from tests.support.waiting import PATIENCE_S, until
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc"),
+]
 
 RAFTCTL = sys.executable, "-m", "host_tools.cli"
 SHORT_TTL = "--ttl", "5"

@@ -6,6 +6,8 @@ import threading
 from abc import ABC, abstractmethod
 from pathlib import Path
 
+import pytest
+
 from host_tools.client import Client, NotCommitted, Unknown
 from host_tools.client.pending import Request, Steps
 from host_tools.config.cluster import Cluster
@@ -13,6 +15,8 @@ from host_tools.raftlib import messages, requests, sessions
 from tests.support.crowded import PATIENCE_S, running
 from tests.support.sealing import caller
 from tests.support.waiting import until
+
+pytestmark = pytest.mark.slow
 
 CLIENTS = 50
 EACH = 5  # of them adds so often

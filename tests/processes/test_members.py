@@ -17,6 +17,8 @@ from host_tools.local.launcher import CPYTHON
 from tests.support.clusters import INTERPRETERS, free_cluster, write
 from tests.support.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.slow
+
 PATIENCE_S = 60.0
 LOOK_S = 0.05
 

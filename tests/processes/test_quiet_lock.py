@@ -1,6 +1,10 @@
 """A lock whose owner dies in a cluster without other writes."""
 
+import pytest
+
 from tests.support.versions import cluster_of
+
+pytestmark = pytest.mark.slow
 
 TTL_S = 3  # longer than a restart takes: a revived lock would still be held
 

@@ -11,6 +11,8 @@ from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster
 from tests.support.rolling import Writers, restart_in_turn, wait_until_level
 
+pytestmark = pytest.mark.slow
+
 NODES = 5
 # What `make bench` measures on an idle machine is much shorter, and this is none.
 LONGEST_MS = 10_000

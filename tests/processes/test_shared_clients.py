@@ -14,7 +14,10 @@ from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.client import Client, NotCommitted
 from tests.support.crowded import PATIENCE_S, running
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")  # beside threads
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning"),  # beside threads
+]
 
 FORK = multiprocessing.get_context("fork")
 WORKERS, EACH = 4, 15

@@ -8,6 +8,8 @@ from host_tools.local.launcher import CPYTHON
 from tests.cluster.soak import FAULTS, soak
 from tests.support.clusters import INTERPRETERS
 
+pytestmark = pytest.mark.slow
+
 SOAK_S = 7.0
 SEED = 11
 # Where a heap has a bound it is the memory that fails, and what fails by it.

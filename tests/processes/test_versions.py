@@ -23,6 +23,8 @@ from tests.support.versions import (
 )
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 HOUR_S = 3600
 APP_WRITES = 10
 # It counts when the key "turn" gets a new value.

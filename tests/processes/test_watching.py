@@ -20,6 +20,8 @@ from host_tools.local.supervisor import PROJECT, Processes
 from tests.support.clusters import INTERPRETERS, free_cluster
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 WRITES = 60
 LAG = 15  # writes that the watcher hasn't seen yet: a node remembers some 80 of these
 VALUE = bytes(900)

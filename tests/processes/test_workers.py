@@ -17,6 +17,8 @@ from tests.cluster.recording import Recorder
 from tests.support.crowded import running
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 SEED = 1
 
 

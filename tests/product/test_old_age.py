@@ -86,6 +86,7 @@ def plain(nodes=3, firmware=FIRMWARE, has_psram=False):
         yield scene
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how, has_psram", [("deploy", False), ("update", False), ("update", True)])
 def test_rings_that_a_release_has_filled_recover_and_stay_readable(released, how, has_psram):
     with plain(firmware=released, has_psram=has_psram) as scene:
@@ -106,6 +107,7 @@ def test_rings_that_a_release_has_filled_recover_and_stay_readable(released, how
         assert scene.has_values()
 
 
+@pytest.mark.slow
 def test_a_hundred_power_cuts_in_snapshots_fill_no_ring():
     with plain(nodes=1) as scene:
         scene.store_values()
@@ -126,6 +128,7 @@ def test_members_take_their_snapshots_at_different_times():
         assert len({board.node.store.snapshot.index for board in scene.boards}) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_a_flipped_bit_in_a_long_value_of_every_node_loses_nothing(nodes):
     with plain(nodes) as scene:

@@ -21,6 +21,7 @@ def test_a_few_seeds_pass(seed):
     assert result.happened["entries"] > 20 and result.happened["calls checked"] > 5
 
 
+@pytest.mark.slow
 def test_a_hundred_seeds_pass_and_reach_every_situation():
     command = [sys.executable, "-m", "tests.product", "--seeds", f"1-{reach.SEEDS}"]
 
@@ -35,6 +36,7 @@ def test_every_bound_of_the_firmware_is_an_invariant_or_belongs_to_the_heap():
     assert {name for name in vars(limits) if name.isupper()} - {"SMALL_HEAP"} == checked
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_fault_that_is_put_back_is_found(name):
     mutant = MUTANTS[name]
@@ -44,6 +46,7 @@ def test_a_fault_that_is_put_back_is_found(name):
     assert any(failure and mutant.says in failure for failure in failures)
 
 
+@pytest.mark.slow
 def test_a_failing_seed_replays_exactly_in_another_process():
     name = "cache-skips-expiring-writes"  # with a client board, and so with most parts
     for seed in MUTANTS[name].seeds():

@@ -26,12 +26,14 @@ def test_a_few_seeds_pass(seed):
     assert result.happened["relays closed"]
 
 
+@pytest.mark.slow
 def test_without_the_guard_two_relays_are_closed():
     failures = (simulate(seed, mutant="unguarded").failure for seed in range(1, SEARCHED))
 
     assert any("both drive the pump" in failure for failure in failures)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [None, *PUMP_MUTANTS])
 def test_each_part_of_the_guard_is_needed_when_a_board_hangs_and_its_app_fails_afterwards(mutant):
     # The margin depends on where in the cluster's second the last renewal fell.
@@ -65,6 +67,7 @@ STOPS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("leads", [False, True])
 @pytest.mark.parametrize("stop", STOPS)
 def test_after_an_orderly_stop_finally_has_run_and_a_successor_starts_soon(tmp_path, stop, leads):
@@ -78,6 +81,7 @@ def test_after_an_orderly_stop_finally_has_run_and_a_successor_starts_soon(tmp_p
         assert said(pump, "finally") == [f"finally {holder.id}"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", range(1, 16, 2))
 def test_ctrl_c_amid_a_step_of_the_node_still_gives_the_lock_back(tmp_path, reads):
     with running(tmp_path, STEADY) as pump:
@@ -246,6 +250,7 @@ def test_a_job_that_swallows_cancellation_ends_with_its_board(tmp_path):
         assert said(pump, "a_job_outlives_its_lock")
 
 
+@pytest.mark.slow
 def test_cleanup_does_not_wait_for_a_network_that_is_gone(tmp_path):
     program = """
     @node.task

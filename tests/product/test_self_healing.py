@@ -9,6 +9,8 @@ from tests.product.observers import RELAY, relay_periods
 from tests.product.pump import CLIENT
 from tests.product.scenes import STEADY, running, said, settled_holder, until
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60
 EITHER = pytest.mark.parametrize("id", [1, CLIENT], ids=["node", "client"])
 BROKEN_SENSOR = """
@@ -30,6 +32,7 @@ def assert_nobody_is_blamed(pump):
     assert not said(pump, " blamed ") + said(pump, " failure ") + said(pump, " crash ")
 
 
+@pytest.mark.quick
 @EITHER
 @pytest.mark.parametrize("fault", [DEAF, NO_ADDRESS])
 def test_a_board_that_only_seems_connected_joins_again(tmp_path, fault, id):
@@ -123,6 +126,7 @@ def test_restarts_that_free_no_memory_become_rare(tmp_path):
         assert [seconds // MINUTE for seconds in lives_s] == pytest.approx([2, 8, 30], abs=1)
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("then", ["await asyncio.sleep(20)", "time.sleep(60)"])
 def test_a_clock_that_an_apps_timer_stops_opens_the_relay_and_resets_the_board(tmp_path, then):
     program = f"""

@@ -7,6 +7,8 @@ from host_tools.simulation import Simulation
 from tests.product.observers import RELAY, relay_overlap, relay_periods
 from tests.product.pump import Pump, cluster
 
+pytestmark = pytest.mark.slow
+
 BUTTON = 0
 FAULTS = "cut_power", "isolate", "lose_link", "interrupt"
 APPS = {"traffic_light": {"phase_ms": 800}, "lock": {"button": BUTTON, "hold_ms": 3000, "ttl_s": 2}}

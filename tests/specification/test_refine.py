@@ -24,6 +24,7 @@ KILLS = 1
 ONLY_EXTRA = {"DropStaleResponse"}  # which needs more luck than these seeds have
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [World, ChurnWorld], ids=["voters stay", "members change"])
 def test_simulated_traces_are_of_the_specification(kind: type[World]) -> None:
     taken: set[str] = set()
@@ -37,6 +38,7 @@ def test_simulated_traces_are_of_the_specification(kind: type[World]) -> None:
     assert set(ACTIONS) - taken <= ONLY_EXTRA
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", [CPYTHON, MICROPYTHON])
 def test_traces_of_real_processes_are_of_the_specification(interpreter: str) -> None:
     if interpreter != CPYTHON and not micropython.interpreters():
@@ -81,6 +83,7 @@ BROKEN_BY = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BROKEN_BY)
 def test_a_mistaken_core_is_refused(name: str) -> None:
     mutant = mistake(name)

@@ -26,6 +26,7 @@ def test_that_is_quiet():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_up", [True, False])
 def test_a_run_that_sends_where_there_is_no_way_fails_and_names_the_test(
     tmp_path: Path, is_up: bool

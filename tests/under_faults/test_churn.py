@@ -10,6 +10,7 @@ from tests.cluster.churn import ChurnWorld
 from tests.cluster.simulator import check
 
 PORTABLE = True
+SLOW = True
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900
 

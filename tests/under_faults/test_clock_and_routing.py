@@ -57,6 +57,7 @@ def run(interpreter: str, program: str, **environment: str) -> str:
     ).stdout
 
 
+@pytest.mark.slow
 @each_interpreter
 @pytest.mark.parametrize("permille", [500, 1100, 3000])
 def test_a_clock_may_be_fast_or_slow(interpreter: str, permille: int) -> None:

@@ -107,6 +107,7 @@ def test_a_branch_is_taken_or_explained_and_not_both(tmp_path: Any) -> None:
     assert judge(source, reasons, {"h: gone": "why"}, taken, missing) == ([], ["h: gone"])
 
 
+@pytest.mark.slow
 def test_a_seed_that_fails_ends_it_and_leaves_a_script(tmp_path: Path) -> None:
     # given nodes that make a mistake
     name = "WhatWasSentIsCommitted"
@@ -131,6 +132,7 @@ def test_a_seed_that_fails_ends_it_and_leaves_a_script(tmp_path: Path) -> None:
     replay(script)
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_it_when_what_is_under_way_is_done(tmp_path: Path) -> None:
     running = endless_in(tmp_path, "--minutes", "10", "--json", "figures.json")
     assert running.stdout and "in 1 processes" in running.stdout.readline()
@@ -162,6 +164,7 @@ def test_what_isnt_installed_is_told_before_it_is_needed() -> None:
         need("json5000")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command, wrong",
     [

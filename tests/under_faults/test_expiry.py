@@ -23,6 +23,7 @@ def happened_in(seeds):
     return total
 
 
+@pytest.mark.slow
 def test_keys_end_never_early_and_alike_on_all_nodes():
     happened = happened_in(SEEDS)
 

@@ -8,6 +8,8 @@ from host_tools.virtual.habits import HABITS
 from tests.cluster import hour
 from tests.product.mutants import edited
 
+pytestmark = pytest.mark.slow
+
 SECONDS = 60
 PACE = 10
 SEED = 1

@@ -8,6 +8,7 @@ from tests.cluster.calm import calm, until
 from tests.cluster.simulator import Plan, World
 
 PORTABLE = True
+SLOW = True
 ONLY = "micropython-oldest"
 TIMEOUT_S = 1800  # it takes a minute or two
 

@@ -16,6 +16,8 @@ from tests.cluster.lives import PATIENCE_S, calm_cluster, live, wait_for_leader
 from tests.support.clusters import INTERPRETERS
 from tests.support.rolling import wait_until_level
 
+pytestmark = pytest.mark.slow
+
 CHUNK = 50  # datagrams sent before the nodes are asked whether they have taken them
 REQUESTS = set(range(messages.WRITE, messages.MEMBERS + 1)) - {messages.REPLY}
 

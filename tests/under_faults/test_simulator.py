@@ -10,6 +10,7 @@ from tests.cluster.board import US
 from tests.cluster.simulator import Plan, World, check
 
 PORTABLE = True
+SLOW = True
 NEWEST = False  # it takes long
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900

@@ -13,6 +13,7 @@ from tests.firmware.storage.model import Model
 from tests.support.flash import RamFlash
 
 PORTABLE = True
+SLOW = True
 NEWEST = False  # it takes long
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900

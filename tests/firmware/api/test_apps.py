@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from host_tools.client import Client
 from host_tools.device.log_parser import Event, parse
 from host_tools.local import launcher
@@ -163,6 +165,7 @@ def test_shared_settings_reach_all_boards_and_one_that_comes_back(tmp_path: Path
         boards.until(lambda: boards.last(1, "shared_settings", "blink_ms") == "70")
 
 
+@pytest.mark.slow
 def test_traffic_light_is_green_for_one_at_a_time_and_goes_on_when_one_dies(
     tmp_path: Path,
 ) -> None:
@@ -186,6 +189,7 @@ def test_traffic_light_is_green_for_one_at_a_time_and_goes_on_when_one_dies(
         assert longest_together_ms(boards, "traffic_light", "green") < AT_A_TIME_MS
 
 
+@pytest.mark.slow
 def test_lock_is_held_by_one_at_a_time_and_taken_over_when_its_holder_dies(
     tmp_path: Path,
 ) -> None:

@@ -30,6 +30,7 @@ from tests.firmware.api.client_world import (
 from tests.support.dice import Dice
 
 PORTABLE = True
+SLOW = True
 LINKED = False  # it changes globals of raft.client
 
 # What it is for

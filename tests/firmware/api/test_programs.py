@@ -12,10 +12,14 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from host_tools.device.log_parser import Event, parse
 from host_tools.raftlib import FIRMWARE
 from tests.support.clusters import free_cluster, write
 from tests.support.node_process import PATIENCE_S, Process, each_interpreter
+
+pytestmark = pytest.mark.slow
 
 NODES = (1, 2, 3)
 APP = """

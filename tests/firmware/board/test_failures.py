@@ -5,9 +5,13 @@ Which functions fail here, and how all of them can: `failing.py`.
 
 from pathlib import Path
 
+import pytest
+
 from host_tools.local.launcher import CPYTHON
 from tests.firmware.board.failing import check, live
 from tests.support.node_process import each_interpreter
+
+pytestmark = pytest.mark.slow
 
 SHARES = {CPYTHON: "3/24"}
 ANOTHER = "11/24"

@@ -17,6 +17,8 @@ from host_tools.local.replay import replay
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import INTERPRETERS, free_cluster
 
+pytestmark = pytest.mark.slow
+
 NODES = 3
 PATIENCE_S = 60.0
 ELECTION_S = 0.3  # the longest election timeout

@@ -61,6 +61,7 @@ def pair(tmp_path: Path, interpreter: str) -> Iterator[Pair]:
         process.end(signal.SIGKILL)
 
 
+@pytest.mark.slow
 @each_interpreter
 def test_boards_measure_their_links_while_their_nodes_go_on(pair: Pair) -> None:
     # given a leader and a follower

@@ -19,6 +19,8 @@ from tests.support.board_process import WIFI
 from tests.support.clusters import KEYS, write
 from tests.support.node_process import PATIENCE_S, Process, each_interpreter
 
+pytestmark = pytest.mark.slow
+
 NODES = (1, 2, 3)
 SPARE = ADDRESSES[3]
 # So that this machine, busy with other tests, doesn't pass for a dead leader

@@ -10,6 +10,8 @@ from tests.support.board_process import TOO_SMALL_KB, WIFI, Board
 from tests.support.fault_injection import SET
 from tests.support.node_process import each_interpreter
 
+pytestmark = pytest.mark.slow
+
 NO_AP_FOUND, BEACON_TIMEOUT, HANDSHAKE_TIMEOUT = "201", "200", "204"
 WATCHDOG_MS = 1500  # a fifth of a board's, and still more than a node ever stands still
 

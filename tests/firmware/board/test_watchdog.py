@@ -10,6 +10,8 @@ from tests.support.clusters import free_cluster
 from tests.support.life import QUICK, Life, environment_of
 from tests.support.node_process import PATIENCE_S, each_interpreter
 
+pytestmark = pytest.mark.slow
+
 WATCHDOG_MS = 2500
 FEED_MS = 500  # firmware/board/supervision/watchdog.py
 SLACK_MS = 6000  # a busy machine's, on which a board may stand still by itself, too

@@ -19,6 +19,7 @@ from tests.support.dice import Dice
 from tests.support.flash import SECTOR_BYTES, RamFlash
 
 PORTABLE = True
+SLOW = True
 
 SECTORS = 16
 QUARTER = SECTORS // MOST_LEFT_OUT

@@ -8,6 +8,7 @@ from tests.support.dice import Dice
 from tests.support.flash import SECTOR_BYTES, RamFlash
 
 PORTABLE = True
+SLOW = True
 
 SECTORS = 250
 STEPS = 1000 if sys.implementation.name == "cpython" else 400

@@ -210,6 +210,7 @@ class Mutations:
         return lengthened(data, rng)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", [FOLLOWER, CANDIDATE, LEADER], ids=["follower", "cand", "leader"])
 def test_what_is_no_message_is_counted_and_changes_nothing(role: int) -> None:
     target = Target(role)
@@ -276,6 +277,7 @@ def test_sound_frames_are_all_taken_where_datagrams_are_joined(
     assert target.node.dropped == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", [FOLLOWER, LEADER], ids=["follower", "leader"])
 def test_what_is_no_request_of_a_client_is_counted_and_changes_nothing(role: int) -> None:
     target = Target(role)

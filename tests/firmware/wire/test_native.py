@@ -46,6 +46,7 @@ def test_compiled_it_tells_right_from_wrong(interpreter, tmp_path) -> None:
     assert (done.stdout, done.stderr) == ("well\n", "")
 
 
+@pytest.mark.slow
 def test_each_kind_of_board_gets_that_of_its_chip() -> None:
     made = {}
     for name in boards.names():

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 PORTABLE = True
+SLOW = True
 
 COUNT = 4_500 if IS_MICROPYTHON else 50_000
 ASKED = 500  # requests of each role

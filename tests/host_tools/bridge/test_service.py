@@ -17,6 +17,8 @@ from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
 from tests.apps.broker import HOST, free_port
 from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
 
+pytestmark = pytest.mark.slow
+
 PASSWORD = "correct hörse"
 
 
@@ -41,6 +43,7 @@ def turn(rig, payload):
     rig.until_shown("Pump", payload)
 
 
+@pytest.mark.quick
 def test_commands_are_checked_and_written_and_committed_values_are_shown(rig):
     dashboard, client = rig.dashboard, rig.client
     dashboard.publish("raft/demo/switch/settings-2fpump/set", "ON", retain=True)

@@ -34,6 +34,7 @@ def test_systemd_has_nothing_to_say_against_it(unit: str, tmp_path: Path) -> Non
     assert done.returncode == 0 and file.name not in done.stderr, done.stderr
 
 
+@pytest.mark.slow
 def test_its_command_runs_a_node_that_ends_well_when_it_is_stopped(
     unit: str, tmp_path: Path
 ) -> None:

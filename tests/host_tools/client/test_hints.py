@@ -85,6 +85,7 @@ def test_a_folder_that_can_not_be_written_does_no_harm(file: Path) -> None:
         put(file)
 
 
+@pytest.mark.slow
 def test_a_node_tells_the_host_of_another(file: Path, behind_firewall: None) -> None:
     def follower(request):
         if request.kind == messages.STATUS:
@@ -114,6 +115,7 @@ class NameServer:
         raise socket.gaierror("no such name")
 
 
+@pytest.mark.slow
 def test_a_board_is_found_by_its_name_while_other_names_hang(
     file: Path, behind_firewall: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -200,6 +202,7 @@ def test_known_boards_get_no_broadcast_until_one_is_missed(file, looked_up) -> N
     assert wire.take() == [NETWORK, "192.0.2.2"] and looked_up == ["raft-2", "raft-2.local"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("known, is_hurried", [((1,), False), ((1, 2), True)])
 def test_both_are_tried_at_once_if_time_or_an_address_is_lacking(file, known, is_hurried) -> None:
     finder, wire = finding(file, *known)

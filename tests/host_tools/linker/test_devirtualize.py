@@ -103,6 +103,7 @@ def test_what_an_exception_brings_along(same) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", (*range(20), 30, 33, 129))
 def test_objects_that_go_from_hand_to_hand(tmp_path, seed) -> None:
     running.compare(tmp_path, {"main": random_objects.Writer(seed).source})

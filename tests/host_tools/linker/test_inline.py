@@ -607,6 +607,7 @@ def test_a_method_that_is_asked_for_by_a_function_from_elsewhere(same) -> None:
     same("a b end", how={"circles": {"things": ("things",)}}, things=things, main=main)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", (*range(20), 2242, 2276, 3238))
 def test_random_programs_do_the_same_when_they_are_linked(tmp_path, seed) -> None:
     running.compare(tmp_path, random_programs.Writer(seed).sources)

@@ -47,6 +47,7 @@ def functions(source: str) -> tuple[list[Function], ast.Module]:
     return found, tree
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("app", ["traffic_light", "shared_settings"])
 def test_no_call_of_the_firmware_is_dearer_than_the_linker_believes(app) -> None:
     counted = 0

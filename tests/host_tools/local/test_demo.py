@@ -48,6 +48,7 @@ def processes_in(folder: Path) -> list[str]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_it_kills_the_leader_loses_nothing_and_leaves_nothing_behind(
     tmp_path: Path, interpreter: str
@@ -72,6 +73,7 @@ def test_it_kills_the_leader_loses_nothing_and_leaves_nothing_behind(
     assert processes_in(tmp_path) == []
 
 
+@pytest.mark.slow
 def test_on_a_terminal_it_shows_the_cluster_until_a_key_is_pressed(tmp_path: Path) -> None:
     env = {**os.environ, "TERM": "xterm-256color", "NO_COLOR": "", "TMPDIR": str(tmp_path)}
     with on_terminal([*COMMAND, "--nodes", "3"], env) as (shown, process):
@@ -82,6 +84,7 @@ def test_on_a_terminal_it_shows_the_cluster_until_a_key_is_pressed(tmp_path: Pat
         assert process.wait(PATIENCE_S) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_it_leaves_nothing_behind(tmp_path: Path, number: int) -> None:
     # given a demo that hears SIGINT: where these tests run in the background, it is ignored

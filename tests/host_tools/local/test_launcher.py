@@ -21,6 +21,8 @@ from host_tools.raftlib import FIRMWARE
 from tests.support.clusters import ALL_INTERPRETERS, KEYS, write
 from tests.support.node_process import PATIENCE_S, PROJECT, Process, each_interpreter
 
+pytestmark = pytest.mark.slow
+
 # what host_tools/virtual/system.py hands to the C library has the size of a word
 each_word_size = pytest.mark.parametrize("interpreter", ALL_INTERPRETERS)
 

@@ -16,6 +16,8 @@ from tests.support import faulty_process
 from tests.support.clusters import KEYS, free_cluster, write
 from tests.support.node_process import PATIENCE_S, Process, each_interpreter
 
+pytestmark = pytest.mark.slow
+
 NODES = (1, 2, 3)
 # So that this machine, busy with other tests, doesn't pass for a dead leader
 ELECTION_MS = (500, 1000)

@@ -70,6 +70,7 @@ def test_findings_of_a_task(tmp_path, body, expected):
         assert all('"apps/mine.py", line' in str(finding) for finding in project.findings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", ["await asyncio.sleep(1)", "time.sleep(1)", "time.ticks_ms()"])
 def test_a_bare_except_does_not_outlive_its_boot(tmp_path, wait):
     app = task(f"while True:\n    try: {wait}\n    except: pass")
@@ -180,6 +181,7 @@ def test_an_output_is_measured(tmp_path):
     assert figures == {"on_s": 4, "starts": 2, "longest_s": 3}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", ["for _ in range(10**15): pass", "lock.acquire(); lock.acquire()"])
 def test_a_seed_without_progress_ends_with_its_stack(tmp_path, line):
     projects.make(tmp_path, "import _thread\nlock = _thread.allocate_lock()" + task(line), 1)
@@ -189,6 +191,7 @@ def test_a_seed_without_progress_ends_with_its_stack(tmp_path, line):
     assert [(one.type, one.detail[-1].strip()) for one in outcome.findings] == [("hang", line)]
 
 
+@pytest.mark.slow
 def test_a_seed_replays_whatever_the_hash_seed(tmp_path, monkeypatch):
     options = Options(projects.make(tmp_path, "print(set('abcdefgh'))", 1), 0.05)
     traces = {"1": [], "2": []}

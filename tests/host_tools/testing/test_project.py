@@ -18,6 +18,7 @@ async def pump(number):
 """
 
 
+@pytest.mark.slow
 def test_a_relay_moves_whatever_cuts_its_board_off(tmp_path):
     with Project(projects.make(tmp_path, PUMP)) as project:
         faults = (
@@ -52,6 +53,7 @@ def test_without_the_router_nothing_is_driven_or_read(tmp_path):
         assert project.delete("settings/limits") and project.get("settings/limits", 7) == 7
 
 
+@pytest.mark.slow
 def test_the_greenhouse_waters_by_its_sensor_and_without_its_router(tmp_path):
     with Project(worked_example.save_for_boards(tmp_path, every_s=20)) as project:
         project.boards[21].set_input(34, 0)

@@ -49,6 +49,7 @@ def test_the_starter_replaces_no_file(tmp_path):
     assert [file.name for file in tmp_path.iterdir()] == ["test_pump.py"]
 
 
+@pytest.mark.slow
 def test_a_write_that_an_app_leaves_unguarded_is_a_traceback(tmp_path):
     app = """
     @node.task
@@ -66,6 +67,7 @@ def test_a_write_that_an_app_leaves_unguarded_is_a_traceback(tmp_path):
     assert "\x1b" not in said and "[2J[red]" in said
 
 
+@pytest.mark.slow
 def test_a_job_that_the_leader_lacks_is_idle_and_one_that_has_returned_is_not(tmp_path):
     app = """
     @node.leader_only
@@ -83,6 +85,7 @@ def test_a_job_that_the_leader_lacks_is_idle_and_one_that_has_returned_is_not(tm
     assert [(one["type"], one["subject"]) for one in report["findings"]] == [("idle", "watch()")]
 
 
+@pytest.mark.slow
 def test_a_pin_that_is_never_driven_proves_nothing(tmp_path):
     app = """
     @node.dict("settings").on_change
@@ -95,6 +98,7 @@ def test_a_pin_that_is_never_driven_proves_nothing(tmp_path):
     raftctl(*SHORT, "1", "--pin", "1=0", "--set", "settings/on=0")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("app", ["leader_led", "lock", "shared_settings", "traffic_light"])
 def test_shipped_apps_pass(tmp_path, app):
     cluster.save(deployed.cluster(tmp_path, 3, {}), deployed.settings_of(app))

@@ -23,6 +23,7 @@ def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 def test_own_apps_go_before_the_shipped_ones(work: Path) -> None:
     shipped = building.build("lock", frozenset()).files
     (work / "apps" / "lock.py").write_text(APP)

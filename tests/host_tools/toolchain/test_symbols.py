@@ -159,6 +159,7 @@ def test_functions_whose_names_become_longer_still_run(tmp_path, found) -> None:
     assert len(functions) == 600
 
 
+@pytest.mark.slow
 def test_all_functions_of_the_firmware_have_names_of_their_own() -> None:
     built = building.build("shared_settings", frozenset({"led", "button"}))
 

@@ -458,6 +458,7 @@ def as_json(*arguments: str) -> Iterator[tuple["subprocess.Popen[bytes]", Iterat
             yield process, map(json.loads, out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_of_a_real_cluster_it_sees_one_leader_in_the_newest_term(
     tmp_path: Path, interpreter: str
@@ -556,6 +557,7 @@ def dense(node: int, size: int) -> bytes:
     return "".join(line % (node, number) for number in range(count)).encode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("bytes_each", "rate"), [(RATE * DENSE_S, RATE), (400_000, 0)])
 def test_five_boards_that_print_without_a_pause_lose_no_line(
     tmp_path: Path, bytes_each: float, rate: int, capsys: pytest.CaptureFixture[str]

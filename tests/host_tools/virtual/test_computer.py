@@ -12,6 +12,8 @@ from tests.host_tools.virtual.test_hardware import local
 from tests.support import projects
 from tests.support.clusters import INTERPRETERS
 
+pytestmark = pytest.mark.slow
+
 
 def lines_of(folder, app, interpreter, *options, **environment):
     """What the app prints before its node runs, three hours east of Greenwich."""

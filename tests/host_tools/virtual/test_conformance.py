@@ -25,6 +25,7 @@ def test_in_the_simulator(tmp_path):
         assert projects.printed(lines) == EXPECTED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_on_a_local_node(tmp_path, interpreter):
     projects.make(tmp_path, APP, 1)
@@ -36,6 +37,7 @@ def test_on_a_local_node(tmp_path, interpreter):
         assert projects.printed(node.lines) == EXPECTED
 
 
+@pytest.mark.slow
 def test_on_a_virtual_board(tmp_path):
     with several(tmp_path, 1, "esp32") as (board,), Repl(str(board.port)) as repl:
         assert repl.run(APP).splitlines() == EXPECTED

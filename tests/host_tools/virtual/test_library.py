@@ -28,6 +28,7 @@ async def main():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_board", [False, True])
 def test_a_local_node_has_the_computers_network(tmp_path, is_board):
     rest = """

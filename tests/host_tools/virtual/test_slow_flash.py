@@ -13,6 +13,8 @@ from host_tools.raftlib import FIRMWARE
 from host_tools.virtual.flash import BLOCK_BYTES, PAGE_BYTES
 from tests.support.clusters import INTERPRETERS
 
+pytestmark = pytest.mark.slow
+
 BLOCKS = 16
 DATA = random.Random(1).randbytes(BLOCKS * BLOCK_BYTES)
 ERASED = b"\xff" * len(DATA)

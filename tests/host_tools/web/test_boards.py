@@ -7,12 +7,16 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from host_tools.ui.web.boards import Boards
 from tests.boards.board import Board, several
 from tests.boards.several_boards import CHIP, Desk
 from tests.host_tools.web.browser import PATIENCE_S, Browser, opened
 from tests.host_tools.web.viewed import viewed
 from tests.support.clusters import free_cluster
+
+pytestmark = pytest.mark.slow
 
 
 def agreed(browser: Browser, boards: Sequence[Board]) -> int:

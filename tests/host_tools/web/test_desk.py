@@ -2,12 +2,15 @@
 
 import json
 
+import pytest
 from selenium.webdriver import Keys
 
 from host_tools.client import Client
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.viewed import heard, refusal, speaking, viewed
 from tests.support import projects, worked_example
+
+pytestmark = pytest.mark.slow
 
 CLOSED = ".card:has(.output.high[data-name='26'])"
 MARKUP = "<img src=x onerror=alert(1)>"

@@ -46,6 +46,7 @@ def test_only_its_own_page_may_speak_and_nonsense_is_refused(
             heard(page, lambda one: one[0] == "m" and one[4] == 7)
 
 
+@pytest.mark.slow
 def test_what_others_have_started_is_shown_and_left_alone(tmp_path: Path) -> None:
     cluster = free_cluster(tmp_path / "cluster.toml", 3)
     with Processes(cluster, CPYTHON, lambda node, line: None) as nodes:

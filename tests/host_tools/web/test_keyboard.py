@@ -10,6 +10,8 @@ from selenium.webdriver.remote.webelement import WebElement
 from tests.host_tools.web.browser import Browser, opened
 from tests.host_tools.web.viewed import viewed
 
+pytestmark = pytest.mark.slow
+
 MOST_STOPS = 80  # of the Tab key, around the whole page
 CHOSEN = "#chosen h2"
 

@@ -14,6 +14,8 @@ from host_tools.raftlib import FIRMWARE
 from tests.host_tools.web.browser import Browser, opened
 from tests.host_tools.web.viewed import viewed
 
+pytestmark = pytest.mark.slow
+
 SLOW = "5"  # so that there is time to see, and none to wait
 
 
