@@ -14,16 +14,8 @@ from typing import Any
 import click
 from esptool import CHIP_DEFS
 
-from host_tools.config.boards import (
-    ANY_PSRAM,
-    NO_PSRAM,
-    OCTAL,
-    PSRAM_BYTES,
-    QUAD,
-    RAFT,
-    SPIRAM_OCT,
-    Partition,
-)
+from host_tools.config.boards import ANY_PSRAM, NO_PSRAM, OCTAL, PSRAM_BYTES, QUAD, SPIRAM_OCT
+from host_tools.config.partitions import RAFT, Partition
 from host_tools.device import (
     backup,
     bluetooth_memory,

@@ -9,7 +9,8 @@ import struct
 from esptool import CHIP_DEFS
 from esptool.bin_image import LoadFirmwareImage
 
-from host_tools.config.boards import APP, FIRMWARE_OFFSETS, SECTOR_BYTES, SPIRAM, SPIRAM_OCT
+from host_tools.config.boards import FIRMWARE_OFFSETS, SPIRAM, SPIRAM_OCT
+from host_tools.config.partitions import APP, SECTOR_BYTES
 from host_tools.device import partition_table
 
 # ESP-IDF's "App Image Format": the first byte, and where the extended header names the chip. An

@@ -7,18 +7,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from host_tools.config import boards
-from host_tools.config.boards import (
-    ANY_PSRAM,
-    APP,
-    NO_PSRAM,
-    OCTAL,
-    QUAD,
-    RAFT,
-    REACHED_BYTES,
-    VFS,
-    Board,
-    Partition,
-)
+from host_tools.config.boards import ANY_PSRAM, NO_PSRAM, OCTAL, QUAD, REACHED_BYTES, Board
+from host_tools.config.partitions import APP, RAFT, VFS, Partition
 from host_tools.device import bluetooth_memory, firmware_image, partition_table, ports, romfs, usb
 from host_tools.device.loader import BAUD as BAUD
 from host_tools.device.loader import FlashError as FlashError

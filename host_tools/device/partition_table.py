@@ -8,7 +8,7 @@ import hashlib
 import struct
 from collections.abc import Sequence
 
-from host_tools.config.boards import Partition
+from host_tools.config.partitions import Partition
 
 OFFSET = 0x8000  # in the flash, for each chip
 TABLE_BYTES = 0xC00

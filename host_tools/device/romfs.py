@@ -11,7 +11,7 @@ from itertools import groupby
 
 from mpremote.romfs import VfsRomWriter
 
-from host_tools.config.boards import APP, DATA, Partition
+from host_tools.config.partitions import APP, DATA, Partition
 from host_tools.device.repl import Repl
 
 ROM = "/rom"  # its path on a board

@@ -5,6 +5,7 @@ from typing import Any
 
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster
+from host_tools.config.partitions import RAFT
 from host_tools.local.launcher import imitates_board
 from host_tools.simulation.board import Board
 from host_tools.simulation.flash import Flash
@@ -29,7 +30,7 @@ def fit(
     settings = {key: value for key, value in kind.config().items() if key in SETTINGS}
     if board.member.is_client:
         return config | {"board": settings | config["board"]}
-    board.flash = Flash(kind.partition(boards.RAFT).size // 1024, board.random)
+    board.flash = Flash(kind.partition(RAFT).size // 1024, board.random)
     if kind.has_psram:
         return config | {"board": settings, "state_kb": kind.state_kb}
     budget = Budget(0, {}, heap=kind.measured_bytes, chosen_kb=cluster.room_kb)

@@ -27,7 +27,7 @@ from typing import NamedTuple
 import pytest
 
 from host_tools.config import boards
-from host_tools.config.boards import Partition
+from host_tools.config.partitions import Partition
 from host_tools.device import bluetooth_memory, firmware_image, romfs
 from host_tools.device.log_parser import Event, parse
 from host_tools.local.launcher import MICROPYTHON, interpreter_command

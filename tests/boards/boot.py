@@ -9,7 +9,8 @@ import hashlib
 import struct
 from dataclasses import dataclass
 
-from host_tools.config.boards import APP, FIRMWARE_OFFSETS
+from host_tools.config.boards import FIRMWARE_OFFSETS
+from host_tools.config.partitions import APP
 from host_tools.device import firmware_image, partition_table
 from tests.boards.rom import REACHED_BYTES, Flash
 

@@ -10,9 +10,9 @@ from types import MappingProxyType
 from typing import Any
 
 from host_tools.config import boards, secrets_file
-from host_tools.config.boards import VFS
 from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import WIFI
+from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops.deploy.board_files import CONFIG

@@ -11,7 +11,8 @@ from collections.abc import Sequence
 from functools import reduce
 from operator import xor
 
-from host_tools.config.boards import APP, DATA, FAT, FIRMWARE_OFFSETS, NVS, Partition
+from host_tools.config.boards import FIRMWARE_OFFSETS
+from host_tools.config.partitions import APP, DATA, FAT, NVS, Partition
 from host_tools.device import firmware_image, partition_table
 from tests.boards.rom import CHECKSUM_SEED, CHIPS, REACHED_BYTES, Flash
 

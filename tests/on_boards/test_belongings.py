@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main, prompts
 from host_tools.cli.options import NEGATIVE
-from host_tools.config.boards import APP, DATA, NVS, Partition
+from host_tools.config.partitions import APP, DATA, NVS, Partition
 from host_tools.device import backup, downloads
 from host_tools.device.repl import Repl
 from tests.boards.board import PROMPT, Board, flashed

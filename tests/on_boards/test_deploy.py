@@ -14,8 +14,8 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.cli.options import NOT_POSSIBLE
-from host_tools.config.boards import RAFT, VFS
 from host_tools.config.cluster import on_free_ports
+from host_tools.config.partitions import RAFT, VFS
 from host_tools.device import ports
 from host_tools.local.supervisor import PROJECT
 from host_tools.ops.deploy import plan

@@ -18,7 +18,8 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main, options
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config import boards
-from host_tools.config.boards import FIRMWARE_OFFSETS, RAFT, Board, Partition
+from host_tools.config.boards import FIRMWARE_OFFSETS, Board
+from host_tools.config.partitions import RAFT, Partition
 from host_tools.device import downloads, flashing, partition_table, ports
 from host_tools.device.flashing import BAUD, FlashError
 from tests.boards.board import MAC

@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from host_tools import folders
 from host_tools.cli import main, prompts
 from host_tools.config import boards, cluster
-from host_tools.config.boards import RAFT
+from host_tools.config.partitions import RAFT, Partition
 from host_tools.device import downloads, heaps, partition_table
 from host_tools.device.heaps import Measured
 from host_tools.toolchain import building
@@ -70,7 +70,7 @@ def image(folder: Path, name: str, machine: str = "", chip: str = "esp32") -> Pa
     return folder / name
 
 
-def log_of(board: Board) -> boards.Partition:
+def log_of(board: Board) -> Partition:
     table = board.flash.read(partition_table.OFFSET, partition_table.TABLE_BYTES)
     return next(part for part in partition_table.decode(table) or () if part.name == RAFT)
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from host_tools.config import boards, keys
-from host_tools.config.boards import APP, RAFT
+from host_tools.config.partitions import APP, RAFT
 from host_tools.device import partition_table
 from tests.boards.board import Board, several
 from tests.boards.images import APP_OFFSET

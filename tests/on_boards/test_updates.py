@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from host_tools.config import keys, secrets_file
-from host_tools.config.boards import VFS, load
+from host_tools.config.boards import load
 from host_tools.config.cluster import CLIENT_PORT, PORT
+from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops import key_rotation

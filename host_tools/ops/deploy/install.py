@@ -5,11 +5,8 @@ import time
 from pathlib import Path
 
 from host_tools.config import boards
-from host_tools.config.boards import (
-    APP,
-    RAFT,
-    Board,
-)
+from host_tools.config.boards import Board
+from host_tools.config.partitions import APP, RAFT
 from host_tools.device import detect, firmware_image, flashing, romfs
 from host_tools.device.detect import NOTHING
 from host_tools.device.flashing import Report

@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import Any
 
 from host_tools.config import boards
-from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES, RAFT
+from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed
+from host_tools.config.partitions import RAFT
 from host_tools.device import flashing, heaps, romfs
 from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured

@@ -11,8 +11,9 @@ from click.testing import CliRunner
 from host_tools import cli
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.config import boards
-from host_tools.config.boards import BoardFileError, Partition
+from host_tools.config.boards import BoardFileError
 from host_tools.config.cluster import flash_kb_needed
+from host_tools.config.partitions import Partition
 
 SHIPPED = ["esp32_generic", "esp32c3_generic", "esp32c6_generic", "esp32s3_generic"]
 WITH_PSRAM = {

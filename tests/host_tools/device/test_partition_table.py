@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.config import boards
-from host_tools.config.boards import Partition
+from host_tools.config.partitions import FIRST_PARTITION, Partition
 from host_tools.device import partition_table
 from host_tools.device.partition_table import TABLE_BYTES, decode, encode
 
@@ -48,4 +48,4 @@ def test_what_is_not_whole_is_none() -> None:
         assert decode(bytes(damaged)) is None
     assert decode(b"\xff" * TABLE_BYTES) is None
     assert decode(table[: 5 * 32].ljust(TABLE_BYTES, b"\xff")) is None
-    assert partition_table.OFFSET + TABLE_BYTES <= boards.FIRST_PARTITION
+    assert partition_table.OFFSET + TABLE_BYTES <= FIRST_PARTITION
