@@ -14,11 +14,11 @@ and run the tasks that call it. A first reading can skip the branches for SMALL_
 
 import asyncio
 
-# These three come first, because deeply nested imports overflow MicroPython's stack.
+# These come first, because deeply nested imports overflow MicroPython's stack.
 # isort: off
 from raft.consensus.core import Core  # noqa: F401
 from raft.server.service import Service  # noqa: F401
-from raft.runtime import wiring  # noqa: F401
+from raft.runtime import wiring, housekeeping  # noqa: F401
 
 # isort: on
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
