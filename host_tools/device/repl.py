@@ -167,13 +167,13 @@ class Repl:
 
     def write(self, path: str, data: bytes, progress: Callable[[int], None]) -> None:
         """Write a file. progress: is told how many bytes are there."""
-        self.run(f"file = open({path!r}, 'wb')")
+        self.run(f"file = open({path!r}, 'wb')", len(data))
         self.send("file.write", data, progress)
         self.run("file.close()", len(data))
 
     def send(self, function: str, data: bytes, progress: Callable[[int], None]) -> None:
         """Call a function there with the data, piece by piece. progress: as in `write`."""
-        self.run("from binascii import a2b_base64")
+        self.run("from binascii import a2b_base64", len(data))
         for at in range(0, len(data), CHUNK):
             text = binascii.b2a_base64(data[at : at + CHUNK], newline=False)
             self.run(f"{function}(a2b_base64({text!r}))", len(data))

@@ -688,3 +688,14 @@ def test_delete_removes_a_prefix_but_not_the_empty_one(desk: Store) -> None:
     assert desk.run("delete", "--prefix", "s/").stdout == "s/a\ns/b\n"
     desk.run("delete", "--prefix", "s/", status=1)
     assert desk.client.keys() == ["t"]
+
+
+def test_an_export_of_consul_says_how_to_remove_the_keys_of_sessions(desk):
+    export = b'[{"key": "service/leader", "flags": 0, "value": "cGkx"}]'
+
+    assert "`raftctl delete KEY`" in desk.run("import", "-", stdin=export).stderr
+    assert desk.client.get("service/leader") == b"pi1"
+    desk.run("delete", "service/leader")
+
+    assert desk.client.get("service/leader") is None
+    assert "consul" not in desk.run("import", "-", stdin=b'{"flags": 1}').stderr

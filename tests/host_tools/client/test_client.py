@@ -299,7 +299,7 @@ def test_a_lost_leadership_leaves_the_outcome_open(file: Path) -> None:
 def test_what_will_not_change_is_told_at_once(file: Path, status: int, message: str) -> None:
     with asking(file, LONG_S, in_turn([Reply(status, 1)])) as (client, cluster):
         began = time.monotonic()
-        with pytest.raises(NotCommitted, match=message):
+        with pytest.raises(NotCommitted, match=f"{message}.*; nothing was changed$"):
             client.put("k", b"v")
         assert time.monotonic() - began < LONG_S / 2
 
