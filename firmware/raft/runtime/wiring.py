@@ -236,7 +236,7 @@ def forget_start(node_class):  # noqa: F811
         node_class, Store, Seal, Key, Codec, Gate, Core, Log, Compaction, Greeter, Service,
         Sessions, Machines, KeyValue, Teller, Ready, Reader, Blobs,
     ):  # fmt: skip
-        made.__init__ = None  # type: ignore[assignment, method-assign]
+        made.__init__ = None  # type: ignore[method-assign]
     node_class.open = node_class._use_blobs = None
     Snapshot.copy = None  # type: ignore[assignment, method-assign]
     Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
