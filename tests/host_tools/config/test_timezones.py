@@ -1,0 +1,123 @@
+"""The table [clock], and the boards' calendar against zoneinfo."""
+
+import json
+import time
+from datetime import datetime, timedelta
+from itertools import pairwise
+from zoneinfo import ZoneInfo, available_timezones
+
+import pytest
+
+from host_tools.config import app_settings, cluster, keys, timezones
+from host_tools.config.cluster import ClusterFileError
+from raft import config
+from raft.jobs import timetable
+from tests.support.clusters import KEYS, give_key
+
+ZONES = [
+    "Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/Kolkata", "Australia/Lord_Howe",
+    "Europe/Dublin", "America/Santiago", "America/Nuuk", "Africa/Cairo", "Asia/Jerusalem",
+    "Pacific/Chatham", "Antarctica/Troll", "Pacific/Kiritimati", "UTC",
+]  # fmt: skip
+CLIENT = '[[client]]\nid = 9\nmac = "02:00:00:00:00:09"\nboard = "esp32_generic"\n'
+
+
+def load(folder, text):
+    path = folder / "cluster.toml"
+    return cluster.parse(path, cluster.on_desk(path, 1).to_toml() + text)
+
+
+@pytest.mark.parametrize("name", ZONES)
+@pytest.mark.parametrize(
+    "at, days, weekdays",
+    [
+        ("02:15", None, range(7)),
+        ("00:00,01:45,02:00,02:59:59,03:00,23:30", "thu-sun", (3, 4, 5, 6)),
+        ("23:30", "sat", (5,)),
+    ],
+)
+def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
+    zone, rule, plan = ZoneInfo(name), timezones.rule(name), timetable.parse(at, days)
+    dates = [datetime.now().date() + timedelta(days=n) for n in range(2, 12 * 366)]
+    expected = {
+        int(datetime.fromisoformat(f"{date} {clock}").replace(tzinfo=zone).timestamp())
+        for date in dates
+        if date.weekday() in weekdays
+        for clock in at.split(",")
+    }
+
+    for before, utc in pairwise(sorted(expected)):
+        assert timetable.next_time(plan, rule, before) == utc
+        assert timetable.next_time(plan, rule, utc - 1) == utc
+        assert timetable.local_time(rule, utc) == datetime.fromtimestamp(utc, zone).timetuple()[:7]
+
+
+def test_only_a_few_irregular_zones_are_refused():
+    refused = {}
+    for name in available_timezones() - timezones.NOT_ZONES:
+        try:
+            timezones.rule(name)
+        except ValueError as e:
+            refused[name] = str(e)
+
+    assert 'name a fixed offset, such as "Etc/GMT-' in refused["Asia/Gaza"]
+    assert len(refused) < 20
+
+
+def test_a_zone_is_refused_until_its_present_rule_begins(monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: datetime(2006, 6, 1).timestamp())
+
+    with pytest.raises(ValueError, match=r'"Etc/GMT\+4" for UTC-4'):
+        timezones.rule.__wrapped__("America/New_York")
+
+
+def test_the_rule_is_the_same_on_any_day(monkeypatch):
+    today, now = timezones.rule("Australia/Sydney"), time.time()
+    for days in range(0, 4000, 190):
+        monkeypatch.setattr(time, "time", lambda days=days: now + days * 86400)
+        assert timezones.rule.__wrapped__("Australia/Sydney") == today
+
+
+def test_nodes_and_client_boards_get_the_clock(tmp_path):
+    give_key(tmp_path)
+    loaded = load(tmp_path, f'{CLIENT}[clock]\ntimezone = "Asia/Kolkata"\nserver = "127.0.0.1"')
+    own = json.loads(json.dumps(loaded.desk_config(1, KEYS)))
+
+    assert config.checked(own)
+    assert own["clock"] == {"zone": [330], "server": ["127.0.0.1", 123]}
+    assert keys.client_board_config(loaded, loaded.clients[9])["clock"] == own["clock"]
+    assert cluster.parse(loaded.path, loaded.to_toml()).clock == loaded.clock
+
+
+def test_what_is_unset_is_absent(tmp_path):
+    assert "clock" not in load(tmp_path, "[clock]").config(1, KEYS)
+    assert load(tmp_path, '[clock]\nserver = "localhost:1123"').config(1, KEYS)["clock"] == {
+        "server": ["localhost", 1123]
+    }
+
+
+@pytest.mark.parametrize(
+    "text, advice",
+    [
+        ('timezone = "UTC"', r"belongs in the section \[clock\]"),
+        ('[clock]\ntimezone = "berlin"', 'did you mean "Europe/Berlin"'),
+        ("[clock]\ntimezone = 1", "give a string"),
+        *(
+            (f'[clock]\ntimezone = "{name}"', "IANA name")
+            for name in ("GMT+2", "Europe", "../x", "localtime", "zone.tab")
+        ),
+        *(
+            (f'[clock]\nserver = "{server}"', "IPv4 address or name")
+            for server in ("ntp://a", "a:0", "a:65536", "::1", "10.1", "auto", "0.0.0.0", "a b")
+        ),
+    ],
+)
+def test_mistakes_are_refused_with_line_and_advice(tmp_path, text, advice):
+    with pytest.raises(ClusterFileError, match=rf"line \d+: .*{advice}"):
+        load(tmp_path, text)
+
+
+def test_an_app_gets_a_toml_time_as_text_and_may_have_its_own_timezone(tmp_path):
+    app = load(tmp_path, '[app]\nname = "lock"\nstart = 06:00:00\ntimezone = 2').app
+
+    assert app_settings.config(app)["app"] == {"name": "lock", "start": "06:00:00", "timezone": 2}
