@@ -11,7 +11,7 @@ from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
-from raft.jobs import timetable
+from raft.jobs import clock, schedule, timetable
 from raft.server import admin, capacity, watchers
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
@@ -38,6 +38,7 @@ __all__ = [
     "admin",
     "capacity",
     "client_codec",
+    "clock",
     "draw",
     "expiry",
     "handshake",
@@ -50,6 +51,7 @@ __all__ = [
     "messages",
     "records",
     "requests",
+    "schedule",
     "seal",
     "sector",
     "sectors_needed",

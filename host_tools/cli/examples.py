@@ -17,6 +17,8 @@ EXAMPLES = {
         "raftctl simulate --seed 7",
     ),
     "logs": ("raftctl logs", "raftctl logs 2 --follow"),
+    "jobs": ("raftctl jobs", "raftctl jobs --run pump"),
+    "time": ("raftctl time", "raftctl time --set"),
     "members": ("raftctl members",),
     "add": ("raftctl add 4 --wait",),
     "remove": ("raftctl remove 2",),

@@ -25,7 +25,7 @@ SECTIONS = {
         "manual": "manual",
     },
     "Cluster": {"node": "node", "view": "view", "demo": "demo"},
-    "Apps": {"simulate": "simulate", "logs": "logs"},
+    "Apps": {"simulate": "simulate", "logs": "logs", "jobs": "jobs", "time": "clock"},
     "Members": {
         "members": "members",
         "add": "members",

@@ -14,7 +14,7 @@ from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
 from host_tools.toolchain import building
-from host_tools.toolchain.analysis import conflicts, outputs
+from host_tools.toolchain.analysis import conflicts, outputs, timing
 from host_tools.toolchain.apps import app_folder, sharing
 from host_tools.toolchain.apps.app_folder import (
     CODE,
@@ -78,7 +78,8 @@ def become_node(
     config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
     if app:
         declared = outputs.Declared(app, config["app"], member.id)
-        for warning in declared.warnings(imitates_board(cluster, member, hardware)):
+        warnings = declared.warnings(imitates_board(cluster, member, hardware))
+        for warning in (*warnings, *timing.errors(declared, cluster.clock)):
             print(f"warning: {warning}", file=sys.stderr)
     if app and not imitates_board(cluster, member, hardware):
         config["desk"]["computer"] = True
@@ -122,12 +123,15 @@ def imitates_board(cluster: Cluster, member: Member, hardware: Path | None) -> b
 
     Fake devices alone don't decide it: a real member may need them to import the boards' app.
     """
-    is_local = all(
+    has_fakes = hardware is not None or (cluster.path.parent / FOLDER).is_dir()
+    return member.is_client or _is_local(cluster) and has_fakes
+
+
+def _is_local(cluster: Cluster) -> bool:
+    return all(
         not node.mac and (node.host in (AUTO, "localhost") or node.host.startswith("127."))
         for node in cluster.nodes.values()
     )
-    has_fakes = hardware is not None or (cluster.path.parent / FOLDER).is_dir()
-    return member.is_client or is_local and has_fakes
 
 
 def app_file(cluster: Cluster, member: Member) -> Path | None:
@@ -148,6 +152,9 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
             config["desk"] = {"broadcast": list(cluster.broadcast)}
     else:
         config = cluster.desk_config(member.id, keys.of(cluster.path))
+        # A computer without a clock chip starts with an old time, which must not reach boards.
+        sharing_mode = "always" if _is_local(cluster) else "synchronized"
+        config.setdefault("desk", {})["share_clock"] = sharing_mode
     if app is not None:
         config |= app_settings.config(cluster.app_of(member) | {"name": app.stem})
         config["entry"] = APP_ENTRY

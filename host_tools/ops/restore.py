@@ -9,6 +9,7 @@ from host_tools.client.status import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing
+from host_tools.ops.internal_keys import is_internal
 from host_tools.raftlib import expiry, kv
 
 MAX_NAMED = 8  # keys in one message
@@ -22,11 +23,16 @@ def exported(client: Client, prefix: bytes) -> Contents:
     state = snapshot.read(client, prefix, with_ttls=True)
     after = marked(client, prefix)
     entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
+    entries = _without_internal(entries)
     entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; its number isn't used
     if before is None or after is None:
         return Contents(entries, prefix)
     locks = frozenset(key for key in before | after if _can_be_lock(entries.get(key)))
     return Contents(entries, prefix, locks=locks)
+
+
+def _without_internal(entries: dict[bytes, Entry]) -> dict[bytes, Entry]:
+    return {key: entry for key, entry in entries.items() if not is_internal(key, entry.value)}
 
 
 @dataclass(frozen=True)
@@ -61,10 +67,10 @@ class Import:
         self, client: Client, contents: Contents, prune: bool, locks: Iterable[bytes], force: bool
     ) -> None:
         self._client = client
-        self._entries = contents.entries
+        self._entries = _without_internal(contents.entries)  # earlier versions export them
         self._force = force
         self._is_format_1 = contents.is_export and contents.locks is None
-        if prune and not (contents.entries or contents.prefix or force):
+        if prune and not (self._entries or contents.prefix or force):
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
         self._ttls = client.ttls(b"")
         self._refuse_far_too_much()
@@ -136,10 +142,16 @@ class Import:
         listed = [] if pruned is None else self._client.keys(pruned)
         listed = [key for key in listed if key != LOCK_KEY.encode()]
         values = {key: self._client.get(key) for key in sorted({*self._entries, *listed})}
+        internal = {key for key, value in values.items() if value and is_internal(key, value)}
+        if taken := internal & self._entries.keys():
+            raise Refused(
+                f"the boards keep their time or a schedule in {named(taken)}, and the file has "
+                "something else there: rename that in the file, or remove it"
+            )
         return {
             key: Entry(value, self._ttls.get(key))
             for key, value in values.items()
-            if value is not None
+            if value is not None and key not in internal
         }
 
     def _step(self, key: bytes, old: Entry | None) -> Step:

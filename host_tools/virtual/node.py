@@ -18,20 +18,26 @@ APPLY_BURST, APPLY_BYTES = 256, SECTOR_BYTES
 class DeskNode(Node):
     """Once it takes part, SIGTERM and SIGINT are a KeyboardInterrupt no sooner than it has left."""
 
+    share_clock = ""  # or "always", or "synchronized"; see time_source.py
     _is_told = False
 
     async def serve(self):
         if not SMALL_HEAP:
             self.core.log.ram_bytes = LOG_RAM_BYTES
             raft.node.APPLY_BURST, raft.node.APPLY_BYTES = APPLY_BURST, APPLY_BYTES
-        watch = asyncio.create_task(self._leave_when_told())
+        helpers = [asyncio.create_task(self._leave_when_told())]
+        if self.share_clock:
+            from host_tools.virtual.time_source import share
+
+            helpers.append(asyncio.create_task(share(self, self.share_clock != "always")))
         try:
             await super().serve()
         except Exception:
             if not self._is_told:  # else it ends all the same
                 raise
         finally:
-            watch.cancel()
+            for helper in helpers:
+                helper.cancel()
         if self._is_told:
             raise KeyboardInterrupt
 

@@ -8,6 +8,7 @@ In that, `desk` may name a folder of programs in the place of the shipped apps (
 address where the node listens (`address`), those where it looks for boards (`broadcast`), and
 habits of a real board (`habits.py`). With `main`, the app's file, the node gets a board's
 peripherals (`desk.py`); with `computer` too, the app keeps this machine's clock (`computer.py`).
+With `share_clock`, the node gives that clock to boards that ask for it (`time_source.py`).
 """
 
 import gc
@@ -59,6 +60,7 @@ def main():
     import raft.node
     from host_tools.virtual.node import DeskNode
 
+    DeskNode.share_clock = desk.get("share_clock", "")
     raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
     path = firmware + "/main.py"

@@ -18,7 +18,8 @@ from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
 from host_tools.toolchain import budget, building, machines, symbols
-from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.analysis import timing, tls
+from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
@@ -40,6 +41,7 @@ def warn(described: Cluster, is_flashing: bool = False) -> None:
 def report(described: Cluster, as_json: bool) -> None:
     """Print the memory budget for each kind of board; exit with NOT_POSSIBLE if one is exceeded."""
     building.forget()
+    refuse_bad_schedules(described)
     refuse_unequal_machines(described)
     try:
         builds = _builds(described)
@@ -67,9 +69,8 @@ def _builds(
 ) -> list[tuple[str, Built, bool, list[str]]]:
     """For each kind, measured heap and app: a title, what the board would get, whether its heap is
     small, and warnings."""
-    members = [member for member in described.everyone.values() if member.mac]
-    found = {}
-    for member in members or [Member(1, AUTO, 0, 0, board=USUAL_KIND)]:
+    found, apps = {}, _apps(described)
+    for member in _boards(described):
         kind = _assumed_kind(described, member, is_flashing)
         app, board = _inputs(described, member, kind)
         own = app != described.app.get("name", "")
@@ -84,11 +85,30 @@ def _builds(
             if conflict.applies(member.is_client, is_small)
         ]
         if app:
-            notes += building.declared(described.app_of(member), member.id).warnings()
+            notes += [*apps[member.id].warnings(), *timing.notes(described, member, apps)]
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
         found[title, *sorted(board), *notes] = title, built, is_small, notes
     return [found[key] for key in sorted(found)]
+
+
+def _boards(described: Cluster) -> list[Member]:
+    members = [member for member in described.everyone.values() if member.mac]
+    return members or [Member(1, AUTO, 0, 0, board=USUAL_KIND)]
+
+
+def _apps(described: Cluster) -> dict[int, Declared]:
+    """By board. Raises BuildError."""
+    settings = {member.id: described.app_of(member) for member in _boards(described)}
+    return {board: building.declared(app, board) for board, app in settings.items() if app}
+
+
+def refuse_bad_schedules(described: Cluster) -> None:
+    """Raises Failure."""
+    with suppress(BuildError):  # the build reports it
+        apps = _apps(described).values()
+        if errors := [error for app in apps for error in timing.errors(app, described.clock)]:
+            raise Failure("\n".join(dict.fromkeys(errors)), NOT_POSSIBLE)
 
 
 def _assumed_kind(described: Cluster, member: Member, is_flashing: bool) -> Board:

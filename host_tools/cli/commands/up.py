@@ -152,6 +152,7 @@ def _roll_out(
     _check(nodes, described)
     secrets = plan.secrets_of(described)
     building.forget()
+    check.refuse_bad_schedules(described)
     check.refuse_unequal_machines(described)
     check.warn(described, is_flashing=firmwares is not None)
     try:

@@ -2,10 +2,11 @@
 
 # mypy: allow-untyped-calls
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents
+from host_tools.ops.internal_keys import is_internal
 from host_tools.ops.salvage import snapshots
 from host_tools.ops.salvage.entries import Entries
 from host_tools.ops.salvage.records import Item, Record, scan
@@ -42,12 +43,15 @@ def salvage(image: bytes, with_unverified: bool = False) -> Salvaged:
     last = max([entries.last, *(fragment.index for fragment in fragments)])
     state, gaps = _replay(entries, fragments, last)
     contents = state.contents(with_unverified)
+    internal = {key for key, entry in contents.entries.items() if is_internal(key, entry.value)}
+    kept = {key: entry for key, entry in contents.entries.items() if key not in internal}
+    contents = replace(contents, entries=kept)
     # A ring that has wrapped had a snapshot, even if its last record is lost.
     ends = [fragment.index for fragment in fragments if fragment.is_last]
     covered = max(ends, default=min((fragment.index for fragment in fragments), default=0))
     saved = set(contents.entries)
     unknown = set() if state.is_complete else (saved | state.seen) - state.current
-    unknown -= {b"", LOCK_KEY.encode()}
+    unknown -= {b"", LOCK_KEY.encode(), *internal}
     return Salvaged(
         contents,
         last,

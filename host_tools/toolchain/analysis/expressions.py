@@ -20,7 +20,8 @@ FUNCTIONS: dict[str, Callable[..., Any]] = {
 }  # fmt: skip
 OPERATORS: dict[type, Callable[..., Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mod: operator.mod, ast.Eq: operator.eq,
-    ast.NotEq: operator.ne,
+    ast.NotEq: operator.ne, ast.Div: operator.truediv, ast.FloorDiv: operator.floordiv,
+    ast.Mult: lambda a, b: +a * +b,  # numbers only: a repeated string could be of any size
 }  # fmt: skip
 UNKNOWN = (LookupError, TypeError, ValueError, ArithmeticError, RecursionError)
 MUTATORS = ("append", "extend", "insert", "update", "pop", "remove", "setdefault")
@@ -91,6 +92,8 @@ class Evaluator:
                 return of(body if of(test) else otherwise)
             case ast.UnaryOp(ast.Not(), operand):
                 return not of(operand)
+            case ast.UnaryOp(ast.USub(), operand):
+                return -of(operand)
             case ast.BinOp(left, op, right) | ast.Compare(left, [op], [right]):
                 return OPERATORS[type(op)](of(left), of(right))
             case ast.JoinedStr(parts):

@@ -10,7 +10,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 
 @dataclass(frozen=True)
 class Jobs:
-    """locks: those of its `exclusive` jobs whose names are constants. False if there is no job."""
+    """locks: the constant names of its exclusive jobs and schedules. False if there is no job."""
 
     has_leader_only: bool = False
     has_exclusive: bool = False
@@ -31,9 +31,15 @@ class Jobs:
 
 def find(modules: Sequence[Module]) -> Jobs:
     read = usage.joined(map(usage.of, modules)).read
-    calls = constants.calls(modules, ["exclusive"], ()) if "exclusive" in read else []
+    methods = read & {"exclusive", "schedule"}
+    calls = [
+        call
+        for call in (constants.calls(modules, methods, ()) if methods else [])
+        # `micropython.schedule` has neither keyword.
+        if call.name == "exclusive" or call.keywords.keys() & {"at", "every_s"}
+    ]
     names = [
         (call.arguments or (call.keywords.get("name", constants.UNKNOWN),))[0] for call in calls
     ]
     locks = frozenset(name for values in names for name in values if isinstance(name, str))
-    return Jobs("leader_only" in read, "exclusive" in read, locks)
+    return Jobs("leader_only" in read, "exclusive" in read or bool(calls), locks)

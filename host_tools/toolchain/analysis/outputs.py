@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from host_tools.config import app_settings
 from host_tools.toolchain.analysis import conflicts, cpython_only, switching
 from host_tools.toolchain.analysis.expressions import Evaluator, Scope
 from host_tools.toolchain.apps.app_folder import APPS
@@ -24,13 +25,25 @@ class Output(NamedTuple):
     safe: int | None
 
 
+class NodeCall(NamedTuple):
+    """A call of one of the node's methods. values: by keyword; None for one that is computed."""
+
+    path: str
+    tree: ast.Call
+    values: dict[str | None, Any]
+
+    def place(self, part: ast.expr | ast.keyword) -> str:
+        return f"{APPS}/{self.path}, line {part.lineno}"
+
+
 class Declared:
     """Of the app with that main file and those settings, on the board with that id."""
 
     def __init__(self, main: Path, settings: Mapping[str, Any], board: int) -> None:
         sources = conflicts.sources_beside(main)
         self._trees = {path: conflicts.parsed(file) for path, file in sources.items()}
-        self._evaluator = Evaluator(self._trees, {"settings": settings, "id": board})
+        self.settings = app_settings.config(settings)["app"]  # as a board gets them
+        self._evaluator = Evaluator(self._trees, {"settings": self.settings, "id": board})
         self._inverted: dict[ast.Call, str] = {}  # the calls with safe=1, and their files
         self.outputs = frozenset(
             output
@@ -42,9 +55,18 @@ class Declared:
         """Those that it takes, unless their names are computed."""
         names = (
             self._evaluator.value(path, _arguments(call, ("name",)).get("name"), scope)
-            for path, call, scope in self._calls("lock", "exclusive")
+            for path, call, scope in self._calls("lock", "exclusive", "schedule")
         )
         return {name for name in names if isinstance(name, str)}
+
+    def node_calls(self, *methods: str) -> list[NodeCall]:
+        """Not those of other objects, such as `micropython.schedule`."""
+        value, is_node = self._evaluator.value, self._evaluator.is_node
+        return [
+            NodeCall(path, call, {k.arg: value(path, k.value, scope) for k in call.keywords})
+            for path, call, scope in self._calls(*methods)
+            if isinstance(call.func, ast.Attribute) and is_node(path, call.func.value)
+        ]
 
     def warnings(self, is_for_board: bool = True) -> list[str]:
         """is_for_board: False for an app on a computer, which may use all of CPython."""

@@ -1,0 +1,115 @@
+"""What is found out about schedules before an app is deployed."""
+
+from dataclasses import replace
+
+import pytest
+
+from host_tools import folders
+from host_tools.config import cluster
+from host_tools.config.model import Clock
+from host_tools.config.secrets_file import Wifi
+from host_tools.toolchain import building
+from host_tools.toolchain.analysis import timing
+from host_tools.toolchain.analysis.jobs import Jobs
+from tests.support.backups import raftctl
+from tests.support.clusters import give_key
+
+TOML = """
+[cluster]
+name = "garden"
+broadcast = "127.0.0.1"
+
+[[node]]
+id = 1
+mac = "02:00:00:00:00:01"
+board = "esp32_generic"
+port = 7100
+client_port = 7200
+
+[app]
+name = "mine"
+start = 06:00:00
+hour = 6
+"""
+ZONE = '[clock]\ntimezone = "Europe/Berlin"\n'
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    monkeypatch.setattr(folders, "work", tmp_path)
+    (tmp_path / "apps").mkdir()
+    give_key(tmp_path, Wifi("home", "password"))
+
+    def write(text, toml=ZONE):
+        building.forget()
+        (tmp_path / "apps" / "mine.py").write_text(f"LATE = '24:00'\n{text}\n")
+        (tmp_path / "cluster.toml").write_text(TOML + toml)
+        loaded = cluster.load(tmp_path / "cluster.toml")
+        return loaded, building.declared(loaded.app, 1)
+
+    yield write
+    building.forget()
+
+
+@pytest.mark.parametrize("command", ["deploy", "deploy --check"])
+@pytest.mark.parametrize(
+    "arguments, toml, message",
+    [
+        ("at='6.30'", ZONE, "2: at='6.30': give"),
+        ("\nat=LATE", ZONE, "3: at='24:00'"),
+        ("at=node.settings['hour']", ZONE, "2: at=6"),
+        ("at=f, days='weekdays'", ZONE, "2: days='weekdays'"),
+        ("every_s=-5 * 60", ZONE, "2: every_s=-300"),
+        ("every=5", ZONE, "2: node.schedule() has no every="),
+        ("at='6:00', late_s='1h'", ZONE, "2: late_s='1h'"),
+        ("every_s=5, days='mon'", ZONE, "2: after its name"),
+        ("'6:00'", ZONE, "2: after its name"),
+        ("at=lambda: f()", "", "2: at= needs a time zone: add a section [clock]"),
+        ("at='6:00'", "timezone = 'UTC'", "2: at= needs a time zone: move"),
+    ],
+)
+def test_a_bad_schedule_is_refused_with_its_line(project, command, arguments, toml, message):
+    loaded, _ = project(f"@node.schedule('pump', {arguments})\nasync def water(run): pass", toml)
+
+    output = raftctl(loaded.path, *command.split(), status=2).output
+
+    assert f"apps/mine.py, line {message}" in output
+
+
+@pytest.mark.parametrize(
+    "text, toml",
+    [
+        ("node.schedule('a', at=[node.settings['start'], '18:00'], days='mon-fri')", ZONE),
+        ("node.schedule('a', at=node.settings.get('at'), every_s=10 * 60)", ""),
+        ("node.schedule('a', **options)", ""),
+        ("micropython.schedule(f, 1)\nplanner.schedule('a', at='noon')", ""),
+    ],
+)
+def test_what_may_be_right_is_accepted(project, text, toml):
+    loaded, app = project(text, toml)
+
+    assert list(timing.errors(app, loaded.clock)) == []
+
+
+def test_only_a_cluster_without_any_source_is_told_how_to_get_the_time(project):
+    def notes(loaded, *apps):
+        return list(timing.notes(loaded, loaded.nodes[1], dict(enumerate(apps, 1))))
+
+    loaded, app = project("node.schedule('a', at='6:00')")
+    served = replace(loaded, clock=Clock(server=("127.0.0.1", 123)))
+
+    assert notes(loaded, app) == [timing.NO_SOURCE]
+    assert not notes(served, app)
+    assert not notes(cluster.on_desk(loaded.path, 1), app)
+    assert not notes(loaded, app, project("node.set_time(chip.read())")[1])
+    assert not notes(*project("node.schedule('a', every_s=5)"))
+    assert "local time is UTC" in notes(served, project("node.local_time()")[1])[0]
+
+
+def test_a_schedule_is_a_job_with_a_lock(project):
+    _, app = project("@node.schedule('pump', every_s=5)\nasync def water(run): pass")
+
+    assert app.locks() == {"pump"}
+    assert building.jobs_of("mine", "xtensawin") == Jobs(False, True, frozenset({"pump"}))
+    project("micropython.schedule(print, 'pump')")
+    assert not building.jobs_of("mine", "xtensawin")

@@ -1,0 +1,203 @@
+"""`raftctl jobs` and `time`, a computer's clock, and backups of schedules, with local nodes."""
+
+import json
+import sys
+import time
+from contextlib import contextmanager
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from host_tools.client import Client
+from host_tools.config.cluster import on_free_ports
+from host_tools.local import launcher
+from host_tools.local.supervisor import Processes
+from host_tools.ops.salvage import replay
+from raft.jobs import clock, ledger
+from tests.support.backups import raftctl, values_in
+from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.waiting import PATIENCE_S, until
+
+APP = """
+import asyncio
+from raft import Node
+
+node = Node.from_config()
+settings = node.dict("settings")
+
+@node.schedule("pump", at=lambda: settings.local("start", node.settings["start"]))
+async def water(run):
+    while settings.local("hold"):
+        await run.sleep(0.05)
+
+@node.exclusive("[fan]\\x1b")
+async def fan(number):
+    await asyncio.Event().wait()
+
+node.run()
+"""
+# Stands in for the kernel, whose state a test can't choose.
+KERNEL = """
+import os
+from host_tools.virtual import time_source
+time_source._max_error_us = lambda: 500 if "synchronized" in os.listdir() else 16000000
+"""
+A_BOARD = """
+[[node]]
+id = 9
+mac = "02:00:00:00:00:09"
+board = "esp32_generic"
+host = "127.0.0.1"
+port = {0.port}
+client_port = {0.client_port}
+"""
+ZONE = "Asia/Kolkata"
+START = int(time.time()) + 12 * 3600
+RECORD = ledger.pack(list(ledger.BLANK))
+
+
+@contextmanager
+def running(folder, apps, toml="", lines=None):
+    """apps: the source for each node, or None. The last node runs under MicroPython."""
+    cluster = free_cluster(folder / "cluster.toml", len(apps), 8, 128)
+    start = datetime.fromtimestamp(START, ZoneInfo(ZONE)).time()
+    with cluster.path.open("a") as file:
+        file.write(f'{toml}[clock]\ntimezone = "{ZONE}"\n[app]\nname = "lock"\nstart = {start}\n')
+    lines = [] if lines is None else lines
+    with Processes(cluster, launcher.CPYTHON, lambda node, line: lines.append(line)) as processes:
+        for node, source in enumerate(apps, 1):
+            app = folder / f"app{node}.py"
+            app.write_text(source or "")
+            options = ["--interpreter", INTERPRETERS[-1]] * (node == len(apps))
+            processes.start(node, options=options + ["--app", str(app)] * bool(source))
+        with Client(cluster.path, PATIENCE_S) as client:
+            client.put("ready", "")
+            yield client
+
+
+@pytest.fixture(scope="module")
+def garden(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("garden"), [APP, None, APP]) as client:
+        until(lambda: all(status.get("clock") for status in client.statuses([1, 3]).values()))
+        until(lambda: jobs(client).get("pump", {}).get("next_utc"))
+        yield client
+
+
+@pytest.fixture(scope="module")
+def plain(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("plain"), [None]) as client:
+        yield client
+
+
+def run(client, *words, **options):
+    return raftctl(client.cluster.path, *words, "--timeout", PATIENCE_S, **options)
+
+
+def jobs(client):
+    return {job["name"]: job for job in json.loads(run(client, "jobs", "--json").stdout)}
+
+
+def stored_clock(client):
+    return clock.unpacked(client.get(clock.KEY))
+
+
+def test_local_nodes_have_this_computers_time(garden):
+    boards = json.loads(run(garden, "time", "--json").stdout)["boards"]
+
+    assert list(boards) == ["1", "3"]
+    assert all(b["source"] == "computer" and abs(b["ahead_s"]) < 10 for b in boards.values())
+    assert " IST " in run(garden, "time").stdout
+
+
+def test_jobs_are_listed_with_their_holders_and_next_runs(garden):
+    until(lambda: all(job["holder"] in (1, 3) for job in jobs(garden).values()))
+    fan, pump = jobs(garden).values()
+    table = run(garden, "jobs").stdout
+
+    assert (fan["is_schedule"], pump["is_schedule"], pump["next_utc"]) == (False, True, START)
+    assert abs(time.time() + pump["next_in_s"] - START) < PATIENCE_S
+    assert "[fan]\ufffd" in table
+    assert f"{datetime.fromtimestamp(START, ZoneInfo(ZONE)):%H:%M:%S} IST" in table
+
+
+def test_a_run_starts_on_request_but_not_during_another(garden):
+    garden.put("settings/hold", "true")
+
+    assert "Run 1 of pump has started" in run(garden, "jobs", "--run", "pump", "--wait", 60).stdout
+    assert "run 1 hasn't ended" in run(garden, "jobs", "--run", "pump", status=2).stderr
+    assert "no schedule is called" in run(garden, "jobs", "--run", "pmup", status=2).stderr
+    garden.delete("settings/hold")
+    until(lambda: jobs(garden)["pump"]["result"] == "done")
+    assert jobs(garden)["pump"].items() >= {"runs": 1, "next_utc": START}.items()
+
+
+def test_a_bad_setting_is_shown(garden):
+    garden.put("settings/start", "25:00")
+    until(lambda: "a setting is invalid (at='25:00'" in run(garden, "jobs").stdout)
+    garden.delete("settings/start")
+    until(lambda: jobs(garden)["pump"]["next_utc"] == START)
+
+
+def test_backups_leave_out_the_time_and_records_but_no_values_of_users(garden):
+    garden.put("_jobs/mine", "[1, 2]")
+    saved = values_in(run(garden, "export", "_").stdout_bytes)
+    flash = launcher.state_folder(garden.cluster, garden.leader) / launcher.FLASH_FILE
+    old = {"_jobs/pump": RECORD.decode(), "_jobs/gone": RECORD.decode(), "_jobs/new": "x"}
+    file = json.dumps({"raftctl_export": 2, "prefix": "_", "locks": [], "keys": old})
+
+    assert saved == {b"_jobs/mine": b"[1, 2]"}
+    salvaged = replay.salvage(flash.read_bytes()).contents.entries
+    assert [key for key in salvaged if key.startswith(b"_")] == [b"_jobs/mine"]
+    assert (
+        "1 added, 0 changed, 1 deleted" in run(garden, "import", "-", "--prune", stdin=file).stdout
+    )
+    assert garden.keys("_") == ["_clock", "_jobs/new", "_jobs/pump"]
+    assert "rename" in run(garden, "import", "-", stdin=b'{"_clock": "x"}', status=2).stderr
+
+
+def test_a_request_that_no_board_takes_is_withdrawn(plain):
+    plain.put("_jobs/pump", RECORD)
+
+    assert "withdrawn" in run(plain, "jobs", "--run", "pump", "--wait", "1", status=3).stderr
+    assert plain.get("_jobs/pump") == RECORD
+
+
+def test_a_schedule_that_no_status_lists_is_found_by_its_lock(plain):
+    plain.put("_jobs/bed", RECORD)
+    assert "job bed: no board reports it" in run(plain, "jobs").stdout
+
+    plain.lock("bed", "1-123456", 600)
+    assert jobs(plain)["bed"]["holder"] == 1
+
+
+def test_a_computer_without_an_app_publishes_only_on_request(plain):
+    assert "no board that answers keeps" in run(plain, "time", "--set", status=2).stderr
+    assert plain.get(clock.KEY) is None
+
+    plain.put(clock.KEY, clock.packed(clock.ASKED, 0, 0, ""))
+    until(lambda: stored_clock(plain)[0] == clock.CONFIRMED)
+    assert abs(stored_clock(plain)[1] - time.time()) < PATIENCE_S
+
+    old = int(time.time()) - 7 * 3600
+    plain.put(clock.KEY, clock.packed(clock.CONFIRMED, old, old, "sntp"))
+    until(lambda: plain.get(clock.KEY) is None)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports an unsynchronized clock")
+def test_among_boards_only_raftctl_shares_an_unsynchronized_clock(tmp_path):
+    lines, board = [], A_BOARD.format(on_free_ports(tmp_path, 1).nodes[1])
+    with running(tmp_path, [KERNEL + APP], board, lines) as client:
+        until(lambda: any("clock_withheld" in line for line in lines))
+        assert (
+            "unknown on board 1: run `raftctl time --set`" in run(client, "time", status=1).stderr
+        )
+
+        boards = json.loads(run(client, "time", "--set", "--json").stdout)["boards"]
+        assert boards["1"]["source"] == "raftctl" and boards["9"] is None
+
+        # Once it is synchronized, it refreshes a time that is hours old.
+        (launcher.state_folder(client.cluster, 1) / "synchronized").touch()
+        old = int(time.time()) - 7 * 3600
+        client.put(clock.KEY, clock.packed(clock.CONFIRMED, old, old, "sntp"))
+        until(lambda: client.statuses([1])[1]["clock"][2] == "computer")
