@@ -1,7 +1,8 @@
 """Shares this computer's clock through the key `_clock` (firmware/raft/jobs/clock.py).
 
 This runs in a local node, under either interpreter. It publishes a time only when a board asks. To
-refresh an old one it deletes the key: boards that still keep the time then ask again.
+refresh an old one it blanks the value: boards that still keep the time then ask again. A deleted key
+might not fit into a full store again.
 """
 
 import asyncio
@@ -14,7 +15,9 @@ from raft.jobs import clock
 from raft.jobs.clock import ASKED, CONFIRMED, KEY, OFFERED
 
 SOURCE = "computer"
+BLANK = clock.packed(CONFIRMED, 0, 0, "")
 POLL_S = 1
+JUMP_S = 10  # within one poll: the clock was set, or the computer and its nodes' ticks slept
 REFRESH_S = 6 * 3600
 YIELD_S = 2  # to a board that knows the current time, before a request is answered
 RETRY_S = 5
@@ -46,13 +49,16 @@ def _max_error_us() -> int:
 
 async def share(node, needs_sync: bool) -> None:
     """needs_sync: whether to withhold a clock that isn't synchronized."""
-    client, has_warned = Client(node, TIMEOUT_MS), False
+    client, has_warned, has_jumped = Client(node, TIMEOUT_MS), False, False
     while True:
+        before = time.time()
         await asyncio.sleep(POLL_S)
+        has_jumped |= abs(time.time() - before) > JUMP_S
         value = _own_copy(node)
         state, _, set_at, source = clock.unpacked(value)
+        is_old = has_jumped or abs(time.time() - set_at) > REFRESH_S
         # An app would set its own time again, and the boards would go back and forth.
-        is_old = state == CONFIRMED and source != "app" and abs(time.time() - set_at) > REFRESH_S
+        is_old = is_old and state == CONFIRMED and value != BLANK and source != "app"
         if not (state == ASKED or is_old) or len(value) != clock.SIZE:
             continue
         if needs_sync and not is_synchronized():
@@ -63,7 +69,8 @@ async def share(node, needs_sync: bool) -> None:
         await asyncio.sleep(YIELD_S if set_at and not is_old else 0)
         try:
             if await client.get(KEY) == value:  # the own copy may be behind
-                await (client.delete(KEY) if is_old else _publish(client, value))
+                await (client.cas(KEY, value, BLANK) if is_old else _publish(client, value))
+                has_jumped = False
         except (requests.ClusterError, OSError):
             await asyncio.sleep(RETRY_S)
 

@@ -43,6 +43,16 @@ import os
 from host_tools.virtual import time_source
 time_source._max_error_us = lambda: 500 if "synchronized" in os.listdir() else 16000000
 """
+SUSPENDED = """
+import os, time
+from host_tools.virtual import time_source
+
+class Wall:
+    def time(self):
+        return time.time() + 3600 * ("woken" in os.listdir())
+
+time_source.time = Wall()
+"""
 A_BOARD = """
 [[node]]
 id = 9
@@ -181,9 +191,19 @@ def test_a_computer_without_an_app_publishes_only_on_request(plain):
 
     old = int(time.time()) - 7 * 3600
     plain.put(clock.KEY, clock.packed(clock.CONFIRMED, old, old, "sntp"))
-    until(lambda: plain.get(clock.KEY) is None)
+    until(lambda: stored_clock(plain) == [clock.CONFIRMED, 0, 0, ""])
 
 
+@pytest.mark.slow
+def test_the_time_is_set_again_after_the_computer_has_slept(tmp_path):
+    with running(tmp_path, [SUSPENDED + APP]) as client:
+        until(lambda: client.statuses()[1].get("clock"))
+        (launcher.state_folder(client.cluster, 1) / "woken").touch()
+
+        until(lambda: client.statuses()[1]["clock"][0] > time.time() + 3500)
+
+
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports an unsynchronized clock")
 def test_among_boards_only_raftctl_shares_an_unsynchronized_clock(tmp_path):
     lines, board = [], A_BOARD.format(on_free_ports(tmp_path, 1).nodes[1])
