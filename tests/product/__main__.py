@@ -34,6 +34,7 @@ def arguments():
     parser.add_argument("--trace", action="store_true", help="with --seed: print what happens")
     parser.add_argument("--keep-going", action="store_true", help="also after a seed has failed")
     parser.add_argument("--pump", action="store_true", help="simulate pump.py instead")
+    parser.add_argument("--schedule", action="store_true", help="give every seed a schedule")
     parser.add_argument("--mutant", choices=MUTANTS | PUMP_MUTANTS, help="put that fault back")
     parser.add_argument("--firmware", type=Path, default=FIRMWARE, help="of another checkout")
     parser.add_argument("--jobs", type=at_least_1, default=os.cpu_count(), help="processes")
@@ -45,7 +46,8 @@ def arguments():
 
 
 def results(options):
-    simulate = pump_seeds.simulate if options.pump else seeds.simulate
+    whole = partial(seeds.simulate, has_schedule=options.schedule)
+    simulate = pump_seeds.simulate if options.pump else whole
     one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
     if not (options.seeds or options.minutes):
         yield one(options.seed, print if options.trace else None)
@@ -74,6 +76,7 @@ def main():
         happened += result.happened
         if result.failure:
             more = " --pump" * options.pump + f" --mutant {options.mutant}" * bool(options.mutant)
+            more += " --schedule" * options.schedule
             print(f"seed {result.seed} failed {result.failure}")
             print(f"replay: python -m tests.product --seed {result.seed} --trace{more}", flush=True)
             if not options.keep_going:
@@ -88,7 +91,8 @@ def main():
         f"{speed:.0f} times as fast as real time"
     )
     print("happened:", ", ".join(f"{n:,} {what}" for what, n in sorted(happened.items())))
-    missed = reach.missed(happened) if len(done) >= reach.SEEDS and not options.pump else []
+    is_whole = len(done) >= reach.SEEDS and not (options.pump or options.schedule)
+    missed = reach.missed(happened) if is_whole else []
     if missed:
         print("never happened, so the simulation has lost its reach:", ", ".join(missed))
     print(f"{failed} failed" if failed else "no violation")

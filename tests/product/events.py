@@ -171,8 +171,9 @@ def _wipe(run):
         run.uninstall(board)
         board.erase()
         run.durability.forget(board)
-    run.wait(run.plan.ttl_s)  # so a client board has given its lock up
+    run.wait(run.plan.longest_ttl_s)  # so a client board has given its lock up
     run.replicas.start_log()
+    run.runs.forget()
     run.job.forget()
     run.history.reset({}, began, run.simulation.now / 1000)
     for id in run.plan.founders:
@@ -250,7 +251,7 @@ def _recover(run, survivor):
         if board is not survivor:
             run.uninstall(board)
     run.end_storm()
-    run.wait(run.plan.ttl_s + 1)
+    run.wait(run.plan.longest_ttl_s + 1)
     run.expect(10, lambda: not survivor.node and "the survivor doesn't start")
     node = survivor.node
     run.replicas.start_log(kept=node.applied)

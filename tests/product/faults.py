@@ -95,6 +95,8 @@ class Faults:
         if board.boot and board.boot.loop.busy_until < self._timeline.now - 1000:
             if not board.pins.get(RELAY):  # and so would one with a closed relay: see pump.py
                 board.stall(self._begin("stalls", [board]))
+                holdup = board.id, self._timeline.now, board.boot.loop.busy_until
+                self._run.runs.holdups.append(holdup)
 
     def interrupt(self):
         """Ctrl-C, and a reset when the board has come to its REPL."""

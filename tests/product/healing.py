@@ -34,16 +34,20 @@ def check(run):
         _everything_progresses(run)
     run.is_writing = False
     _copies_agree(run)
+    if run.plan.timing:
+        _a_run_gets_done(run)
     if run.plan.meets_last_index:
         age.meet_last_index(run)
     elif len(_workers(run)) > 1:
         _job_fails_over_in_a_full_store(run)
-    elif not _workers(run):
+    elif not _workers(run) and not run.plan.timing:
         _lock_stays_expired(run)
     boards = run.simulation.boards.values()
     run.count("relays closed", len(relay_periods(boards, 0)))
     if overlap := relay_overlap(boards, 0, run.simulation.now):
         run.fail(overlap)
+    if run.plan.timing:
+        run.runs.check_valve()
     for violation in run.history.violations():
         run.fail(f"the history isn't linearizable. {violation}")
     run.check()
@@ -143,6 +147,13 @@ def _copies_agree(run):
         run.fail(f"{silent[0]} reports neither changes nor Gone")
     run.expect(HEAL_S, lambda: _difference(run))
     run.expect(3 + LATE_S, lambda: _unexpired(run))
+
+
+def _a_run_gets_done(run):
+    _delete_values(run)  # a schedule needs room for its first record
+    now, seconds = run.simulation.now, 2 * run.plan.timing.period_s + 2 * HEAL_S
+    if now + 1000 * seconds < run.plan.timing.last_ms:
+        run.expect(seconds, lambda: run.runs.done_at < now and "no run gets done")
 
 
 def _delete_values(run):

@@ -4,9 +4,10 @@ the chance to meet (swarm testing, Groce et al. 2012)."""
 from pathlib import Path
 
 from host_tools.config.cluster import Cluster, Member
-from host_tools.config.model import CLIENT_BOARD_PORT, CLIENT_PORT, PORT
+from host_tools.config.model import CLIENT_BOARD_PORT, CLIENT_PORT, PORT, Clock
 from host_tools.raftlib import sectors_needed
 from host_tools.virtual.habits import HABITS
+from tests.product.runs import Timing
 
 SPARE = 7  # the id of a node that may be added
 WATCHER, SLEEPER = 11, 21  # the ids of client boards start here
@@ -28,10 +29,11 @@ SICKNESSES = (
 )  # fmt: skip
 MOST_SKEW = 0.03  # pump.py goes to the limit of locks, 5 %
 RELAY_TTL_S = 10
+SCHEDULES = (8, 5, False), (8, 2, False), (40, 32, True)  # see runs.Timing
 
 
 class Plan:
-    def __init__(self, random):
+    def __init__(self, random, has_schedule=False):
         def some(choices, share=0.5):
             return [choice for choice in choices if random.random() < share]
 
@@ -82,9 +84,18 @@ class Plan:
         self.wraps_after_ms = {id: random.randint(0, 20_000) for id in self.parts}
         self.sickness = random.choice(SICKNESSES) if random.random() < 0.7 else None
         self.has_calm = random.random() < 0.5
+        self.timing = None
+        if has_schedule or random.random() < 0.15:
+            self.timing = Timing(random.random() < 0.5, *random.choice(SCHEDULES))
+            self.storm_s += 20
+            self.meets_last_index = False  # that jump goes back to an earlier state
 
     def __str__(self):
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())
+
+    @property
+    def longest_ttl_s(self):
+        return RELAY_TTL_S if self.timing else self.ttl_s
 
     @property
     def flash_kb(self):
@@ -96,6 +107,7 @@ class Plan:
     def cluster(self):
         def app(id):
             settings = {"parts": self.parts[id], "ttl_s": self.ttl_s, "has_relay": self.has_relay}
+            settings |= self.timing.settings() if self.timing and id != SLEEPER else {}
             return {"name": "mixed", **settings}
 
         nodes = {
@@ -115,6 +127,7 @@ class Plan:
         return Cluster(
             Path("cluster.toml"), "simulated", nodes, heartbeat_ms=100, election_ms=(400, 800),
             lease=self.lease, secrecy=self.secrecy, session_s=self.session_s, clients=clients,
+            clock=Clock(server=("192.0.2.1", 123) if self.timing else None),
         )  # fmt: skip
 
 

@@ -86,6 +86,9 @@ class Probe:
             if taking.holder is asyncio.current_task():
                 self.expect(taking.left_ms() <= max(0, most_ms + 2), "counts on its lock too long")
 
+    def waters(self, run):
+        return self._run.runs.calling(self._board, run)
+
     def lost_lock(self):
         self._run.count("locks lost")
 

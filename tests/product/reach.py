@@ -22,6 +22,7 @@ SITUATIONS = (
     "locks expired in a quiet cluster", "steps of leader-only tasks", "calls of sleepers",
     "keys expired in a quiet cluster",
     "own writes read", "changes watched", "watches told of missed changes",
+    "runs done", "runs cut", "runs missed",
     # The administrator
     "members added", "members removed", "transfers", "updates rolled back", "trials finished",
     "outages during an update", "imports", "clusters wiped", "clusters recovered",

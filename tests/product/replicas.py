@@ -5,7 +5,7 @@ from bisect import bisect_right
 from collections import deque
 
 from host_tools.raftlib import kv, messages
-from tests.product import model
+from tests.product import model, runs
 
 GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes
 LIMITS = 100  # entries, for which an earlier capacity may still count
@@ -35,6 +35,7 @@ class Replicas:
     def __init__(self, fail, count):
         self.logs = [Log()]
         self.renewed_at = 0  # when the latest change of the job's lock was first applied
+        self.on_record = None  # see runs.Runs.recorded
         self._fail = fail
         self._count = count
         self._limits = deque(maxlen=LIMITS)
@@ -81,6 +82,9 @@ class Replicas:
                 self._check_history(node)
                 if self.logs[-1].next_change(index - 1, b"pump"):
                     self.renewed_at = board.boot.loop.now()
+                if self.logs[-1].next_change(index - 1, runs.KEY):
+                    values = [value for _, key, value in self.logs[-1].changes if key == runs.KEY]
+                    self.on_record(*[None, *values][-2:], board.boot.loop.now())
             return result
 
         def checked_restore():

@@ -14,14 +14,17 @@ from tests.product import age, bounds, calls
 from tests.product.durability import Durability
 from tests.product.faults import Faults
 from tests.product.observers import Job, Watcher
+from tests.product.plan import MOST_SKEW
 from tests.product.probe import Probe
 from tests.product.replicas import Replicas
+from tests.product.runs import Runs
 
 APP = Path(__file__).with_name("apps") / "mixed.py"
 # Events that no fault of this simulation may lead to
 TROUBLE = "alarm", "blamed", "safe_mode", "swapped"
 # The same, except on a board whose flash was damaged. None stands for a line of a traceback.
 AFTER_DAMAGE = None, "crash", "damage", "failure", "reset", "restarted"
+RESTART_MS = 1000
 COUNTED = {
     "overfull": "nodes overfull", "reclaimed": "rings reclaimed", "repaired": "bits repaired",
     "damage": "damage reported", "trusted": "nodes trusted again", "lock_lost": "locks lost",
@@ -57,6 +60,8 @@ class Run:
         self.history = calls.History()
         self.replicas = Replicas(self.fail, self.count)
         self.job = Job(self.fail, self.count)
+        self.runs = Runs(simulation, plan.timing, MOST_SKEW, self.fail, self.count)
+        self.replicas.on_record = self.runs.recorded
         self.room_kb = dict(plan.room_kb)
         self._trace = trace
         self._firmware = firmware
@@ -183,6 +188,8 @@ class Run:
             self._trace(f"{time:7} {line}")
         event = log_parser.parse(line)
         what = event and event.what
+        if what == "start":  # a pin keeps its level through a reset
+            self.runs.holdups.append((board.id, time - RESTART_MS, time))
         if what in TROUBLE or what in AFTER_DAMAGE and board.id not in self.damaged:
             self.fail(f"board {board.id} says: {line}")
         elif what == "leader":

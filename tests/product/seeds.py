@@ -26,16 +26,17 @@ class Result:
     happened: Counter = field(default_factory=Counter)
 
 
-def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
+def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None, has_schedule=False):
     """firmware: the folder of the boards' sources. mutant: the name of one, or None."""
+    plan = Plan(Random(seed), has_schedule)
     if not mutant:
-        return _simulate(seed, trace, firmware, None)
+        return _simulate(seed, plan, trace, firmware, None)
     with MUTANTS[mutant].on_host():
-        return _simulate(seed, trace, firmware, edited(MUTANTS[mutant].edits))
+        return _simulate(seed, plan, trace, firmware, edited(MUTANTS[mutant].edits))
 
 
-def _simulate(seed, trace, firmware, edit):
-    plan, began, result = Plan(Random(seed)), time.process_time(), Result(seed)
+def _simulate(seed, plan, trace, firmware, edit):
+    began, result = time.process_time(), Result(seed)
     if trace:
         trace(str(plan))
     with Simulation(plan.cluster(), seed, plan.flash_kb) as simulation:

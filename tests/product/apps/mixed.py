@@ -178,6 +178,15 @@ if "job" in parts and random.random() < 0.5:
 elif "job" in parts:
     node.task(take_turns)
 
+if "schedule" in node.settings:
+    valve = node.output(27, lock="water")
+
+    @node.schedule("water", **node.settings["schedule"])
+    async def water(run):
+        with probe.waters(run):
+            valve.on()
+            await run.sleep(node.settings["run_s"])
+
 
 async def main():
     await node.serve()
