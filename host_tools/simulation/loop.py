@@ -246,7 +246,7 @@ def _number(socket: Any) -> int:
 
 
 def _unwrapped(coroutine: Any) -> Any:
-    """Ctrl-C or a power cut can strike in the wrapper of firmware/supervision/watched.py.
+    """Ctrl-C or a power cut can strike in the wrapper of board/supervision/watched.py.
 
     That ends the task, and leaves the coroutine inside suspended.
     """
