@@ -1,8 +1,8 @@
 """Shares this computer's clock through the key `_clock` (firmware/raft/jobs/clock.py).
 
 This runs in a local node, under either interpreter. It publishes a time only when a board asks. To
-refresh an old one it blanks the value: boards that still keep the time then ask again. A deleted key
-might not fit into a full store again.
+refresh an old one it blanks the value: boards that still keep the time then ask again. A deleted
+key might not fit into a full store again.
 """
 
 import asyncio

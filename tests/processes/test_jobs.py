@@ -19,6 +19,8 @@ from tests.support.backups import raftctl, values_in
 from tests.support.clusters import INTERPRETERS, free_cluster
 from tests.support.waiting import PATIENCE_S, until
 
+pytestmark = pytest.mark.slow
+
 APP = """
 import asyncio
 from raft import Node
@@ -166,6 +168,7 @@ def test_backups_leave_out_the_time_and_records_but_no_values_of_users(garden):
     assert "rename" in run(garden, "import", "-", stdin=b'{"_clock": "x"}', status=2).stderr
 
 
+@pytest.mark.quick
 def test_a_request_that_no_board_takes_is_withdrawn(plain):
     plain.put("_jobs/pump", RECORD)
 
@@ -194,7 +197,6 @@ def test_a_computer_without_an_app_publishes_only_on_request(plain):
     until(lambda: stored_clock(plain) == [clock.CONFIRMED, 0, 0, ""])
 
 
-@pytest.mark.slow
 def test_the_time_is_set_again_after_the_computer_has_slept(tmp_path):
     with running(tmp_path, [SUSPENDED + APP]) as client:
         until(lambda: client.statuses()[1].get("clock"))
@@ -203,7 +205,6 @@ def test_the_time_is_set_again_after_the_computer_has_slept(tmp_path):
         until(lambda: client.statuses()[1]["clock"][0] > time.time() + 3500)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports an unsynchronized clock")
 def test_among_boards_only_raftctl_shares_an_unsynchronized_clock(tmp_path):
     lines, board = [], A_BOARD.format(on_free_ports(tmp_path, 1).nodes[1])
