@@ -43,7 +43,7 @@ YIELDED = 9 * limits.CHANNEL_BYTES
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
-COUNTING_PARTS = "lock", "exclusive", "counter"  # of the API
+COUNTING_PARTS = "lock", "exclusive", "schedule", "counter"  # of the API
 THREAD_START = "start_new_thread"
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
