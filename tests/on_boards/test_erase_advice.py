@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
@@ -11,6 +12,8 @@ from host_tools.device import ports
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
 from tests.support.waiting import PATIENCE_S, until
+
+pytestmark = pytest.mark.slow
 
 
 def test_an_erased_voter_joins_again_by_the_advised_commands(tmp_path, monkeypatch):

@@ -1,7 +1,14 @@
 """A new cluster whose boards start one after the other reports no trouble."""
 
-import pytest
+import re
 
+import pytest
+from click.testing import CliRunner
+
+from host_tools.cli import main
+from host_tools.device.event_words import TROUBLES
+from host_tools.device.log_parser import parse
+from host_tools.folders import BOARDS
 from host_tools.testing import Project
 from tests.support import projects
 
@@ -54,3 +61,19 @@ def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result)
         (line,) = project.wait_for(lambda: projects.printed(sensor.lines))
 
         assert result in line
+
+
+@pytest.mark.parametrize("seed", range(1, 7))
+def test_the_starter_runs_without_trouble_and_fails_over_as_the_guide_says(tmp_path, seed):
+    guide = " ".join((BOARDS / "SETUP.md").read_text("utf-8").split())
+    (promised_s,) = re.findall(r"within (\d+) seconds another", guide)
+    CliRunner().invoke(main, ["init", "--desk", "--starter", "--cluster", f"{tmp_path}/c.toml"])
+    with Project(tmp_path / "c.toml", seed) as project:
+        (first,) = project.wait_for(lambda: project.driving(26))
+        project.run(3 + 0.7 * seed)
+        events = [parse(line) for board in project.boards.values() for line in board.lines]
+        assert not [event for event in events if event and event.what in TROUBLES]
+
+        first.cut_power()
+
+        project.wait_for(lambda: project.driving(26), int(promised_s))
