@@ -1,4 +1,4 @@
-"""Describes a cluster and its nodes to Home Assistant, by MQTT device discovery.
+"""Describes a cluster, its nodes and its jobs to Home Assistant, by MQTT device discovery.
 
 No description has a template, so Home Assistant evaluates no key, name or value.
 """
@@ -9,8 +9,9 @@ from typing import Any
 
 from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
-from host_tools.config.bridge_settings import NUMBER, READ_ONLY, SELECT, TEXT, Entity
+from host_tools.config.bridge_settings import BUTTON, NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
+from host_tools.ops.schedules import Job
 from host_tools.version import version
 
 Config = dict[str, Any]
@@ -35,6 +36,18 @@ BOARD_SENSORS: dict[str, Config] = NODE_SENSORS | {
     "failures": {"name": "App failures", "entity_category": "diagnostic"},
     "restarts": {"name": "Restarts", "entity_category": "diagnostic"},
 }
+HEALTH: dict[str, Config] = {
+    "problem": {"p": "binary_sensor", "name": "Problem", "device_class": "problem"},
+    "text": {"p": "sensor", "name": "Health"},
+    "spare": {"p": "sensor", "name": "Spare voters"},
+}
+JOB_SENSORS: dict[str, Config] = {"holder": {"name": "Holder"}}
+SCHEDULE_SENSORS: dict[str, Config] = JOB_SENSORS | {
+    "result": {"name": "Result"},
+    "runs": {"name": "Runs"},
+    "last": {"name": "Last run", "device_class": "timestamp"},
+    "next": {"name": "Next run", "device_class": "timestamp"},
+}
 
 
 def configs(
@@ -45,6 +58,8 @@ def configs(
         "leader": {"p": "sensor", "name": "Leader", "state_topic": topics.leader},
         "majority": {"p": "binary_sensor", "name": "Majority", "state_topic": topics.majority},
     }
+    for name, config in HEALTH.items():
+        own[f"health--{name}"] = {**config, "state_topic": topics.health(name)}
     for entity in entities:
         own[f"{entity.type}--{escaped(entity.key)}"] = _component(entity, topics, presence)
     devices = {topics.device: ({"name": cluster.name, "model": "Raft cluster"}, own)}
@@ -59,6 +74,35 @@ def configs(
             for name, config in _sensors(member).items()
         }
         devices[f"{topics.device}--node{member.id}"] = device, sensors
+    return _encoded(devices, topics, presence)
+
+
+def job_configs(
+    cluster: Cluster, jobs: Iterable[Job], topics: Topics, presence: str
+) -> dict[str, bytes]:
+    """The same of jobs. Each is a device of its own, since they come and go with deployments."""
+    devices = {}
+    for job in jobs:
+        device = {
+            "name": f"{cluster.name} job {job.name}",
+            "model": "schedule" if job.is_schedule else "exclusive job",
+            "via_device": topics.device,
+        }
+        sensors = {
+            name: {"p": "sensor", "state_topic": topics.job(job.name, name), **config}
+            for name, config in job_sensors(job).items()
+        }
+        devices[topics.job_device(job.name)] = device, sensors
+    return _encoded(devices, topics, presence)
+
+
+def job_sensors(job: Job) -> dict[str, Config]:
+    return SCHEDULE_SENSORS if job.is_schedule else JOB_SENSORS
+
+
+def _encoded(
+    devices: Mapping[str, tuple[Config, dict[str, Config]]], topics: Topics, presence: str
+) -> dict[str, bytes]:
     origin = {"name": "raftctl", "sw_version": version()}
     return {
         topics.config(id_): json.dumps(
@@ -112,7 +156,10 @@ def _component(entity: Entity, topics: Topics, presence: str) -> Config:
         "availability": [{"topic": presence}, {"topic": topics.keys}],
         "availability_mode": "all",
     }
-    if entity.type not in READ_ONLY:
+    if entity.type == BUTTON:
+        del config["state_topic"]
+        config["command_topic"] = topics.command(entity)
+    elif entity.type not in READ_ONLY:
         config |= {"command_topic": topics.command(entity), "optimistic": False}
     elif entity.state_class:
         config["state_class"] = entity.state_class

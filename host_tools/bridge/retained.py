@@ -17,6 +17,9 @@ class Retained:
         self._publish = publish
         self._known: dict[str, bytes] = {}
 
+    def topics(self) -> list[str]:
+        return list(self._known)
+
     def note(self, topic: str, payload: bytes) -> None:
         """The broker has this now. It retains no empty payload."""
         if payload:

@@ -10,16 +10,20 @@ import asyncio
 import random
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 
 from host_tools.aio import ClusterError
 from host_tools.bridge import discovery, values
+from host_tools.bridge.button import Button
 from host_tools.bridge.connection import Connection, Message
 from host_tools.bridge.election import Election, LeaderClient
+from host_tools.bridge.health import Health
 from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
-from host_tools.config.bridge_settings import LOCK_KEY, READ_ONLY, Entity, Settings
+from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
+from host_tools.ops.health import Statuses
 
 # Between two reads of the lock. Random, so that two bridges without it don't keep colliding.
 POLL_S = 1.5, 2.5
@@ -56,11 +60,19 @@ class Session:
         self._presence = topics.bridges + name
         self._retained = Retained(topics, connection.publish)
         self._election = Election(client, name, mqtt.lock_s)
-        self._keys = Keys(client, entities, self._show_entity, report)
-        self._commands = {topics.command(e): e for e in entities if e.type not in READ_ONLY}
+        self._buttons = {e: Button(client, e, report) for e in entities if e.type == BUTTON}
+        keys = [e for e in entities if e.type != BUTTON]
+        self._keys = Keys(client, keys, self._show_entity, report)
+        self._health = Health(client, topics, self._presence)
+        self._commands: dict[str, Callable[[bytes], None]] = {
+            topics.command(e): partial(self._keys.command, e)
+            for e in keys
+            if e.type not in READ_ONLY
+        }
+        self._commands |= {topics.command(e): one.command for e, one in self._buttons.items()}
         self._configs = discovery.configs(cluster, entities, topics, self._presence)
         # Topic -> payload; None while this bridge doesn't know it.
-        self._states: dict[str, bytes | None] = dict.fromkeys(map(topics.state, entities))
+        self._states: dict[str, bytes | None] = dict.fromkeys(map(topics.state, keys))
         for member in cluster.nodes.values():
             for sensor in discovery.node_states(member, None):
                 self._states[topics.node(member.id, sensor)] = None
@@ -86,6 +98,8 @@ class Session:
                 for work in self._listen, self._poll, self._poll_statuses:
                     self._tasks.create_task(work())
                 self._tasks.create_task(self._keys.write(self._election, self._is_alone))
+                for button in self._buttons.values():
+                    self._tasks.create_task(button.serve(self._may_write, self._statuses_due.set))
         except ExceptionGroup as e:
             raise e.exceptions[0] from None
         finally:
@@ -102,7 +116,7 @@ class Session:
                     self._publish(again=True)
             elif topics.is_command(message.topic):
                 if self._tenure and not message.retain and message.topic in self._commands:
-                    self._keys.command(self._commands[message.topic], message.payload)
+                    self._commands[message.topic](message.payload)
             elif message.topic.startswith(topics.base) or topics.is_config(message.topic):
                 self._retained.note(message.topic, message.payload)
                 if message.topic.startswith(topics.bridges):
@@ -129,6 +143,9 @@ class Session:
                 return False
             await asyncio.sleep(CLASH_POLL_S)
         return True
+
+    async def _may_write(self) -> bool:
+        return await self._is_alone() and await self._election.read()
 
     # From the cluster
 
@@ -172,17 +189,23 @@ class Session:
         while True:
             await _wait(self._statuses_due, max(0, self._status_s - MIN_STATUS_S))
             if self._is_publishing:
-                members = enumerate(self._client.cluster.nodes.values())
-                statuses = (self._poll_status(member, i * STAGGER_S) for i, member in members)
-                await asyncio.gather(asyncio.sleep(MIN_STATUS_S), *statuses)
+                await asyncio.gather(asyncio.sleep(MIN_STATUS_S), self._survey())
             else:
                 await self._statuses_due.wait()
 
-    async def _poll_status(self, member: Member, delay_s: float) -> None:
+    async def _survey(self) -> None:
+        members = enumerate(self._client.cluster.nodes.values())
+        replies = await asyncio.gather(*(self._poll_status(m, i * STAGGER_S) for i, m in members))
+        if await self._health.update({node: one[node] for one in replies for node in one}):
+            self._statuses_due.set()  # an election or a restart may be over by the next round
+        self._publish()
+
+    async def _poll_status(self, member: Member, delay_s: float) -> Statuses:
         await asyncio.sleep(delay_s)
-        status = (await self._client.statuses([member.id])).get(member.id)
-        for sensor, payload in discovery.node_states(member, status).items():
+        statuses = await self._client.statuses([member.id])
+        for sensor, payload in discovery.node_states(member, statuses.get(member.id)).items():
             self._show(self._topics.node(member.id, sensor), payload)
+        return statuses
 
     # To the broker
 
@@ -202,6 +225,7 @@ class Session:
         if self._is_publishing:
             self._is_publishing = False
             self._states = dict.fromkeys(self._states)
+            self._health = Health(self._client, self._topics, self._presence)
             self._retained.set(self._presence, b"")
 
     def _show_entity(self, entity: Entity, payload: bytes) -> None:
@@ -218,12 +242,17 @@ class Session:
             return
         topics = self._topics
         wanted = self._states | {
+            **self._health.states,
             topics.leader: b"%d" % self._leader if self._leader else values.UNKNOWN,
             topics.majority: values.ON if self._leader else values.OFF,
             topics.keys: ONLINE if self._is_current else OFFLINE,
             **self._configs,
+            **self._health.configs,
             **dict.fromkeys([self._presence, *self._rivals]),
         }
+        if not self._health.knows_all_jobs:
+            for topic in filter(topics.is_of_job, self._retained.topics()):
+                wanted.setdefault(topic, None)
         self._retained.set_all(wanted, again)
         self._retained.set(self._presence, ONLINE, again=True)
 

@@ -40,6 +40,19 @@ class Topics:
     def node(self, node: int, sensor: str) -> str:
         return f"{self.base}node/{node}/{sensor}"
 
+    def health(self, sensor: str) -> str:
+        return f"{self.base}health/{sensor}"
+
+    def job(self, name: str, sensor: str) -> str:
+        return f"{self.base}job/{escaped(name)}/{sensor}"
+
+    def job_device(self, name: str) -> str:
+        return f"{self.device}--job--{escaped(name)}"
+
+    def is_of_job(self, topic: str) -> bool:
+        """Whether it has a job's state or description."""
+        return topic.startswith((self.base + "job/", self._devices + self.job_device("")))
+
     def config(self, device: str) -> str:
         return f"{self._devices}{device}/config"
 

@@ -13,7 +13,7 @@ from host_tools.config.tomlfile import Table
 from host_tools.raftlib import kv
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
-BINARY_SENSOR = "binary_sensor"
+BINARY_SENSOR, BUTTON = "binary_sensor", "button"
 READ_ONLY = SENSOR, BINARY_SENSOR
 STATE_CLASSES = "measurement", "measurement_angle", "total", "total_increasing"
 # Type -> its keys, beside `key`, `type` and `name`
@@ -24,7 +24,9 @@ TYPES = {
     TEXT: ("max",),
     SENSOR: ("unit", "device_class", "state_class"),
     BINARY_SENSOR: ("device_class",),
+    BUTTON: (),  # it has `job` in place of `key`
 }
+JOBS = "_jobs/"  # and a schedule's name: the key of its record
 LOCK_KEY = "raftctl/bridge"
 PORT, TLS_PORT = 1883, 8883
 STATUS_S = 60
@@ -115,7 +117,9 @@ def _entities(root: Table) -> tuple[Entity, ...]:
     for table in root.entries("entity") if "entity" in root.values else ():
         entity = _entity(table)
         if found.setdefault((entity.type, entity.key), entity) is not entity:
-            table.fail("key", f"is {entity.key!r} like that of another {entity.type}: remove one")
+            field = "job" if entity.type == BUTTON else "key"
+            value = table.values[field]
+            table.fail(field, f"is {value!r} like that of another {entity.type}: remove one")
     return tuple(found.values())
 
 
@@ -133,6 +137,8 @@ def _entity(table: Table) -> Entity:
     type_ = table.text("type", f", one of {', '.join(TYPES)}")
     if type_ not in TYPES:
         table.fail("type", f"is {type_!r}, and must be one of {', '.join(TYPES)}")
+    if type_ == BUTTON:
+        return _button(table)
     table.known("key", "type", "name", *TYPES[type_])
     key = table.text("key", ', such as "settings/pump"')
     if len(key.encode()) > kv.MAX_KEY:
@@ -149,6 +155,14 @@ def _entity(table: Table) -> Entity:
         classes = ", ".join(STATE_CLASSES)
         table.fail("state_class", f"is {state_class!r}, and must be one of {classes}")
     return Entity(*common, max=table.number("max", 1, MAX_TEXT, MAX_TEXT), state_class=state_class)
+
+
+def _button(table: Table) -> Entity:
+    table.known("job", "type", "name")
+    job = table.text("job", ', the name of a schedule such as "pump"')
+    if "/" in job or len((JOBS + job).encode()) > kv.MAX_KEY:
+        table.fail("job", f"is {job!r}, and must be a name as the app gives it to node.schedule()")
+    return Entity(JOBS + job, BUTTON, _optional(table, "name") or f"Run {job}")
 
 
 def _optional(table: Table, key: str) -> str:

@@ -1,11 +1,14 @@
 """Whether a cluster is healthy, by the rules that boards use too (firmware/raft/verdict.py)."""
 
+# mypy: allow-untyped-calls
+
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from host_tools.client.status import leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops import schedules
 from host_tools.ops.health import Statuses, Trouble
 from host_tools.raftlib import verdict as rules
 
@@ -24,13 +27,25 @@ def judge(
     nodes: Statuses,
     clients: Statuses,
     expected: Collection[int],
-    runs: Mapping[str, tuple[str, str]],
+    records: Mapping[bytes, bytes] | None,
 ) -> Verdict:
-    """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`."""
+    """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
+
+    records: the values of `record_keys`; None if no leader has served that read.
+    """
+    leader = 0 if records is None else leader_of(nodes)
+    jobs = schedules.jobs({**nodes, **clients}, records or {})
+    runs = {job.name: (job.result or "", job.problem) for job in jobs}
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
     last = max((status["last"] for status in nodes.values()), default=0)
-    found = rules.judge(members_of(nodes), leader_of(nodes), last, summaries, runs, expected)
+    found = rules.judge(members_of(nodes), leader, last, summaries, runs, expected)
     return Verdict(**found | {"text": UNPRINTABLE.sub("\ufffd", found["text"])})
+
+
+def record_keys(nodes: Statuses, clients: Statuses) -> list[bytes]:
+    """The keys of the schedules that these boards have; none without a leader to read them."""
+    jobs = schedules.jobs({**nodes, **clients}, {}) if leader_of(nodes) else []
+    return [schedules.PREFIX + job.name.encode() for job in jobs if job.is_schedule]
 
 
 def unlisted(cluster: Cluster, statuses: Statuses) -> set[int]:

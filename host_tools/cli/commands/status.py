@@ -84,7 +84,8 @@ def status(
         ask_s = max(timeout, client_boards.ASK_S)
         clients = {} if flash else client_boards.statuses(cluster, ask_s)
         heard = {board: fields for board, fields in clients.items() if fields}
-    found = verdict.judge(statuses, heard, client_boards.expected(cluster), {})
+        records = {} if flash else _records(client, verdict.record_keys(statuses, heard))
+    found = verdict.judge(statuses, heard, client_boards.expected(cluster), records)
     if as_json:
         shown: dict[int, Any] = dict(statuses)
         if flash:
@@ -176,6 +177,14 @@ def _survey(client: Client) -> tuple[health.Statuses, list[health.Trouble]]:
     if unlisted:
         statuses |= client.statuses(unlisted)
     return statuses, list(health.unanswering(statuses, membership))
+
+
+def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
+    """None if the cluster serves no read."""
+    try:
+        return {key: client.get(key) or b"" for key in keys}
+    except ClusterError:
+        return None
 
 
 def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:

@@ -1,0 +1,100 @@
+"""The cluster's health and its jobs, as states and devices of Home Assistant."""
+
+import asyncio
+import time
+from datetime import UTC, datetime
+
+from host_tools.aio import AsyncClient, ClusterError
+from host_tools.bridge import discovery, values
+from host_tools.bridge.topics import Topics
+from host_tools.client.status import leader_of
+from host_tools.config.bridge_settings import MAX_TEXT
+from host_tools.ops import client_boards, schedules, verdict
+from host_tools.ops.health import Statuses
+from host_tools.ops.schedules import Job
+
+JITTER_S = 10  # of a time that is computed from a countdown: a smaller change isn't published
+
+
+class Health:
+    """presence: the topic of this bridge's availability.
+
+    states, configs: payloads by topic; a state is None until it is known. knows_all_jobs: whether
+    every board has answered in one round. Before that, a job that the broker has may still exist.
+    """
+
+    def __init__(self, client: AsyncClient, topics: Topics, presence: str) -> None:
+        self.states: dict[str, bytes | None] = dict.fromkeys(map(topics.health, discovery.HEALTH))
+        self.configs: dict[str, bytes] = {}
+        self.knows_all_jobs = False
+        self._client = client
+        self._topics = topics
+        self._presence = presence
+        self._clients = client_boards.expected(client.cluster)
+        self._verdict: verdict.Verdict | None = None
+        self._jobs: dict[str, Job] = {}
+        self._next_runs: dict[str, int] = {}
+
+    async def update(self, nodes: Statuses) -> bool:
+        """Judge a round of statuses. Returns whether that has found a new problem."""
+        cluster, clients = self._client.cluster, await self._client_statuses()
+        records: dict[bytes, bytes] = {}
+        try:
+            if unlisted := verdict.unlisted(cluster, nodes):
+                await self._client.members()  # which gives the client their addresses
+                nodes = {**nodes, **await self._client.statuses(unlisted)}
+            for key in verdict.record_keys(nodes, clients):
+                records[key] = await self._client.get(key) or b""
+            found = verdict.judge(nodes, clients, self._clients, records)
+        except ClusterError:
+            found = verdict.judge(nodes, clients, self._clients, None)
+        boards = {**nodes, **clients}
+        is_absent = any(type_ in ("unreachable", "disabled") for _, type_ in found.problems)
+        if leader_of(nodes) and not is_absent:
+            self.knows_all_jobs, self._jobs = True, {}
+        self._jobs = {
+            name: Job(name, j.is_schedule, (), None, "") for name, j in self._jobs.items()
+        }
+        self._jobs |= {job.name: job for job in schedules.jobs(boards, records)}
+        is_new, self._verdict = found != self._verdict, found
+        self._describe(found)
+        return is_new and not found.healthy
+
+    async def _client_statuses(self) -> Statuses:
+        if not self._clients:
+            return {}
+        found = await asyncio.to_thread(client_boards.statuses, self._client.cluster)
+        return {board: status for board, status in found.items() if status}
+
+    def _describe(self, found: verdict.Verdict) -> None:
+        topics = self._topics
+        self.states = {
+            topics.health("problem"): values.OFF if found.healthy else values.ON,
+            topics.health("text"): found.text[:MAX_TEXT].encode(),
+            topics.health("spare"): b"%d" % found.spare,
+        }
+        for job in self._jobs.values():
+            shown = {
+                "holder": job.holder,
+                "result": job.result,
+                "runs": job.runs or None,
+                "last": _timestamp(job.last_utc),
+                "next": _timestamp(self._next_run(job)),
+            }
+            for sensor in discovery.job_sensors(job):
+                payload = values.UNKNOWN if shown[sensor] is None else str(shown[sensor]).encode()
+                self.states[topics.job(job.name, sensor)] = payload
+        cluster, jobs = self._client.cluster, self._jobs.values()
+        self.configs = discovery.job_configs(cluster, jobs, topics, self._presence)
+
+    def _next_run(self, job: Job) -> int | None:
+        if job.next_utc or job.next_in_s is None:
+            return job.next_utc
+        utc = round(time.time()) + job.next_in_s
+        if abs(utc - self._next_runs.get(job.name, 0)) > JITTER_S:
+            self._next_runs[job.name] = utc
+        return self._next_runs[job.name]
+
+
+def _timestamp(utc: int | None) -> str | None:
+    return datetime.fromtimestamp(utc, UTC).isoformat() if utc and utc > 0 else None
