@@ -216,6 +216,15 @@ class Node(Driver):
 
         return status(self)
 
+    def health(self):
+        """Await it: whether the cluster is healthy (dict; see host_tools/HEALTH.md).
+
+        It needs no leader. Raises NotCommitted if this board can't tell now.
+        """
+        from raft.survey import survey
+
+        return survey(self)
+
     # What runs beside the node. Each is a task that is started again when it fails.
 
     def task(self, function):

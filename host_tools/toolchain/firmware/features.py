@@ -50,6 +50,7 @@ PARTS = {
     ),
     "machine": Part("raft.api.custom", "local", "command query", "name machine payload"),
     "members": Part("raft.api.roster", "", "", ""),
+    "health": Part("raft.survey", "", "", ""),
     "client": Part(
         "raft.client", "watch after timeout_ms session number in_doubt",
         "get put delete cas add lock unlock query command",
@@ -130,6 +131,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     parts = [name for name in PARTS if name in named]
     if "output" in parts and not LOCKING & named:
         parts.remove("output")  # it is an attribute of the app's own
+    if "health" in parts and "health" not in usage.awaited:
+        parts.remove("health")  # probably the app's own; if not, the first call loads it
     if everything:
         named |= _api() - CLOCK - {"schedule"}  # these would cost such an app too much heap
 

@@ -49,6 +49,7 @@ HOSTS = (PROGRAM, NODE, *NODE_BASES, DRIVER, START, "board.app.hosted")
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
     "raft.remote.cache", "raft.fsm.expiry", "raft.server.vetoes", "board.memory.no_bluetooth",
+    "raft.survey",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.api.feed", "raft.fsm.changes"

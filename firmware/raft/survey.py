@@ -1,0 +1,120 @@
+"""`node.health()`: requests each member's status, as raftctl does, and applies verdict.py."""
+
+import json
+
+from raft import requests
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
+from raft.limits import CLIENT_CODE_BYTES
+from raft.requests import NotCommitted
+from raft.server.memory import make_room
+from raft.verdict import judge, schedule_names, summary
+from raft.wire.client_codec import caller_of
+from raft.wire.messages import MAX_NUMBER, OK, STATUS
+from raft.wire.udp import Endpoint
+
+ATTEMPTS = 5  # for each member; the first may only fetch its challenge
+WAIT_MS = 500  # for the reply to one of them
+POLL_MS = 20
+FAR_BEHIND = 64  # entries
+
+# By node. A new caller for each survey would leave an unused channel on every member.
+_callers: dict = {}
+
+
+async def survey(node) -> dict:
+    """See `program.Node.health`."""
+    while not node.core:
+        await sleep_ms(POLL_MS)
+    if IS_CLIENT:
+        await node.connection.find(WAIT_MS, True)
+        pending = list(node.connection.addresses)
+    else:
+        pending = node.others() + [node.id]
+    members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
+    summaries, newest, last = {}, (0, 0), 0
+    for member in pending:
+        status = await _status(node, member)
+        if status:
+            summaries[member] = summary(status)
+            last = max(last, status["last"])
+            newest = max(newest, (status["term"], member * (status["role"] == "leader")))
+            if status["members"]["index"] > members["index"]:
+                members = status["members"]
+        status = None  # freed before the next one arrives
+    if IS_CLIENT:
+        summaries[node.id], clients = summary(node.describe()), [node.id]
+    else:
+        clients = []
+        _add_heard(node.core, summaries)
+    runs = {}
+    if newest[1]:
+        for name in schedule_names(summaries):
+            runs[name] = await _last_run(node, name)
+    return judge(members, newest[1], last, summaries, runs, clients)
+
+
+def _add_heard(core, summaries: dict) -> None:
+    """A member can take part without sending a status: by ESP-NOW, or while it is short of heap."""
+    if core.leading:
+        for member, peer in core.peers.items():
+            if member not in summaries and not peer.silent and (peer.match or peer.doubts):
+                known = {
+                    "leader": core.leader, "doubt": peer.doubts, "overfull": peer.is_overfull,
+                    "behind": core.commit - peer.match > FAR_BEHIND,
+                }  # fmt: skip
+                summaries[member] = summary(known)
+    elif core.leader and core.leader not in summaries:
+        raise NotCommitted("the leader sends no status: try again, or ask on the leader")
+
+
+async def _status(node, member: int):
+    """A dict, or None if the member sends none."""
+    if IS_CLIENT:
+        for _ in range(ATTEMPTS):
+            reply = await node.connection.ask(member, STATUS, b"", WAIT_MS, POLL_MS)
+            if reply and reply[0] == OK:
+                return json.loads(reply[1])
+        return None
+    if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
+        raise NotCommitted("the heap has no room for a status now")
+    if member == node.id:
+        from raft.server.status import status
+
+        return status(node)
+    address = node.clients.get(member)
+    return address and await _request(node, member, address)
+
+
+async def _request(node, member: int, address):
+    if node not in _callers:
+        _callers[node] = caller_of(node)
+    caller, number = _callers[node], draw(2, MAX_NUMBER)
+    endpoint = Endpoint(None, node.codec.buf)  # that buffer is free whenever a task runs
+    endpoint.joins = False  # the length field of a reply may include a pace
+    try:
+        for _ in range(ATTEMPTS):
+            endpoint.send(caller.frame(caller.request(member, STATUS, number)), address)
+            sent, reply = ticks_ms(), None
+            while not reply and ticks_diff(ticks_ms(), sent) < WAIT_MS:
+                await sleep_ms(POLL_MS)
+                frame = endpoint.receive()
+                reply = frame and caller.read(frame)
+            if reply and reply[:3] == (member, number, OK):
+                return json.loads(reply[4])
+    finally:
+        endpoint.close()
+
+
+async def _last_run(node, name: str) -> tuple:
+    """(result, problem) of a schedule's record."""
+    key = b"_jobs/" + name.encode()
+    if IS_CLIENT:
+        query = requests.get_query(key)
+        value = requests.get_answer(await node.connection.query(query, node.timeout_ms))
+    else:
+        value = requests.own_value(node, key)
+    try:
+        record = json.loads(value)
+        return str(record[3]), str(record[12])
+    except (ValueError, TypeError, LookupError):
+        return "", ""
