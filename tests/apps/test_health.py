@@ -8,16 +8,19 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 from host_tools.client import Client
+from host_tools.device.app_failures import LONG_MS
+from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import MICROPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.testing import Project
-from host_tools.toolchain import building
 from tests.apps.broker import HOST, free_port
-from tests.apps.running import BOARD
+from tests.apps.test_troubles import build  # noqa: F401
 from tests.support import projects
 from tests.support.clusters import free_cluster
 from tests.support.waiting import PATIENCE_S, until
 
+APP = FIRMWARE / "apps" / "health_webhook.py"
+SERVER = "10.0.0.100"  # for virtual boards, whose TCP always goes to loopback
 ASKING = """
 from raft.requests import ClusterError
 
@@ -83,7 +86,7 @@ def test_a_real_server_hears_of_killed_nodes_even_if_it_was_down(tmp_path):
         Client(cluster.path, PATIENCE_S) as client,
     ):
         for node in cluster.nodes:
-            nodes.start(node)
+            nodes.start(node, options=["--app", str(APP)])
         client.put("started", "1")
         assert len(client.statuses()) == 3
         nodes.kill(first := client.members().leader)
@@ -98,8 +101,8 @@ def test_a_real_server_hears_of_killed_nodes_even_if_it_was_down(tmp_path):
             until(lambda: len(posts) == 2)
             assert "no majority" in posts[1]["text"] and {posts[1]["node"]} == nodes.nodes
 
-            nodes.start(first)
-            nodes.start(second)
+            nodes.start(first, options=["--app", str(APP)])
+            nodes.start(second, options=["--app", str(APP)])
             until(lambda: posts[-1]["text"] == HEALTHY)
     assert not [line for line in lines if " failure " in line]
 
@@ -113,11 +116,10 @@ def test_the_webhook_is_called_once_per_lasting_change(tmp_path):
         def close(self):
             pass
     """
-    source = building.main_file("health_webhook", tmp_path).read_text()
-    projects.make(tmp_path, "", more='url = "http://127.0.0.1/"\nsettle_s = 30\n', apps__fake=fake)
-    (tmp_path / "apps/mine.py").write_text(
-        source.replace("import requests", "import fake as requests")
-    )
+    file = projects.make(tmp_path, "", apps__fake=fake) / "cluster.toml"
+    file.write_text(file.read_text().replace('"mine"', '"mine"\nurl = ""\nsettle_s = 30'))
+    source = APP.read_text().replace("import requests", "import fake as requests")
+    (tmp_path / "apps" / "mine.py").write_text(source)
     with Project(tmp_path) as project:
         boards = project.boards.values()
 
@@ -149,7 +151,22 @@ def test_the_webhook_is_called_once_per_lasting_change(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_webhook_fits_an_esp32_with_a_stock_image():
-    plan = building.build("health_webhook", BOARD).budget
-    print(plan.rows(), plan.loan, plan.is_tight, BOARD)
-    assert not plan.missing
+def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment(build):  # noqa: F811
+    port, posts = free_port(), []
+    house = build("", "health_webhook", url=f"http://{SERVER}:{port}/", settle_s=60)
+    house.change(app=house.described.app | {"note": "new"})
+    before = house.versions()
+    house.deploy()
+    assert not set(before) & set(house.versions())
+    house.pass_time(80)
+    assert not house.events("webhook")
+
+    house.boards[0].power_off()
+    house.until(lambda: house.events("webhook"), 150)  # the server's machine is off
+    with webhook(port, posts):
+        house.pass_time(120)
+
+    assert [post["problems"] for post in posts] == [[["node 1", "unreachable"]]], house.said()
+    assert not house.events("failure") and not house.events("crash")
+    assert all(int(fields["ms"]) < LONG_MS for fields in house.events("blocked"))
+    print(house.events("blocked"), house.events("webhook"), house.statuses())

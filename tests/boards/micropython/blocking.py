@@ -122,6 +122,9 @@ class Stream(io.IOBase):
         self._lose()
         return self._wait() if self._timeout_ms != 0 else None
 
+    def readline(self):
+        return self._inner.readline()
+
     def _lose(self):
         self._aborts_at = self._aborts_at or world.now + ABORT_MS
         if world.now >= self._aborts_at:

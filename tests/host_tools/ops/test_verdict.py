@@ -1,0 +1,132 @@
+"""The rules of health, and how `raftctl status` reports them."""
+
+import json
+
+import pytest
+
+from host_tools.ops import schedules, verdict
+from host_tools.raftlib import limits
+from tests.host_tools.cli.test_group import LONG, answers_status, run
+from tests.support.fake import fake_cluster
+
+HOLDS, WAITS = ["running", 0, "", 5], ["waiting", 0, "", None]
+
+
+def members(voters, **others):
+    usual = {"index": 1, "standby": [], "learners": [], "dead": []}
+    return usual | {"voters": list(range(1, voters + 1))} | others
+
+
+def statuses(*nodes, **others):
+    """nodes: each voter's own fields, or None if it is dead. The first leads."""
+    usual = {"term": 1, "leader": 1, "last": 9, "members": members(len(nodes), **others)}
+    return {
+        node: usual | {"role": "leader" if node == 1 else "follower"} | fields
+        for node, fields in enumerate(nodes, 1)
+        if fields is not None
+    }
+
+
+def record(result, problem=""):
+    return json.dumps(schedules.Record(1, 0, 4, result, 1, 0, 0, 0, 0, 2, 2, 0, problem)).encode()
+
+
+@pytest.mark.parametrize(("voters", "spare"), [(1, 0), (2, 0), (3, 1), (4, 1), (5, 2)])
+def test_spares_are_the_voters_beyond_a_majority(voters, spare):
+    found = verdict.judge(statuses(*[{}] * voters), {}, [], {})
+
+    assert found.healthy and found.spare == spare
+
+
+@pytest.mark.parametrize(
+    ("fields", "problem", "spare"),
+    [
+        (None, "unreachable", 1),
+        ({"doubt": 7}, "damaged", 1),
+        ({"overfull": True}, "overfull", 1),
+        ({"behind": 3}, "lagging", 1),
+        ({"log_full": True}, "lagging", 1),
+        ({"leader": 0}, "lagging", 1),
+        ({"left_out": "app"}, "disabled", 2),
+    ],
+)
+def test_a_sick_voter_is_no_spare(fields, problem, spare):
+    found = verdict.judge(statuses({}, fields, {}, {}, {}), {}, [], {})
+
+    assert (found.healthy, found.spare, found.problems) == (False, spare, [("node 2", problem)])
+
+
+def test_boards_without_a_vote_are_missed_but_cost_no_spare():
+    found = verdict.judge(statuses({}, {}, {}, learners=[4], dead=[5]), {}, [21], {})
+
+    assert [subject for subject, _ in found.problems] == ["node 4", "node 5", "client 21"]
+    assert found.spare == 1
+
+
+@pytest.mark.parametrize(
+    ("nodes", "records", "problem"),
+    [
+        ({}, {}, "no_majority"),
+        (statuses({}, {"doubt": 1}, None), {}, "no_majority"),
+        (statuses(None, {}, {}), {}, "no_leader"),
+        (statuses({}, {}, {}), None, "no_leader"),
+        (statuses({"last": limits.LAST_INDEX}), {}, "last_index"),
+    ],
+)
+def test_a_cluster_that_takes_no_writes(nodes, records, problem):
+    found = verdict.judge(nodes, {}, [], records)
+
+    assert found.problems[0] == ("cluster", problem) and "survives" not in found.text
+
+
+@pytest.mark.parametrize(
+    ("reports", "value", "problem"),
+    [
+        ([HOLDS, WAITS], record("done"), None),
+        ([WAITS, WAITS], record("running"), None),
+        ([HOLDS], b"[nonsense", None),
+        ([], record("missed"), None),
+        ([HOLDS[:3]], record("missed"), None),
+        ([HOLDS, ["declined", 4, "dry"]], b"", None),
+        ([HOLDS, ["failed", 4, "OSError"]], b"", "failed"),
+        ([["declined", 4, "dry"], ["done", 0, ""], ["waiting", 0, "full"]], b"", "no_holder"),
+        *[([HOLDS], record(result), result) for result in ("cut", "missed", "failed")],
+        *[([HOLDS], record("cut", problem), problem) for problem in schedules.PROBLEMS],
+    ],
+)
+def test_a_job_is_judged_by_its_boards_and_its_last_run(reports, value, problem):
+    nodes = statuses({}, *[{"jobs": {"pump": report}} for report in reports])
+
+    found = verdict.judge(nodes, {}, [], {b"_jobs/pump": value})
+
+    assert found.problems == [("job pump", problem)] * bool(problem)
+
+
+@pytest.mark.parametrize(
+    ("role", "fields", "code"),
+    [
+        ("leader", {}, 0),
+        ("leader", {"jobs": {"\x1b\n": ["failed", 1, ""]}}, 1),
+        ("follower", {}, 3),
+    ],
+)
+def test_check_gives_one_line_and_an_exit_code(tmp_path, role, fields, code):
+    file = tmp_path / "cluster.toml"
+    with fake_cluster(file, answers_status(role, 3, 1, members=members(1), facts=fields)):
+        result = run(file, "status", "--check", *LONG)
+        as_json = run(file, "status", "--check", "--json", *LONG)
+
+    assert result.exit_code == as_json.exit_code == code
+    assert result.output == (result.stderr if code else result.stdout)
+    assert result.output.removesuffix("\n").isprintable()
+    assert json.loads(as_json.stdout)["health"]["healthy"] == (not code)
+
+
+def test_status_lists_a_voter_that_the_file_lacks(tmp_path):
+    file = tmp_path / "cluster.toml"
+    with fake_cluster(file, answers_status("leader", 3, 1), answers_status("follower", 3, 1)):
+        result = run(file, "status")
+
+    first, *_, row, advice = result.stdout.splitlines()
+    assert result.exit_code == 0 and "node 3 doesn't answer" in first
+    assert row.split() == ["3", "unreachable"] and "`raftctl remove 3`" in advice
