@@ -19,24 +19,25 @@ TIMEOUT_S = 10
 
 node = Node.from_config()
 url = node.settings["url"]
-pause_ms = int(1000 * max(1, node.settings.get("settle_s", 180)) / CHECKS)
+settle_ms = int(1000 * max(1, node.settings.get("settle_s", 180)))
 shared = node.dict("webhook")
 
 
 @node.task
 async def report():
     unsaved = None  # problems that this node has reported, and not yet stored
-    changes = {}  # a problem that has come or gone -> for how many checks in a row
+    changes = {}  # a problem that has come or gone -> since when
     while True:
-        await sleep_ms(pause_ms)
+        await sleep_ms(settle_ms // CHECKS)
         leaders = [member["id"] for member in node.members() if member["leads"]]
         try:
             if leaders in ([], [node.id]):
                 health = await node.health()
                 problems = [" ".join(problem) for problem in health["problems"]]
                 reported = shared.local("reported", []) if unsaved is None else unsaved
-                changes = {one: changes.get(one, 0) + 1 for one in set(problems) ^ set(reported)}
-                if changes and max(changes.values()) > CHECKS:
+                now = node.events.uptime()
+                changes = {one: changes.get(one, now) for one in set(problems) ^ set(reported)}
+                if changes and now - min(changes.values()) >= settle_ms:
                     await node.in_thread(post, dict(health, cluster=node.cluster, node=node.id))
                     unsaved, changes = problems, {}
             else:

@@ -4,6 +4,7 @@ import json
 
 from raft import requests
 from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
 from raft.server.memory import make_room
@@ -107,14 +108,11 @@ async def _request(node, member: int, address):
 
 async def _last_run(node, name: str) -> tuple:
     """(result, problem) of a schedule's record."""
-    key = b"_jobs/" + name.encode()
+    key = PREFIX + name.encode()
     if IS_CLIENT:
         query = requests.get_query(key)
         value = requests.get_answer(await node.connection.query(query, node.timeout_ms))
     else:
         value = requests.own_value(node, key)
-    try:
-        record = json.loads(value)
-        return str(record[3]), str(record[12])
-    except (ValueError, TypeError, LookupError):
-        return "", ""
+    record = unpack(value) or BLANK
+    return record[RESULT], record[PROBLEM]

@@ -21,6 +21,7 @@ PHRASES = {
     "missed": "missed its last run",
     "time": "is stopped while the time is unknown",
     "setting": "is stopped by a bad setting",
+    "blocked": "can't record its runs",
     "overdue": "is overdue",
 }
 
@@ -98,7 +99,11 @@ def _job_fault(jobs: list, result: str, problem: str) -> str:
     # being handed over, or its holder is a board whose status is missing here.
     if not any([job[0] == "running" or job[0] == "waiting" and not job[2] for job in jobs]):
         return "no_holder"
-    return problem if problem in PHRASES else result if result in PHRASES else ""
+    if problem in PHRASES:
+        return problem
+    if any([job[0] == "running" and job[2] and job[3:] for job in jobs]):
+        return "blocked"
+    return result if result in PHRASES else ""
 
 
 def _verdict(spare: int, problems: list) -> dict:

@@ -2,24 +2,25 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from pathlib import Path
 
-from host_tools.aio import AsyncClient, ClusterError
-from host_tools.config.bridge_settings import Entity
-from host_tools.ops import schedules
+from host_tools.client import Client, ClusterError
+from host_tools.config.bridge_settings import JOBS, Entity
+from host_tools.config.tomlfile import FileError
+from host_tools.ops import run_request
 
 PRESS = b"PRESS"
 # A press has no id, so a copy of it can be recognised only by coming soon after it.
 REPEAT_S = 30
 START_S = 15  # for a board to start the run; it must not start hours after the press
-POLL_S = 0.5
 
 
 class Button:
     """report: gets a line for the user."""
 
-    def __init__(self, client: AsyncClient, entity: Entity, report: Callable[[str], None]) -> None:
-        self._client = client
-        self._key = entity.key
+    def __init__(self, cluster_file: Path, entity: Entity, report: Callable[[str], None]) -> None:
+        self._cluster_file = cluster_file
+        self._job = entity.key.removeprefix(JOBS)
         self._name = entity.name
         self._report = report
         self._now = asyncio.get_running_loop().time
@@ -43,28 +44,13 @@ class Button:
             try:
                 if not await may_write():
                     raise ValueError("another bridge is active, or uses the same topics")
-                await self._start()
+                await asyncio.to_thread(self._start)
                 on_started()
-            except (ClusterError, ValueError) as e:
+            except (ClusterError, FileError, OSError, ValueError) as e:
                 self._report(f"{self._name}: the press failed: {e}")
             self._is_pressed.clear()
 
-    async def _start(self) -> None:
-        """Raises ValueError if no run starts, and ClusterError."""
-        client, key, end = self._client, self._key, self._now() + START_S
-        value = await client.get(key)
-        while not await client.cas(key, value, schedules.requesting(value)):
-            value = await client.get(key)
-        while True:
-            await asyncio.sleep(POLL_S)
-            try:
-                value = await client.get(key)
-                if not (record := schedules.record(value)) or not record.asked:
-                    return
-                withdrawn = schedules.requesting(value, False)
-                if self._now() >= end and await client.cas(key, value, withdrawn):
-                    raise ValueError(
-                        f"no board has started it in {START_S} s: see `raftctl status`"
-                    )
-            except ClusterError:
-                continue  # the request has to be withdrawn once there is a majority again
+    def _start(self) -> None:
+        """In a thread, which still withdraws its request if the bridge's session ends."""
+        with Client(self._cluster_file) as client:
+            run_request.start(client, self._job, START_S)

@@ -48,17 +48,25 @@ class Health:
             found = verdict.judge(nodes, clients, self._clients, records)
         except ClusterError:
             found = verdict.judge(nodes, clients, self._clients, None)
-        boards = {**nodes, **clients}
         is_absent = any(type_ in ("unreachable", "disabled") for _, type_ in found.problems)
-        if leader_of(nodes) and not is_absent:
-            self.knows_all_jobs, self._jobs = True, {}
-        self._jobs = {
-            name: Job(name, j.is_schedule, (), None, "") for name, j in self._jobs.items()
-        }
-        self._jobs |= {job.name: job for job in schedules.jobs(boards, records)}
+        is_complete = bool(leader_of(nodes)) and not is_absent
+        self._note_jobs(schedules.jobs({**nodes, **clients}, records), is_complete)
         is_new, self._verdict = found != self._verdict, found
         self._describe(found)
         return is_new and not found.healthy
+
+    def _note_jobs(self, found: list[Job], is_complete: bool) -> None:
+        """Keep the entities of a job whose boards are down, or which is being handed over."""
+        before = {
+            name: Job(name, job.is_schedule, (), None, "") for name, job in self._jobs.items()
+        }
+        self._jobs = {} if is_complete else dict(before)
+        for job in found:
+            if job.holder or job.is_schedule:
+                self._jobs[job.name] = job
+            else:  # only a board that has held a schedule reports it as one
+                self._jobs[job.name] = before.get(job.name, job)
+        self.knows_all_jobs |= is_complete
 
     async def _client_statuses(self) -> Statuses:
         if not self._clients:

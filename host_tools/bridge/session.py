@@ -60,7 +60,7 @@ class Session:
         self._presence = topics.bridges + name
         self._retained = Retained(topics, connection.publish)
         self._election = Election(client, name, mqtt.lock_s)
-        self._buttons = {e: Button(client, e, report) for e in entities if e.type == BUTTON}
+        self._buttons = {e: Button(cluster.path, e, report) for e in entities if e.type == BUTTON}
         keys = [e for e in entities if e.type != BUTTON]
         self._keys = Keys(client, keys, self._show_entity, report)
         self._health = Health(client, topics, self._presence)

@@ -15,6 +15,7 @@ class _Job(NamedTuple):
     state: str
     seconds: int
     reason: str
+    is_schedule: bool
 
 
 def summaries(statuses: Statuses) -> Iterator[Trouble]:
@@ -22,8 +23,8 @@ def summaries(statuses: Statuses) -> Iterator[Trouble]:
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
         board = f"{'client' if status.get('role') == CLIENT else 'node'} {node}"
-        for name, (state, seconds, reason, *_) in status.get("jobs", {}).items():
-            jobs[name].append(_Job(node, board, state, seconds, reason))
+        for name, (state, seconds, reason, *more) in status.get("jobs", {}).items():
+            jobs[name].append(_Job(node, board, state, seconds, reason, bool(more)))
     for name, boards in sorted(jobs.items()):
         parts = f"job {name}", *_summary(boards)
         yield Trouble(*(UNPRINTABLE.sub("\ufffd", part) for part in parts))
@@ -32,7 +33,11 @@ def summaries(statuses: Statuses) -> Iterator[Trouble]:
 def _summary(jobs: list[_Job]) -> tuple[str, str]:
     if running := [job.board for job in jobs if job.state == "running"]:
         others = [_why(job) for job in jobs if job.state in ("failed", "declined")]
-        return "; ".join([f"runs on {' and '.join(running)}", *others]), ""
+        others += [
+            job.reason for job in jobs if job.state == "running" and job.is_schedule and job.reason
+        ]
+        verb = "is scheduled" if any(job.is_schedule for job in jobs) else "runs"
+        return "; ".join([f"{verb} on {' and '.join(running)}", *others]), ""
     # Not "no board runs it": the holder may be unreachable, or its status too long for its jobs.
     return "; ".join(["no board reports running it", *map(_why, jobs)]), _remedy(jobs)
 

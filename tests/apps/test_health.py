@@ -33,6 +33,13 @@ async def ask():
         except ClusterError as e:
             print(e)
 """
+SCHEDULE = """
+settings = node.dict("settings")
+
+@node.schedule("pump", every_s=lambda: settings.local("every_s"))
+async def water(run):
+    await run.sleep(50)
+"""
 HEALTHY = "Healthy. The cluster survives 1 more failure."
 
 
@@ -53,6 +60,27 @@ def test_leader_followers_and_a_client_board_agree(tmp_path):
         project.boards[1].restore_power()
         project.boards[2].restore_power()
         until_all_say(project, HEALTHY)
+
+
+def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
+    with Project(projects.make(tmp_path, ASKING + SCHEDULE, more=projects.CLIENT)) as project:
+        until_all_say(project, "job pump is stopped by a bad setting")
+        project.set("settings/every_s", 100)
+        until_all_say(project, HEALTHY)
+        for board in project.boards.values():
+            board.restart()
+        until_all_say(project, "Not healthy: job pump had its last run cut.")
+        until_all_say(project, HEALTHY)
+
+
+def test_over_esp_now_the_leader_still_knows(tmp_path):
+    file = projects.make(tmp_path, ASKING) / "cluster.toml"
+    file.write_text(file.read_text().replace("[cluster]", '[cluster]\nlink = "both"'))
+    with Project(tmp_path) as project:
+        until_all_say(project, HEALTHY)
+        project.cut_router()
+        project.run(30)
+        until_all_say(project, HEALTHY, [project.leader])
 
 
 @contextmanager
@@ -161,6 +189,10 @@ def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment
     house.pass_time(80)
     assert not house.events("webhook")
 
+    used, room = house.status()["state"]
+    for number in range((room - used - 200) // 100):
+        house.ask("put", f"key/{number:02}", bytes(60))
+    print(house.status()["state"])
     house.boards[0].power_off()
     house.until(lambda: house.events("webhook"), 150)  # the server's machine is off
     with webhook(port, posts):
@@ -169,4 +201,3 @@ def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment
     assert [post["problems"] for post in posts] == [[["node 1", "unreachable"]]], house.said()
     assert not house.events("failure") and not house.events("crash")
     assert all(int(fields["ms"]) < LONG_MS for fields in house.events("blocked"))
-    print(house.events("blocked"), house.events("webhook"), house.statuses())

@@ -22,7 +22,8 @@ from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
-from host_tools.ops import client_boards, health, jobs, verdict
+from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops import client_boards, health, jobs, time_of_day, verdict
 from host_tools.ops.findings import (
     doubts,
     failures,
@@ -135,6 +136,8 @@ def _show(
     ghosts = verdict.ghosts(cluster, statuses)
     for trouble in (*ghosts, *health.troubles(statuses), *lagging, *summaries):
         click.echo(trouble.line)
+    for sentence in _time(cluster, {**statuses, **heard}):
+        click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
         click.echo(sentence)
     for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
@@ -185,6 +188,19 @@ def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
         return {key: client.get(key) or b"" for key in keys}
     except ClusterError:
         return None
+
+
+def _time(cluster: Cluster, statuses: health.Statuses) -> Iterator[str]:
+    """A line about the time of day, if any board's app has a clock."""
+    clocks = [status["clock"] for status in statuses.values() if "clock" in status]
+    if known := [clock for clock in clocks if clock]:
+        utc, _, source, *_ = max(known, key=lambda clock: clock[1])
+        rest = "; not every board knows it yet: see `raftctl time`" * (len(known) < len(clocks))
+        yield f"time of day: {time_of_day.shown(cluster, utc)}, from {source}{rest}"
+    elif clocks:
+        verb = "check the" if cluster.clock.server else "name an"
+        remedy = f"`raftctl time --set`, or {verb} SNTP server in [clock] of {cluster.path.name}"
+        yield f"time of day: unknown, so no schedule with `at` runs: {remedy}"
 
 
 def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:

@@ -6,6 +6,7 @@ import pytest
 
 from host_tools.ops import schedules, verdict
 from host_tools.raftlib import limits
+from raft.jobs import ledger
 from tests.host_tools.cli.test_group import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
@@ -28,7 +29,9 @@ def statuses(*nodes, **others):
 
 
 def record(result, problem=""):
-    return json.dumps(schedules.Record(1, 0, 4, result, 1, 0, 0, 0, 0, 2, 2, 0, problem)).encode()
+    return ledger.pack(
+        schedules.Record(*ledger.BLANK)._replace(result=result, problem=problem, cut=2)
+    )
 
 
 @pytest.mark.parametrize(("voters", "spare"), [(1, 0), (2, 0), (3, 1), (4, 1), (5, 2)])
@@ -85,6 +88,7 @@ def test_a_cluster_that_takes_no_writes(nodes, records, problem):
         ([HOLDS, WAITS], record("done"), None),
         ([WAITS, WAITS], record("running"), None),
         ([HOLDS], b"[nonsense", None),
+        ([["running", 0, "the store is full", 0]], b"", "blocked"),
         ([], record("missed"), None),
         ([HOLDS[:3]], record("missed"), None),
         ([HOLDS, ["declined", 4, "dry"]], b"", None),
