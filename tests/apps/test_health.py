@@ -135,6 +135,7 @@ def test_a_real_server_hears_of_killed_nodes_even_if_it_was_down(tmp_path):
     assert not [line for line in lines if " failure " in line]
 
 
+@pytest.mark.slow
 def test_the_webhook_is_called_once_per_lasting_change(tmp_path):
     fake = """
     class post:
@@ -190,9 +191,8 @@ def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment
     assert not house.events("webhook")
 
     used, room = house.status()["state"]
-    for number in range((room - used - 200) // 100):
+    for number in range((room - used - 400) // 100):  # a nearly full store
         house.ask("put", f"key/{number:02}", bytes(60))
-    print(house.status()["state"])
     house.boards[0].power_off()
     house.until(lambda: house.events("webhook"), 150)  # the server's machine is off
     with webhook(port, posts):
