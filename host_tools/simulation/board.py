@@ -48,8 +48,8 @@ class Board:
     module, and returns the text to run. fakes: the user's folder of fake modules and devices.
 
     on_line: gets the board, each line that it prints, and the time. on_node: gets the board and its
-    node, before that is opened. on_program: gets the boot and its module `raft.program`, before the
-    app starts. after_step: called after each callback of its event loop. boot_ms: from a reset to
+    node, before that is opened. on_import: by name, gets the boot and that module as soon as it
+    is loaded. after_step: called after each callback of its event loop. boot_ms: from a reset to
     `main.py`. on_error: gets the board and each exception, in place of a printed traceback.
     pins: its outputs' levels; circuit: all else that is wired to it. spec: which chip it has.
     has_router: false while it reaches other boards but no servers.
@@ -83,7 +83,7 @@ class Board:
         self.fakes: Path | None = None
         self.on_node: Callable[[Board, Any], None] | None = None
         self.on_boot: Callable[[Boot], None] | None = None  # before it runs any code
-        self.on_program: Callable[[Boot, Any], None] | None = None
+        self.on_import: dict[str, Callable[[Boot, Any], None]] = {}
         self.after_step: Callable[[], None] | None = None
         self.files = Files(folder)
         self.firmware: dict[str, Path] = {}

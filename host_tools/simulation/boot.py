@@ -284,8 +284,8 @@ class Boot:
             self.importer.modules.pop("board.record", None)
         elif module.__name__ == "board.start":
             module.Board.serve = self._noting_node(module.Board.serve)
-        elif module.__name__ == "raft.program" and self.board.on_program:
-            self.board.on_program(self, module)
+        elif module.__name__ in self.board.on_import:
+            self.board.on_import[module.__name__](self, module)
         elif "flash" in self.board.habits and self.loop.is_running_code and self.node:
             self.block(IMPORT_MS)
 

@@ -1,5 +1,6 @@
 """An SNTP server behind the router, which has the simulation's true date."""
 
+import math
 import struct
 from collections.abc import Callable
 
@@ -13,7 +14,7 @@ STRATUM, PRECISION = 2, -20
 
 
 class TimeServer:
-    """is_on: whether it replies. requests: how many have reached it.
+    """is_on: whether it replies. requests: how many have reached it. replied_at: last, in ms.
 
     error_s: by which its clock is ahead. edit: gets each correct reply, and returns the datagrams
     to send in its place.
@@ -22,6 +23,7 @@ class TimeServer:
     def __init__(self, network: Network) -> None:
         self.is_on = True
         self.requests = 0
+        self.replied_at = -math.inf
         self.error_s = 0.0
         self.edit: Callable[[bytes], list[bytes]] = lambda reply: [reply]
         self._network = network
@@ -37,6 +39,7 @@ class TimeServer:
         self.requests += 1
         if not self.is_on or len(request) < PACKET.size or request[0] & MODE_BITS != CLIENT:
             return []
+        self.replied_at = self._network.timeline.now
         flags, _, poll, *_, sent = PACKET.unpack_from(request)
         seconds = self._network.timeline.utc() + self.error_s + UNIX_EPOCH_S
         now = (int(seconds * 2**32) % 2**64).to_bytes(8)

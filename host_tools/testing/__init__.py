@@ -9,5 +9,6 @@ with Project("cluster.toml") as project:
 from host_tools.testing.board import Board
 from host_tools.testing.findings import Finding
 from host_tools.testing.project import Project
+from host_tools.testing.runs import Run
 
-__all__ = ["Board", "Finding", "Project"]
+__all__ = ["Board", "Finding", "Project", "Run"]

@@ -5,6 +5,7 @@ from typing import Any
 from host_tools.testing.findings import ENDED, IDLE
 from host_tools.testing.observer import Job
 from host_tools.testing.project import Project
+from host_tools.testing.run_checks import RunChecks
 
 IDLE_S = 45  # beside its lock's time to live and its pause, for which a job may go undone
 
@@ -14,14 +15,33 @@ class Jobs:
         self._project = project
         self._observer = project._observer
         self._idle: dict[str, tuple[object, float]] = {}  # by job: its state, and since when
+        self._schedules: dict[str, RunChecks] = {}
 
     def check(self, able: set[int]) -> None:
         """able: the ids of the boards that can reach a majority."""
+        runs = self._project._runs
+        runs.update()
         for key, job in self._observer.jobs.items():
-            if not job.returned:
+            if key in runs.schedules:
+                if key not in self._schedules:
+                    self._schedules[key] = RunChecks(self._observer, runs.schedules[key])
+                self._schedules[key].check(able)
+            elif not job.returned:
                 self._check_idle(key, job, job.boards & able)
             elif not job.ttl_s or job.returned == job.boards:
                 self._report_end(key, job)
+
+    def add_warnings(self, has_faults: bool) -> None:
+        """Call at the end of the seed."""
+        for checks in self._schedules.values():
+            checks.add_warnings(has_faults)
+        nodes = self._project._simulation.cluster.nodes.values()
+        if self._project._clocks.was_supplied and all(node.mac for node in nodes):
+            self._observer.warn(
+                "time of day",
+                "only the simulator gave the boards the time of day, which real ones forget in a "
+                "power failure: set `server` under [clock]",
+            )
 
     def _check_idle(self, key: str, job: Job, able: set[int]) -> None:
         now = self._project.now

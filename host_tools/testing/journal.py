@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 from host_tools.device.log_parser import MAX_LINE, UNPRINTABLE
 
-NETWORK, INPUTS = 0, -1  # in place of a board's id
+NETWORK, INPUTS, DATE = 0, -1, -2  # in place of a board's id
+SUBJECTS = {NETWORK: "network", INPUTS: "input", DATE: "date"}
 KEPT_ENTRIES = 2000
 SHOWN_ENTRIES = 14
 SHOWN_PRINTS = 4  # of those, so that a talkative app doesn't hide the faults
@@ -14,7 +15,7 @@ SHOWN_CHARACTERS = 160
 
 
 class Entry(NamedTuple):
-    """ms: of virtual time. board: or NETWORK or INPUTS. is_printed: the app has printed it."""
+    """ms: of virtual time. board: or a key of SUBJECTS. is_printed: the app has printed it."""
 
     ms: int
     board: int
@@ -22,7 +23,7 @@ class Entry(NamedTuple):
     is_printed: bool = False
 
     def __str__(self) -> str:
-        subject = {NETWORK: "network", INPUTS: "input"}.get(self.board, f"board {self.board}")
+        subject = SUBJECTS.get(self.board, f"board {self.board}")
         text = printable(self.text[:SHOWN_CHARACTERS])
         return f"{clock(self.ms):>10}  {subject:<9} {'prints: ' * self.is_printed}{text}"
 

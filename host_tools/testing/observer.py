@@ -1,7 +1,7 @@
 """Watches a simulation's apps: their exceptions, resets, jobs and outputs."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
 from pathlib import Path
@@ -16,6 +16,7 @@ from host_tools.testing import findings
 from host_tools.testing.findings import OVERLAP, RESET, STUCK, TRACEBACK, Finding
 from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
 from host_tools.testing.probe import Probe
+from host_tools.testing.runs import Function, Runs
 from host_tools.testing.sources import Place, Sources
 from host_tools.text import listed
 
@@ -29,12 +30,10 @@ RESET_CAUSES = {
     **{cause: f"itself: {what}" for cause, (what, _) in healing.CAUSES.items()},
 }
 
-Function = Callable[..., Awaitable[object]]
-
 
 @dataclass
 class Job:
-    """A function under `exclusive` or `leader_only`.
+    """A function under `exclusive`, `schedule` or `leader_only`.
 
     ttl_s: of its lock. boards: whose apps have it. running: on which it runs. starts: how often
     it has begun. returned: on which it has come to its end by itself. has_loop: it has a `while`.
@@ -63,6 +62,7 @@ class Observer:
         simulation: Simulation,
         apps: Mapping[int, Path | None],
         journal: Journal,
+        runs: Runs,
         on_line: Callable[[int, str], None],
     ) -> None:
         self.findings: dict[str, Finding] = {}
@@ -75,10 +75,11 @@ class Observer:
         self._simulation = simulation
         self._apps = apps
         self._journal = journal
+        self._runs = runs
         self._on_line = on_line
         for board in simulation.boards.values():
             board.on_line, board.on_error = self._read_output, self._read_error
-            board.on_boot, board.on_program = self._watch_boot, self._watch_program
+            board.on_boot, board.on_import["raft.program"] = self._watch_boot, self._watch_program
 
     def report(self, finding: Finding) -> None:
         if len(self.findings) < MAX_FINDINGS:
@@ -209,6 +210,17 @@ class Observer:
     def _watch_program(self, boot: Boot, program: Any) -> None:
         node = program.Node
         exclusive, leader_only, output = node.exclusive, node.leader_only, node.output
+        schedule = node.schedule
+
+        def watch_schedule(*arguments: Any, **options: Any) -> Callable[[Function], Function]:
+            made = schedule(*arguments, **options)
+
+            def start(function: Function) -> Function:
+                job = self._watched(boot, function, made.name, made._ttl_s)
+                made(self._runs.watch(boot, made, job))
+                return function
+
+            return start
 
         def watch_exclusive(own: Any, name: str, ttl_s: int = 10) -> Callable[[Function], Function]:
             def start(function: Function) -> Function:
@@ -230,7 +242,7 @@ class Observer:
             return made
 
         node.exclusive, node.leader_only = watch_exclusive, watch_leader_only
-        node.output = watch_output
+        node.output, node.schedule = watch_output, watch_schedule
 
     def _watched(self, boot: Boot, function: Function, lock: str, ttl_s: int) -> Function:
         """All functions under one lock count as one job, since they exclude each other."""

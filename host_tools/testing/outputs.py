@@ -1,7 +1,7 @@
 """Measures the apps' outputs during one seed, and finds those that are left on."""
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from host_tools.simulation.pins import Period
 from host_tools.testing.findings import STUCK
@@ -51,7 +51,11 @@ class Outputs:
 
     def usage(self) -> dict[Output, Usage]:
         now = self._project._simulation.now
-        return {one: _usage(self._observer.periods(*one), now) for one in self._all()}
+        usage = {one: _usage(self._observer.periods(*one), now) for one in self._all()}
+        for pin, level, lock in self._observer.guarded:
+            if lock in self._project._runs.schedules:  # the end of its run switches it off
+                usage[pin, level] = replace(usage[pin, level], stays_on=False)
+        return usage
 
     def have_moved(self) -> bool:
         periods, loads = self._observer.periods, self.loads()

@@ -1,11 +1,13 @@
 """A user's project on simulated boards."""
 
+import math
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Any, NoReturn, Self, TypeVar
 
 from host_tools.client import Client
 from host_tools.config import boards, cluster
@@ -14,9 +16,12 @@ from host_tools.device import heaps
 from host_tools.raftlib import shared
 from host_tools.simulation import Simulation, kinds
 from host_tools.testing.board import Board
+from host_tools.testing.clocks import DEFAULT_DATE, Clocks, to_utc
 from host_tools.testing.findings import Finding
 from host_tools.testing.journal import Journal, clock
+from host_tools.testing.jumps import STEP_S, Jumps
 from host_tools.testing.observer import Observer
+from host_tools.testing.runs import Run, Runs
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.apps import sharing
@@ -34,28 +39,42 @@ class Project:
     """The nodes and clients of a cluster.toml, each with its app; a context manager.
 
     path: the file, or its folder. seed: decides all that is left to chance. check: whether the end
-    of the `with` block raises AssertionError if there are `findings`. Raises ClusterFileError.
+    of the `with` block raises AssertionError if there are `findings`. date: at time 0, in the
+    cluster's time zone. Raises ClusterFileError, or ValueError for a bad date.
 
-    The boards get their power at time 0. Time passes only in `run`, `wait_for`, `get`, `set` and
-    `delete`. Nothing is written to the project's folder, and no socket is opened.
+    The boards get their power at time 0. Time passes only in `run`, `wait_for`, the jumps, `get`,
+    `set` and `delete`. Nothing is written to the project's folder, and no socket is opened.
 
     boards: by id. has_router: false between `cut_router` and `restore_router`.
     """
 
     def __init__(
-        self, path: str | os.PathLike[str] = DEFAULT_FILE, seed: int = 1, check: bool = True
+        self,
+        path: str | os.PathLike[str] = DEFAULT_FILE,
+        seed: int = 1,
+        check: bool = True,
+        date: str | datetime = DEFAULT_DATE,
     ) -> None:
         file = Path(path, DEFAULT_FILE) if Path(path).is_dir() else Path(path)
         config, folder = cluster.load(file), file.resolve().parent
         apps = {id: _app_file(config, one, folder) for id, one in config.everyone.items()}
         types = {id: _board_type(one, folder) for id, one in config.everyone.items()}
+        start_utc = to_utc(date, config)
         self.has_router = True
         self._check = check
         self._journal = Journal()
         self._simulation = simulation = Simulation(_on_boards(config, types.values()), seed)
         self.boards = {id: Board(inner, self._journal) for id, inner in simulation.boards.items()}
+        simulation.timeline.start_utc = start_utc
+        self._clocks = Clocks(simulation)
+        self._runs = Runs(simulation, self._clocks.date)
+        self._jumps = Jumps(simulation, self._clocks, self._runs, self._journal)
         self._observer = Observer(
-            simulation, apps, self._journal, lambda id, line: self.boards[id].lines.append(line)
+            simulation,
+            apps,
+            self._journal,
+            self._runs,
+            lambda id, line: self.boards[id].lines.append(line),
         )
         try:
             for id, inner in simulation.boards.items():
@@ -86,7 +105,7 @@ class Project:
 
     @property
     def now(self) -> float:
-        """Seconds of virtual time since the start."""
+        """Seconds of virtual time since the start, without those jumped over."""
         return self._simulation.now / 1000
 
     def run(self, seconds: float = 0, *, minutes: float = 0, hours: float = 0) -> None:
@@ -99,12 +118,63 @@ class Project:
         end = self.now + seconds
         while not (value := condition()):
             if self.now >= end:
-                now = self._simulation.now
-                lines = f"the condition is still false after {seconds:g} s, at {clock(now)}"
-                timeline = "\n  ".join([lines, *self._journal.before(now)])
-                raise AssertionError("\n\n".join([timeline, *map(str, self.findings)]))
+                self._fail(f"the condition is still false after {seconds:g} s")
             self.run(POLL_S)
         return value
+
+    def _fail(self, message: str) -> NoReturn:
+        __tracebackhide__ = True
+        now = self._simulation.now
+        timeline = "\n  ".join([f"{message}, at {clock(now)}", *self._journal.before(now)])
+        raise AssertionError("\n\n".join([timeline, *map(str, self.findings)]))
+
+    # Schedules
+
+    @property
+    def date(self) -> datetime:
+        """The true date and time, in the cluster's time zone."""
+        return self._clocks.date()
+
+    def jump(
+        self, seconds: float = 0, *, minutes: float = 0, hours: float = 0, days: float = 0
+    ) -> None:
+        """Move the date on by that much. Runs are simulated, and the time between them is not."""
+        utc = self._simulation.timeline.utc
+        end = utc() + seconds + 60 * minutes + 3600 * hours + 86400 * days
+        self._jumps.reset()
+        while (left := round(end - utc(), 3)) > 0:
+            self.run(min(STEP_S, left))
+            self._jumps.approach(self._runs.schedules.values(), end - utc() - STEP_S)
+
+    def jump_to_run(self, name: str | None = None, seconds: float = 3600) -> Run:
+        """Go on until the next run of that schedule, or of any, has just started; return it.
+
+        seconds: that it may simulate meanwhile, as for earlier runs. Raises AssertionError if no
+        run starts, and ValueError if there is no such schedule.
+        """
+        __tracebackhide__ = True
+        listed, end = self._runs.listed, self.now + seconds
+        known = len(listed)
+
+        def started() -> list[Run]:
+            return [run for run in listed[known:] if run.boards and name in (None, run.name)]
+
+        self._jumps.reset()
+        while not self._simulation.run(STEP_S, started):
+            if self.now >= end or not self._runs.schedules and self.findings:
+                self._fail("no run has started")
+            targets = self._runs.named(name)
+            if all(self._jumps.wait_s(one) == math.inf for one in targets):
+                self._fail("no run can start without a majority, the time and valid settings")
+            self._jumps.approach(targets)
+        return started()[0]
+
+    def runs(self, name: str | None = None) -> list[Run]:
+        """Those of that schedule so far, or of all. Raises ValueError for an unknown name."""
+        if self._runs.schedules:
+            self._runs.named(name)
+        self._runs.update()
+        return [run for run in self._runs.listed if name in (None, run.name)]
 
     # The boards
 

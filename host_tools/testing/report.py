@@ -5,12 +5,14 @@ from typing import Any
 
 from host_tools.testing.journal import printable
 from host_tools.testing.outputs import Output, Usage
+from host_tools.testing.runs import RESULTS
 from host_tools.testing.sources import never_ran
 from host_tools.testing.summary import Summary
 from host_tools.text import duration
 
 FIGURES = "on_s", "starts", "longest_s"
 ROW = "{:<13}{:<16}{:>13}{:>13}{:>13}"
+RUNS_ROW = "{:<12} {:<15}{:>10}{:>10}{:>10}{:>10}"
 
 
 def undriven(summary: Summary) -> list[Output]:
@@ -19,6 +21,7 @@ def undriven(summary: Summary) -> list[Output]:
 
 def lines(summary: Summary) -> Iterator[str]:
     yield from _table(summary)
+    yield from _runs_table(summary)
     if summary.inputs:
         yield f"Inputs moved: {', '.join(sorted(summary.inputs))}"
     for file, ranges in never_ran(summary.coverage).items():
@@ -60,6 +63,13 @@ def as_json(summary: Summary, findings: object) -> dict[str, Any]:
             {"pin": pin, "level": level, "no_faults": _ranges(calm), "faults": _ranges(faulty)}
             for (pin, level), calm, faulty in summary.outputs()
         ],
+        "runs": {
+            name: {
+                "faults" if has_faults else "no_faults": {one: counts[one] for one in RESULTS}
+                for has_faults, counts in both.items()
+            }
+            for name, both in summary.runs.items()
+        },
         "outputs_moved": summary.have_outputs_moved,
         "never_ran": never_ran(summary.coverage),
     }
@@ -74,6 +84,16 @@ def _table(summary: Summary) -> Iterator[str]:
             if runs:
                 yield ROW.format(name, title, *(_span(*one) for one in _ranges(runs).values()))
                 name = ""
+
+
+def _runs_table(summary: Summary) -> Iterator[str]:
+    if summary.runs:
+        yield RUNS_ROW.format("schedule", "runs in total", *RESULTS)
+    for name, both in sorted(summary.runs.items()):
+        for has_faults, counts in sorted(both.items()):
+            title = "with faults" if has_faults else "without faults"
+            yield RUNS_ROW.format(printable(name), title, *(counts[one] for one in RESULTS))
+            name = " " * len(name)
 
 
 def _ranges(runs: list[Usage]) -> dict[str, tuple[float, float]]:

@@ -1,5 +1,7 @@
 """One seed of `raftctl simulate`: faults at random, and what they have brought out."""
 
+import math
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -8,11 +10,14 @@ from random import Random
 
 from host_tools.config.model import WIFI
 from host_tools.testing.board import Board
+from host_tools.testing.clocks import DEFAULT_DATE
 from host_tools.testing.findings import Finding
 from host_tools.testing.inputs import Inputs
 from host_tools.testing.jobs import Jobs
+from host_tools.testing.jumps import LEAD_S, STEP_S
 from host_tools.testing.outputs import Output, Outputs, Usage
 from host_tools.testing.project import Project
+from host_tools.testing.runs import DONE, Scheduled
 from host_tools.testing.sources import Place
 
 CALM_S = 5, 30  # before each fault
@@ -21,6 +26,9 @@ LONG_SHARE = 0.25
 STALL_S = 0.3, 2  # as in a request to a slow server
 SECOND_FAULT_SHARE = 0.2  # of faults, during which another board loses its power
 HANG_S = 10
+# When a fault strikes a schedule's run. In an outage no board has power when the run is due.
+OUTAGE, BEFORE, START, MIDDLE, END = MOMENTS = "outage", "before", "start", "middle", "end"
+OVERTIME_S = 1800  # by which a seed may be longer, so that a schedule's first run can end
 
 
 @dataclass(frozen=True)
@@ -37,6 +45,7 @@ class Options:
     has_faults: bool = True
     moves_inputs: bool = True
     hang_s: float = HANG_S
+    date: str = DEFAULT_DATE
 
 
 @dataclass(frozen=True)
@@ -44,6 +53,7 @@ class Outcome:
     """driven: whether any board has driven it, for each named or guarded (pin, level).
 
     warnings: by subject. inputs: those that were moved. coverage: whether each statement has run.
+    runs: by schedule, how many had each result.
     """
 
     seed: int
@@ -58,6 +68,7 @@ class Outcome:
     have_outputs_moved: bool
     inputs: set[str]
     coverage: dict[Place, bool]
+    runs: dict[str, Counter[str]]
 
 
 class _Over(Exception):
@@ -68,7 +79,7 @@ class Run:
     """One seed, with or without its faults."""
 
     def __init__(self, options: Options, seed: int, has_faults: bool) -> None:
-        self.project = project = Project(options.file, seed, check=False)
+        self.project = project = Project(options.file, seed, check=False, date=options.date)
         self._options, self._seed, self._has_faults = options, seed, has_faults
         self._inputs = Inputs(project, seed, has_faults and options.moves_inputs)
         self._outputs = Outputs(project, options.pins)
@@ -83,6 +94,7 @@ class Run:
             for key, value in self._options.values:
                 project._client.put(key, value)
             self._schedule.run(self._has_faults)
+            self._jobs.add_warnings(self._has_faults)
             return self.outcome()
 
     def outcome(self) -> Outcome:
@@ -110,6 +122,10 @@ class Run:
             have_outputs_moved=outputs.have_moved(),
             inputs=inputs.moved,
             coverage=observer.sources.coverage(),
+            runs={
+                name: Counter(run.result for run in project._runs.listed if run.name == name)
+                for name in project._runs.schedules
+            },
         )
 
     def _check(self) -> None:
@@ -120,7 +136,7 @@ class Run:
 
 
 class Schedule:
-    """Calm and faults in turn, mostly for boards that matter.
+    """Calm and faults in turn, mostly for boards that matter, and aimed at runs if there are any.
 
     faults: how many there were. check: called at least once a second.
     """
@@ -132,21 +148,30 @@ class Schedule:
         self._project = project
         self._random = random
         self._end = seconds
+        self._latest_end = seconds + OVERTIME_S
         self._check = check
         self._apart: list[Board] = []
 
     def run(self, has_faults: bool) -> None:
+        schedules = self._project._runs.schedules
+        try:
+            while not self._wait(
+                self._random.uniform(*CALM_S) if has_faults else self._end, lambda: schedules
+            ):
+                self._strike()
+            while True:
+                for schedule in self._random.sample([*schedules.values()], len(schedules)):
+                    self._follow_run(schedule, self._random.choice(MOMENTS) if has_faults else "")
+        except _Over:
+            pass
+
+    def _strike(self, holder: Board | None = None) -> None:
         faults = (
             self._cut_power, self._cut_power, self._cut_link, self._partition, self._restart,
             self._stall, self._cut_router, self._cut_all_power,
         )  # fmt: skip
-        try:
-            while True:
-                self._wait(self._random.uniform(*CALM_S) if has_faults else self._end)
-                self.faults += 1
-                self._random.choice(faults)(self._victim())
-        except _Over:
-            pass
+        self.faults += 1
+        self._random.choice(faults)(holder or self._victim())
 
     def _victim(self) -> Board:
         project, random = self._project, self._random
@@ -154,6 +179,45 @@ class Schedule:
         busy = [project.boards[id] for id in sorted(workers)]
         anyone = random.choice([*project.boards.values()])
         return random.choice([random.choice(busy or [anyone]), project.leader or anyone, anyone])
+
+    # The runs of the apps' schedules
+
+    def _follow_run(self, schedule: Scheduled, moment: str) -> None:
+        """Go to its next run, and cause a fault at that one of MOMENTS, if any."""
+        random, calls = self._random, len(schedule.calls)
+
+        def has_started() -> bool:
+            return len(schedule.calls) > calls
+
+        def has_ended() -> bool:
+            return not schedule.is_running()
+
+        self._approach(schedule, has_started)
+        if moment == OUTAGE:
+            self.faults += 1
+            return self._outage(random.randint(LEAD_S, LEAD_S + 2 * min(schedule.late_s, 86400)))
+        self._wait(random.uniform(0, LEAD_S) if moment == BEFORE else 2 * LEAD_S, has_started)
+        if moment == MIDDLE:
+            lengths = [run.seconds for run in schedule.runs.values() if run.result == DONE]
+            self._wait(random.uniform(0, max(lengths, default=CALM_S[1])), has_ended)
+        elif moment == END:
+            self._wait(math.inf, has_ended)  # its end isn't recorded yet
+        if moment:
+            holder = schedule.holder()
+            self._strike(random.choice([holder and self._project.boards[holder.board.id], None]))
+
+    def _approach(self, schedule: Scheduled, has_started: Callable[[], bool]) -> None:
+        """Return shortly before its next run, or when none is to be expected."""
+        jumps = self._project._jumps
+        jumps.reset()
+        while not self._wait(STEP_S, has_started):
+            jumps.approach([schedule])
+            wait_s = jumps.wait_s(schedule)
+            if wait_s is not None and 0 <= wait_s <= LEAD_S:
+                return
+            if wait_s == math.inf:
+                self._wait(CALM_S[1], has_started)  # long enough for a lost run to be reported
+                return
 
     # Each fault returns when it is over.
 
@@ -178,9 +242,14 @@ class Schedule:
         self._lasting(self._project.cut_router, self._project.restore_router)
 
     def _cut_all_power(self, board: Board) -> None:
+        self._outage(0)
+
+    def _outage(self, jump_s: int) -> None:
         boards = [*self._project.boards.values()]
         for one in boards:
             one.cut_power()
+        if jump_s:
+            self._project._jumps.advance_date(jump_s)
         for one in self._random.sample(boards, len(boards)):
             self._wait(self._random.uniform(0.1, 3))
             one.restore_power()
@@ -197,15 +266,27 @@ class Schedule:
 
     # Time
 
-    def _wait(self, seconds: float) -> None:
-        """Raises _Over."""
+    def _wait(self, seconds: float, until: Callable[[], object] | None = None) -> bool:
+        """Return whether `until` has ended it early. Raises _Over."""
         project = self._project
-        end = min(project.now + seconds, self._end)
-        while (left := round(end - project.now, 3)) > 0:
-            project.run(min(1, left))
+        end = project.now + seconds
+        while (left := round(min(end, self._end) - project.now, 3)) > 0:
+            is_early = project._simulation.run(min(1, left), until)
             self._check()
-        if end == self._end:
+            if self._is_in_first_run():
+                self._end = min(max(self._end, project.now + CALM_S[1]), self._latest_end)
+            if is_early:
+                return True
+        if end >= self._end:
             raise _Over
+        return False
+
+    def _is_in_first_run(self) -> bool:
+        """Whether a run is going on whose end no seed of this length might ever show."""
+        return not self._project._observer.findings and any(
+            one.is_running() and one.calls[0].run is one.calls[-1].run
+            for one in self._project._runs.schedules.values()
+        )
 
     def able(self) -> set[int]:
         """The ids of the boards that can reach a majority."""

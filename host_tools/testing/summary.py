@@ -1,5 +1,6 @@
 """What all seeds of `raftctl simulate` have shown together."""
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -16,8 +17,8 @@ class Summary:
     """has_faults: whether the seeds have. If so, the run without faults doesn't count as a seed.
 
     findings: by subject, the first one and all seeds that show it. only_calm: the subjects that no
-    run with faults shows. calm, faulty: the outputs of each run without and with faults. For the
-    others, see Outcome.
+    run with faults shows. calm, faulty: the outputs of each run without and with faults. runs: by
+    schedule, the results without and with faults. For the others, see Outcome.
     """
 
     has_faults: bool = True
@@ -32,6 +33,7 @@ class Summary:
     faulty: list[dict[Output, Usage]] = field(default_factory=list)
     inputs: set[str] = field(default_factory=set)
     coverage: dict[Place, bool] = field(default_factory=dict)
+    runs: dict[str, dict[bool, Counter[str]]] = field(default_factory=dict)
     have_outputs_moved: bool = False
     _warnings: dict[str, str] = field(default_factory=dict)
 
@@ -46,6 +48,8 @@ class Summary:
         self.have_outputs_moved |= outcome.have_outputs_moved
         self._warnings = outcome.warnings | self._warnings
         (self.faulty if outcome.has_faults else self.calm).append(outcome.usage)
+        for name, results in outcome.runs.items():
+            self.runs.setdefault(name, {}).setdefault(outcome.has_faults, Counter()).update(results)
         for pin, is_driven in outcome.driven.items():
             self.driven[pin] = self.driven.get(pin, False) or is_driven and is_seed
         for place, has_run in outcome.coverage.items():

@@ -15,7 +15,7 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, cluster_opti
 from host_tools.config import cluster
 from host_tools.config.model import DEFAULT_FILE
 from host_tools.raftlib import kv
-from host_tools.testing import report, seeds
+from host_tools.testing import clocks, report, seeds
 from host_tools.testing.schedule import Options, Outcome
 from host_tools.testing.summary import Summary
 from host_tools.toolchain import building
@@ -69,6 +69,10 @@ def _values(ctx: click.Context, param: object, given: Iterable[str]) -> tuple[tu
     "--minutes", type=click.IntRange(1, 1440), default=MINUTES, show_default=True, metavar="N",
     help="Simulated time of each seed.",
 )  # fmt: skip
+@click.option(
+    "--date", default=clocks.DEFAULT_DATE, show_default=True, metavar="DATE",
+    help="Start on this date in the cluster's time zone, such as 2026-03-29T01:30.",
+)  # fmt: skip
 @click.option("--seed", type=int, help="Replay this seed alone, and print its whole timeline.")
 @click.option("--no-faults", is_flag=True, help="Only move the inputs.")
 @click.option("--fixed-inputs", is_flag=True, help="Move no input, and let no sensor fail.")
@@ -79,6 +83,7 @@ def simulate(
     values: tuple[tuple[str, str], ...],
     count: int,
     minutes: int,
+    date: str,
     seed: int | None,
     no_faults: bool,
     fixed_inputs: bool,
@@ -90,15 +95,24 @@ def simulate(
     random, in virtual time. Finds mistakes in the apps, resets that they cause, jobs that no board
     does, and two boards that drive one pin. Exits with 1 if there is any, or if no board ever
     drives a --pin. Also shows how long each output was on, and the lines that never ran.
+
+    For an app with schedules, it jumps from run to run, aims the faults at the runs, and finds
+    those that are doubled or lost.
     """
     config = cluster.load(cluster_file)
+    try:
+        clocks.to_utc(date, config)
+    except ValueError as e:
+        raise click.BadParameter(str(e), param_hint="--date") from e
     if not any(map(config.running_app, config.everyone.values())):
         raise Failure(
             f"{cluster_file} has no app to simulate: name one under [app], or try "
             "`raftctl init --starter` in an empty folder",
             NOT_POSSIBLE,
         )
-    options = Options(cluster_file, minutes, pins, values, not no_faults, not fixed_inputs)
+    options = Options(
+        cluster_file, minutes, pins, values, not no_faults, not fixed_inputs, date=date
+    )
     chosen = range(1, count + 1) if seed is None else [seed]
     trace = None if seed is None or as_json else click.echo
     try:
@@ -158,6 +172,8 @@ def _replay(options: Options, summary: Summary, subject: str) -> str:
         words += ["--cluster", str(options.file)]
     if options.minutes != MINUTES:
         words += ["--minutes", str(options.minutes)]
+    if options.date != clocks.DEFAULT_DATE:
+        words += ["--date", options.date]
     for pin, level in options.pins:
         words += ["--pin", str(pin) if level else f"{pin}=0"]
     for key, value in options.values:

@@ -1,0 +1,97 @@
+"""The date of a simulated project, and its boards' time of day (firmware/raft/jobs/clock.py)."""
+
+import math
+from datetime import UTC, datetime, tzinfo
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from host_tools.config.model import Cluster
+from host_tools.simulation import Simulation
+from host_tools.simulation.boot import Boot
+
+MODULE = "raft.jobs.clock"
+DEFAULT_DATE = "2026-01-01"
+FIRST_YEAR, LAST_YEAR = 2025, 2099  # that boards accept
+SOURCE = "raftctl"
+SUPPLY_S = 3  # in which an app can set the time itself
+TRANSIT_MS = 4000  # after which no board accepts an offered time or an SNTP reply any more
+
+
+def zone_of(config: Cluster) -> tzinfo:
+    return ZoneInfo(config.clock.timezone) if config.clock.timezone else UTC
+
+
+def to_utc(date: str | datetime, config: Cluster) -> int:
+    """A date without an offset is in the cluster's time zone. Raises ValueError."""
+    try:
+        parsed = datetime.fromisoformat(str(date))
+        parsed = parsed.replace(fold=getattr(date, "fold", 0))
+        parsed = parsed.replace(tzinfo=parsed.tzinfo or zone_of(config)).astimezone(UTC)
+        if FIRST_YEAR <= parsed.year <= LAST_YEAR:
+            return int(parsed.timestamp())
+    except (ValueError, OverflowError):
+        pass
+    raise ValueError(
+        f"{str(date)[:40]!r} must be a date from {FIRST_YEAR} to {LAST_YEAR}, such as 2026-03-29 "
+        "or 2026-03-29T05:59"
+    )
+
+
+def clock_of(boot: Boot | None) -> Any:
+    """The firmware's clock, or None if the app has none."""
+    module = boot and boot.importer.modules.get(MODULE)
+    return next(iter(getattr(module, "_clocks", {}).values()), None)
+
+
+class Clocks:
+    """was_supplied: whether a board got the time only because this is a simulation."""
+
+    def __init__(self, simulation: Simulation) -> None:
+        self.was_supplied = False
+        self._simulation = simulation
+        self._zone = zone_of(simulation.cluster)
+        self._offered_at = -math.inf
+        for board in simulation.boards.values():
+            board.on_import[MODULE] = self._watch
+
+    def date(self) -> datetime:
+        return datetime.fromtimestamp(self._simulation.timeline.utc(), self._zone)
+
+    def can_advance(self) -> bool:
+        """A time that is on its way to a board would set its clock back after a jump."""
+        sent_at = max(self._offered_at, self._simulation.time_server.replied_at)
+        return self._simulation.now > sent_at + TRANSIT_MS or not self._all()
+
+    def advance(self, seconds: int) -> None:
+        self._simulation.timeline.start_utc += seconds
+        for clock in self._all():
+            clock._utc_ms += 1000 * seconds
+            if clock._offer:
+                utc, utc_ms, ticks = clock._offer
+                clock._offer = utc, utc_ms + 1000 * seconds, ticks
+
+    def _all(self) -> list[Any]:
+        return [*filter(None, (clock_of(one.boot) for one in self._simulation.boards.values()))]
+
+    def _watch(self, boot: Boot, module: Any) -> None:
+        packed = module.packed
+
+        def note_offer(state: int, *fields: object) -> Any:
+            if state == module.OFFERED:
+                self._offered_at = boot.loop.now()
+            return packed(state, *fields)
+
+        module.packed = note_offer
+        if not self._simulation.cluster.clock.server:
+            boot.loop.call_later(SUPPLY_S, self._supply, boot)
+
+    def _supply(self, boot: Boot) -> None:
+        """Stand in for the user or computer that would set the time, unless an app does."""
+        clock = clock_of(boot)
+        if not clock or clock.set_at:
+            return
+        if any(other.set_at and other.source != SOURCE for other in self._all()):
+            boot.loop.call_later(SUPPLY_S, self._supply, boot)
+        else:
+            self.was_supplied = True
+            clock.correct(round(1000 * self._simulation.timeline.utc()), SOURCE)

@@ -1,0 +1,169 @@
+"""Follows the runs of the apps' schedules (firmware/raft/jobs/schedule.py)."""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import wraps
+from typing import Any
+
+from host_tools.raftlib import ledger
+from host_tools.simulation import Simulation
+from host_tools.simulation.boot import Boot
+
+RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
+RESULTS = DONE, CUT, FAILED, MISSED
+POLL_MS = 1000
+MAX_MISSED = 10_000  # that are listed at a time
+
+Function = Callable[..., Awaitable[object]]
+
+
+@dataclass
+class Run:
+    """One run of a schedule. Its fields change as the simulation continues."""
+
+    name: str
+    number: int | None  # None if it was missed
+    date: datetime  # when it started, or was recorded as missed
+    result: str  # one of RESULTS, or RUNNING; a run that was cut may yet be resumed
+    boards: list[int] = field(default_factory=list)  # that started and resumed it
+    seconds: float = 0  # for which its function has run on them, counted as each one ends
+
+
+@dataclass
+class Call:
+    """One call of a scheduled function: the start of a run, or its resumption."""
+
+    run: Run
+    board: int
+    argument: Any  # the firmware's Run
+    record: list[Any]  # at its start
+    start_s: float  # by `Scheduled.now_s`
+    is_over: bool = False
+
+
+class Scheduled:
+    """One schedule on all boards.
+
+    record: its latest (firmware/raft/jobs/ledger.py). jumped_s: the time that it has jumped over.
+    """
+
+    def __init__(
+        self, simulation: Simulation, name: str, is_daily: bool, ttl_s: int, late_s: int
+    ) -> None:
+        self.name, self.is_daily, self.ttl_s, self.late_s = name, is_daily, ttl_s, late_s
+        self.record: list[Any] = [*ledger.BLANK]
+        self.calls: list[Call] = []
+        self.runs: dict[int, Run] = {}  # by number
+        self.missed = self.jumped_s = self._index = 0
+        self._simulation = simulation
+        self._instances: dict[int, tuple[Boot, Any]] = {}
+
+    def now_s(self) -> float:
+        return self._simulation.now / 1000 + self.jumped_s
+
+    def is_running(self) -> bool:
+        return bool(self.calls) and not self.calls[-1].is_over
+
+    def add(self, boot: Boot, instance: Any) -> None:
+        self._instances[boot.board.id] = boot, instance
+
+    def instances(self) -> dict[Boot, Any]:
+        """The firmware's Schedule on each board that is up."""
+        return {boot: one for boot, one in self._instances.values() if not boot.loop.is_closed()}
+
+    def status(self, boot: Boot) -> list[Any]:
+        """[state, pause in s, reason], and on the holder the seconds until the next run."""
+        status: list[Any] = self._instances[boot.board.id][1].node.about["jobs"][self.name]
+        return status
+
+    def holder(self) -> Boot | None:
+        return next((boot for boot in self.instances() if self.status(boot)[0] == RUNNING), None)
+
+    def read_record(self) -> None:
+        """From the node that has applied most, without any traffic."""
+        for id in self._simulation.cluster.nodes:
+            board = self._simulation.boards[id]
+            node = board.node
+            if board.boot and node and node.compaction.restored and node.applied > self._index:
+                requests = board.boot.importer.module("raft.requests")
+                value = requests.own_value(node, ledger.PREFIX + self.name.encode())
+                self.record, self._index = ledger.unpack(value) or [*ledger.BLANK], node.applied
+
+
+class Runs:
+    """schedules: by name. listed: all of their runs, in order."""
+
+    def __init__(self, simulation: Simulation, date: Callable[[], datetime]) -> None:
+        self.schedules: dict[str, Scheduled] = {}
+        self.listed: list[Run] = []
+        self._simulation = simulation
+        self._date = date
+
+    def named(self, name: str | None) -> list[Scheduled]:
+        """That schedule, or all. Raises ValueError if there is none."""
+        found = [one for one in self.schedules.values() if name in (None, one.name)]
+        if not self.schedules:
+            raise ValueError("no app of this project has called node.schedule()")
+        if not found:
+            raise ValueError(f"no schedule is named {name!r}; the apps have {[*self.schedules]}")
+        return found
+
+    def watch(self, boot: Boot, instance: Any, function: Function) -> Function:
+        """Wrap the function of that Schedule of the firmware."""
+        name, is_daily = instance.name, isinstance(instance.when, tuple)
+        if not self.schedules:
+            self._poll()
+        new = Scheduled(self._simulation, name, is_daily, instance._ttl_s, instance.late_s)
+        schedule = self.schedules.setdefault(name, new)
+        schedule.add(boot, instance)
+        lock = boot.importer.module("raft.lock")
+
+        @wraps(function)
+        async def watched(argument: Any) -> None:
+            call, start_ms = self._start(schedule, boot.board.id, argument), boot.loop.now()
+            result = CUT
+            try:
+                await function(argument)
+                taking = argument._taking
+                if taking.state == lock.HELD and taking.replayed is None:
+                    result = DONE
+            except Exception as e:
+                result = CUT if isinstance(e, lock.LockLost | lock.GiveWay) else FAILED
+                raise
+            finally:
+                call.is_over = True
+                call.run.seconds += (boot.loop.now() - start_ms) / 1000
+                if call.run.result != DONE:
+                    call.run.result = result
+
+        return watched
+
+    def update(self) -> None:
+        """List the runs that only a record shows: those missed, or cut before their function."""
+        for one in self.schedules.values():
+            one.read_record()
+            missed = min(one.record[ledger.MISSED] - one.missed, MAX_MISSED)
+            self.listed += [Run(one.name, None, self._date(), MISSED) for _ in range(missed)]
+            one.missed = one.record[ledger.MISSED]
+            if number := one.record[ledger.NUMBER] - (one.record[ledger.RESULT] == RUNNING):
+                self._run(one, number)
+
+    def _poll(self) -> None:
+        self.update()
+        self._simulation.timeline.at(self._simulation.now + POLL_MS, self._poll)
+
+    def _run(self, schedule: Scheduled, number: int) -> Run:
+        if number not in schedule.runs:
+            schedule.runs[number] = Run(schedule.name, number, self._date(), CUT)
+            self.listed.append(schedule.runs[number])
+        return schedule.runs[number]
+
+    def _start(self, schedule: Scheduled, board: int, argument: Any) -> Call:
+        self.update()
+        run = self._run(schedule, argument.number)
+        if run.result != DONE:  # a run is also resumed if only the record of its end was lost
+            run.result = RUNNING
+        run.boards.append(board)
+        schedule.calls.append(Call(run, board, argument, schedule.record, schedule.now_s()))
+        return schedule.calls[-1]
