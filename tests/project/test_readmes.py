@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 from xml.etree import ElementTree
 
-import click
+import cli, manualck
 import pytest
 
 from host_tools import cli
@@ -54,6 +54,16 @@ def test_a_page_shows_a_picture_that_is_small_and_needs_no_other_file(picture: s
     assert file.stat().st_size < MAX_BYTES
     ElementTree.parse(file)  # or it isn't shown
     assert [url for url in found(URL, file) if not url.startswith("#")] == []
+
+
+def test_every_page_is_in_raftctl_manual_and_a_users_page_in_the_index() -> None:
+    folders = "boards", "firmware", "host_tools", "tests"
+    pages = {page for folder in folders for page in (PROJECT / folder).rglob("*.md")}
+    assert pages | {PROJECT / "README.md"} == {PROJECT / path for path in manual.PAGES.values()}
+
+    index = next(part.source for part in manual.sections("readme") if part.heading == "Manual")
+    for name in manual.PAGES.keys() - manual.TESTS.keys() - {"readme"}:
+        assert f"({manual.PAGES[name]})" in index
 
 
 def check(rest: str) -> None:
