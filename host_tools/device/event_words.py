@@ -48,7 +48,7 @@ NEWS = {
     ),
     "run_ended": "run {number} of {name} {result}",
 }
-# These are followed by the event's name, under which the manual has the remedy.
+# These begin with the event's name, under which the manual has the remedy.
 TROUBLES = {
     "overfull": "the cluster's {used} bytes of data exceed its capacity of {room}",
     "flash_fault": "it skips {left_out} of {of} flash sectors, which have failed",
@@ -96,7 +96,7 @@ UNDERSCORE = re.compile(r"(max_on_s|min_off_s|in_thread|(?<=[a-z])_(?:s|ms|kb)(?
 def sentence(event: str, fields: Mapping[str, Any]) -> str:
     """An app's own event, or one with unexpected fields, keeps its name and all of its fields."""
     if words := healing.explain(event, fields) or _from_table(event, fields):
-        return f"{words} [{event}]" if event in TROUBLES else words
+        return f"[{event}] {words}" if event in TROUBLES else words
     return " ".join([event, *(f"{name}={_text(name, fields[name])}" for name in fields)])
 
 
