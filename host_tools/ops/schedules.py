@@ -117,7 +117,7 @@ def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Jo
         runs=last.number,
         result=None if last.result == NEW else last.result,
         last_board=last.board or None,
-        last_utc=last.due or None,
+        last_utc=None if last.result == MISSED else last.due or None,
         done_s=last.done_s,
         next_utc=None if last.problem == "setting" else last.next or None,
         next_in_s=next(iter(reports[holder][3:]), None) if holder else None,

@@ -478,6 +478,31 @@ API = {
         """,
         "1 1",
     ),
+    "schedules": (
+        """
+        from raft.lock import GiveWay
+        relay = node.output(26, lock="pump")
+        @node.schedule("clock", every_s=600)
+        async def set_clock(run):
+            print(node.set_time(utc=(2040, 2, 29, 5, 59, 56)), node.utc())
+        @node.schedule(name="pump", at=lambda: "6:00", days="wed", resume=True, late_s=60, ttl_s=10)
+        async def water(run):
+            relay.on()
+            print(run.number, run.done_s, node.local_time()[:5])
+            if not run.done_s:
+                raise GiveWay("not now")
+            await run.sleep(seconds=10.1)
+            print(relay.value())
+            print("done")
+        node.run()
+        """,
+        """
+        True 2214107996
+        1 0 (2040, 2, 29, 6, 0)
+        1 10 (2040, 2, 29, 6, 0)
+        1
+        """,
+    ),
 }
 
 SETTINGS = """

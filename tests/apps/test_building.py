@@ -66,6 +66,22 @@ def test_what_is_not_used_takes_no_heap(build):
     assert build(BLINK + "settings.on_change(print)").budget.node > plain + 1000
 
 
+def test_an_app_without_a_schedule_gets_no_code_for_one(build):
+    plain = build(BLINK)
+
+    other = build(BLINK + "import micropython\nmicropython.schedule(print, 1)\n")
+
+    assert other.files["raft/program.mpy"] == plain.files["raft/program.mpy"]
+    assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp", data)]
+
+
+def test_the_readmes_app_fits_even_a_stock_esp32(build):
+    page = (FIRMWARE.parent / "README.md").read_text(encoding="utf-8")
+    (app,) = re.findall(r"^    from raft.*\n(?:    .*\n|\n)+", page, re.M)
+
+    assert "node.schedule" in app and not build(app).budget.missing
+
+
 def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):
     made = cache.firmware(None, BOARD)
     links = []

@@ -11,7 +11,7 @@
 - Each step of the job: No board works under a lock that has passed on, except for one step after a
   stall. An import passes all earlier fencing numbers, and changes no other value.
 - Each run of a schedule: It starts once, its valve is open for no longer than asked unless its
-  board stalls or resets, and it is recorded as done, cut or missed (runs.py).
+  board resets, and it is recorded as done, cut or missed (runs.py).
 - Each line of a board: There is no traceback, crash or alarm, and one leader per term.
 - After the faults: Every caller, watch and job makes progress; keys expire; `on_change` has
   reported the true dict; a dead board's job moves on in a full store; an expired lock stays

@@ -1,6 +1,7 @@
 """Faults that strike at random, while a run is stormy."""
 
 from tests.product.observers import RELAY
+from tests.product.runs import VALVE
 
 STOP_MS = 2800
 PAUSE_MS = (100, 4000)  # for which a fault lasts
@@ -93,10 +94,9 @@ class Faults:
         board = self._any()
         # Stalls in a row would end in the watchdog, which takes the app for the cause.
         if board.boot and board.boot.loop.busy_until < self._timeline.now - 1000:
-            if not board.pins.get(RELAY):  # and so would one with a closed relay: see pump.py
+            # So would one with an output that is on: see pump.py.
+            if not (board.pins.get(RELAY) or board.pins.get(VALVE)):
                 board.stall(self._begin("stalls", [board]))
-                holdup = board.id, self._timeline.now, board.boot.loop.busy_until
-                self._run.runs.holdups.append(holdup)
 
     def interrupt(self):
         """Ctrl-C, and a reset when the board has come to its REPL."""

@@ -33,14 +33,14 @@ class Mutant:
     seed: int
     says: str
     edits: tuple = ()
-    needs: str = ""  # an event, a sickness or a call without which a seed can't show it
+    needs: str = ""  # an event, sickness, call or schedule without which a seed can't show it
     guesses_locks: str = ""  # a pattern of the values that import takes for locks
 
     def seeds(self):
         """Its own first. A change of the firmware may move the one that fails."""
         for seed in range(self.seed, self.seed + SEARCHED):
             plan = Plan(Random(seed))
-            if self.needs in ("", plan.sickness, *plan.events, *plan.calls):
+            if self.needs in ("", plan.sickness, *plan.events, *plan.calls, *plan.scheduling):
                 yield seed
 
     def on_host(self):
@@ -357,6 +357,30 @@ MUTANTS = {
                 "now >= expiry.checked_at + CHECKPOINT_S",
             ),
         ),
+    ),
+    "interval-restarts-with-its-holder": Mutant(
+        1,
+        "starts twice",
+        (
+            (
+                "raft.jobs.schedule",
+                "record[ASKED] *= takes_requests",
+                "record[ASKED] = 1 - takes_requests",
+            ),
+        ),
+        needs="interval",
+    ),
+    "resumed-run-skips-nothing": Mutant(
+        1,
+        "on for too long",
+        (("raft.jobs.schedule", "end_ms - 1000 * self.done_s))", "end_ms))"),),
+        needs="resume",
+    ),
+    "missed-run-is-not-recorded": Mutant(
+        1,
+        "neither started nor missed",
+        (("raft.jobs.daily", "record[MISSED] += 1", "pass"),),
+        needs="daily",
     ),
 }
 

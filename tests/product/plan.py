@@ -94,6 +94,12 @@ class Plan:
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())
 
     @property
+    def scheduling(self):
+        if not self.timing:
+            return []
+        return ["resume" if self.timing.resume else "daily" if self.timing.is_daily else "interval"]
+
+    @property
     def longest_ttl_s(self):
         return RELAY_TTL_S if self.timing else self.ttl_s
 

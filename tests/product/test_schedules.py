@@ -1,6 +1,7 @@
 """Scheduled jobs on simulated boards, judged by their pins."""
 
 from itertools import pairwise
+from random import Random
 
 import pytest
 
@@ -76,6 +77,19 @@ def test_an_interval_is_kept_through_outages_of_the_router(tmp_path, nodes, has_
         assert ended(pump, 2).result == "done" and said(pump, "lock_lost")
         assert lengths_s(pump) == pytest.approx([5, 5], abs=0.1)
         assert 50 <= intervals_s(pump)[0] < 52
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_stalls_and_faults_of_the_chip_repeat_nothing_of_a_run(tmp_path, seed):
+    with running(tmp_path, watering("every_s=900, resume=True", 60), seed=seed) as pump:
+        until(pump, pump.holder)
+        for fault in Random(seed).sample(("stall", "stop_clock", "deafen", "reset", "update"), 3):
+            pump.simulation.run(2)
+            pump.inflict(fault, pump.holder(), 9000)
+            until(pump, lambda: not pump.holder())
+            until(pump, pump.holder, 120)
+
+        assert ended(pump).result == "done" and 30 <= sum(lengths_s(pump)) <= 60
 
 
 def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):
@@ -163,13 +177,22 @@ def test_only_the_latest_run_is_made_up_within_its_window(tmp_path, late_s, runs
 def test_a_wrong_clock_neither_repeats_a_run_nor_stops_the_schedule(tmp_path):
     with running(tmp_path, watering("at='6:00'", 1), 1, date=SIX - 8) as pump:
         ended(pump)
-        for utc in SIX - 4, SIX - 86404, SIX - 200 * 86400 - 99, SIX + 60:
+        for utc in SIX - 4, SIX - 86404, *[SIX - 30 * 86400 - 99, SIX + 60] * 2:
             set_clock(pump, utc)
         assert len(periods(pump)) == 1
 
         set_clock(pump, SIX + 3650 * 86400)
         set_clock(pump, SIX + 86400 - 4)
         assert (len(periods(pump)), record(pump).due) == (3, SIX + 86400)
+
+
+def test_a_clock_that_was_a_day_ahead_costs_no_run(tmp_path):
+    with running(tmp_path, watering("at='6:00'", 1), 1, date=SIX - 80000) as pump:
+        pump.simulation.run(8)
+        set_clock(pump, SIX + 6000)
+        set_clock(pump, SIX - 4)
+
+        assert len(periods(pump)) == 1
 
 
 def test_a_bad_setting_is_reported_and_runs_nothing(tmp_path):
@@ -181,7 +204,7 @@ def test_a_bad_setting_is_reported_and_runs_nothing(tmp_path):
         assert record(pump).problem == "setting"
         assert len(said(pump, "schedule_stopped name=pump reason=at='25:00'")) == 1
 
-        call(pump, "put", "settings/start", "6:00, 06:00:12")
+        call(pump, "put", "settings/start", "06:00:12")
         found = ended(pump)
         assert (found.due, found.problem, found.missed, found.number) == (SIX + 12, "", 0, 1)
 
@@ -208,6 +231,16 @@ def test_a_requested_run_needs_no_time_of_day(tmp_path):
         found = ended(pump)
 
         assert (found.number, found.result, found.problem, found.asked) == (1, "done", "time", 0)
+
+
+def test_a_request_from_before_an_outage_is_dropped(tmp_path):
+    with running(tmp_path, watering("at='6:00'"), 1) as pump:
+        pump.simulation.run(5)
+        blackout(pump)
+        call(pump, "put", KEY, schedules.requesting(call(pump, "get", KEY)))
+        pump.simulation.run(15)
+
+        assert not periods(pump) and not record(pump).asked
 
 
 def test_a_full_store_stops_no_schedule_not_even_at_its_100000th_run(tmp_path):

@@ -68,6 +68,7 @@ def test_a_clock_chip_on_one_board_serves_all_even_one_that_was_cut_off(tmp_path
         first.node.set_time(SIX)
         until(pump, lambda: abs(last.node.utc() - first.node.utc()) < 3, 40)
         assert first.node.utc() < SIX + 40
+        assert not first.node.set_time(SIX), "the chip has stopped"
 
 
 BAD_REPLIES = {

@@ -48,11 +48,13 @@ def seconds_of(utc) -> int:
     """Of Unix seconds, or (year, month, day, hour, minute, second). 0 if that is no date."""
     if isinstance(utc, (int, float)):
         return int(utc)
-    year, month, day, hour, minute, second = utc[:6]
+    if len(utc) != 6:  # a longer one may have the weekday in fourth place, as `RTC.datetime` does
+        raise ValueError("give (year, month, day, hour, minute, second)")
+    year, month, day, hour, minute, second = utc
     years, months = divmod((year - 1968) * 12 + month - 3, 12)  # since 1 March 1968
     days = years * 1461 // 4 + (153 * months + 2) // 5 + day - 672
     seconds = ((days * 24 + hour) * 60 + minute) * 60 + second
-    return seconds if local_time(None, seconds)[:6] == tuple(utc[:6]) else 0
+    return seconds if local_time(None, seconds)[:6] == tuple(utc) else 0
 
 
 def packed(state: int, utc: int, set_at: int, source: str) -> bytes:
@@ -72,14 +74,16 @@ def unpacked(value) -> list:
 
 
 class Clock:
-    """zone: see timetable.py. set_at: when `source` gave the time; None while that is unknown."""
+    """zone: see timetable.py. set_at: when `source` gave the time; 0 while that is unknown."""
 
     def __init__(self, node) -> None:
         config = node.clock_config
         self.node = node
         self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see lock.py
-        self.set_at = self._offer = self._read_at = self._value = None
-        self._utc_ms = self._same_polls = self._ask_in = 0
+        self._offer: tuple | None = None  # (its utc, the time in ms, the ticks then)
+        self._value: bytes | None = None
+        self._read_at = None
+        self.set_at = self._given = self._utc_ms = self._same_polls = self._ask_in = 0
         self._ticks = ticks_ms()
         self._has_news = False
         node.about["clock"] = None
@@ -94,7 +98,7 @@ class Clock:
         now = ticks_ms()
         self._utc_ms += ticks_diff(now, self._ticks)
         self._ticks = now
-        return self.set_at and self._utc_ms // 1000
+        return self._utc_ms // 1000 if self.set_at else None
 
     def in_zone(self):
         """See `Node.local_time`."""
@@ -104,7 +108,8 @@ class Clock:
     def correct(self, utc_ms: int, source: str) -> bool:
         """Take the time from a source of this board. Returns whether it is plausible."""
         utc = utc_ms // 1000
-        if not EARLIEST_DAY <= utc // 86400 < LATEST_DAY:
+        has_stopped, self._given = utc == self._given and self._differs(utc_ms), utc
+        if has_stopped and source == "app" or not EARLIEST_DAY <= utc // 86400 < LATEST_DAY:
             self.node.events("clock_refused", source=source, utc=utc)
             return False
         if self._differs(utc_ms) or utc - self.set_at >= REFRESH_S:
@@ -153,15 +158,16 @@ class Clock:
         return state, set_at
 
     async def _act(self, state, set_at: int) -> None:
-        is_current, is_stale = set_at == self.set_at, self._same_polls == STALE_POLLS
+        is_current, is_stale = 0 < set_at == self.set_at, self._same_polls == STALE_POLLS
         self._ask_in -= self._ask_in > 0
         if state == OFFERED and not is_stale:
             return
         if self._has_news or state == ASKED and self.set_at and (is_current or is_stale):
             await self._publish()
         elif state != ASKED and not is_current and not self._ask_in:
-            if await self._swap(packed(ASKED, 0, set_at, "")):
-                self._ask_in = ASK_POLLS
+            self._ask_in = ASK_POLLS  # also if the write is refused
+            if not await self._swap(packed(ASKED, 0, set_at, "")):
+                self._ask_in = 0
 
     async def _publish(self) -> None:
         began, fields = ticks_ms(), (self.seconds(), self.set_at, self.source)

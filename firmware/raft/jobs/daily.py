@@ -37,9 +37,9 @@ class Daily(Schedule):
             counted += 1
             since = due if counted < MAX_MISSED else max(due, now - late_s)
             record[NEXT] = self._after(record, since)
-            if record[NEXT] > now:  # only the latest run is made up
+            if record[NEXT] > now and now - due <= late_s:  # only the latest run is made up
                 record[DUE] = due
-                if is_trusted and now - due <= late_s:
+                if is_trusted:
                     return True
             record[RESULT] = "missed"
             record[MISSED] += 1

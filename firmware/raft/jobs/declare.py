@@ -1,7 +1,7 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
 from raft.jobs.ledger import PREFIX
-from raft.jobs.schedule import Schedule, interval
+from raft.jobs.schedule import BOOKINGS, Schedule, interval
 from raft.kv import MAX_KEY
 from raft.lock import Lock, job_of
 
@@ -16,6 +16,8 @@ def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s
     _check(node, name.encode(), late_s, ttl_s)
     if resume and not MAY_RESUME:
         raise ValueError("write resume= in the app")
+    if resume and ttl_s < BOOKINGS:
+        raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
     if at is None:
         if not callable(every_s):
             interval(every_s)

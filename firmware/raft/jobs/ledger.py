@@ -13,7 +13,7 @@ EPOCH = 1  # of the cluster in which it was written; 0 if that had none yet
 NUMBER = 2  # of runs that were started
 RESULT = 3  # of the last run: "new", "running", "done", "cut", "failed" or "missed"
 BOARD = 4  # that started or resumed it
-DUE = 5  # when it was due, in UTC; 0 without a time of day
+DUE = 5  # when the last run that started was due, in UTC; 0 without a time of day
 DONE_S = 6  # for a run that can be resumed: no board has gone further than this
 NEXT = 7  # when the next run is due, in UTC; 0 without a time of day
 WAIT_S = 8  # until the next run of an interval, at most
@@ -31,10 +31,10 @@ def pack(record: list) -> bytes:
     return (text + " " * (SIZE - len(text))).encode()
 
 
-def unpack(value):
+def unpack(value: "bytes | None"):
     """The record (a list) in that value of the store; None if it is absent or malformed."""
     try:
-        record = json.loads(value)
+        record = json.loads(value or b"")
         if list(map(type, record)) == list(map(type, BLANK)) and record[FORMAT] == 1:
             return record
     except (TypeError, ValueError, RuntimeError):

@@ -91,7 +91,9 @@ class Schedule:
         self._ttl_s = ttl_s
         self._lock = name.encode()
         self._job = job_of(node, self._lock)
-        self._run = self._seen = None
+        self._run: Run | None = None
+        self._seen = None
+        self._started_ms = 0
         if MAY_RESUME:
             self._resumes = resume
 
@@ -107,16 +109,18 @@ class Schedule:
         for taking in takings:
             if taking.holder is asyncio.current_task():
                 break
-        epoch = b""
+        epoch, takes_requests = b"", False  # one from before its time may be days old
         while True:
             if IS_CLIENT:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()
             else:
                 epoch = self.node.epoch
-            await self._step(taking, int.from_bytes(epoch, "little"))
+            await self._step(taking, int.from_bytes(epoch, "little"), takes_requests)
+            takes_requests = True
 
-    async def _step(self, taking, epoch: int) -> None:
+    async def _step(self, taking, epoch: int, takes_requests: bool) -> None:
         value, record = await self._load()
+        record[ASKED] *= takes_requests
         wait_ms = self._check(record)
         # `raftctl recover` may have lost the start of a run, so then none is made up.
         is_trusted = record[EPOCH] in (0, epoch)
@@ -208,7 +212,7 @@ class Schedule:
         try:
             wait_ms = self.plan(record)
         except Exception as e:
-            record[PROBLEM], record[NEXT] = "setting", 0
+            record[PROBLEM] = "setting"
             wait_ms, reason = None, str(e)[:REASON_CHARACTERS]
             if reason != self._job[2]:
                 self.node.events("schedule_stopped", name=self.name, reason=e)
@@ -263,6 +267,8 @@ class Schedule:
         """
         every_s = interval(self.when() if callable(self.when) else self.when)
         wait_ms = self._started_ms + 1000 * every_s - self.node.events.uptime()
+        if record[EVERY_S] != every_s:
+            wait_ms = max(0, wait_ms)  # a shorter interval has missed nothing so far
         wait_s = -(-wait_ms // 1000)
         if record[EVERY_S] != every_s or record[WAIT_S] - wait_s >= CHECKPOINT_S:
             record[NEXT], record[WAIT_S], record[EVERY_S] = 0, wait_s, every_s

@@ -16,7 +16,7 @@ LEADER_ITSELF = 255
 SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
-    "healed", "idf_min", "idf_free", "last_failure", "jobs", "outputs",
+    "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs",
 )  # fmt: skip
 
 

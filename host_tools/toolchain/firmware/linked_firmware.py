@@ -152,6 +152,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circle = (*FOR_PROGRAMS, *OUTPUTS, BESIDE)
     circles: dict[str, tuple[str, ...]]
     circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
+    circles[TIME_OF_DAY] = (*circle, PROGRAM)
     if "client" not in used.attributes:  # then only the other parts ask by it
         circles["raft.client"] = FOR_PROGRAMS
     for name in PARTS.keys() - {"client"} | {NODES}:
