@@ -60,7 +60,8 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     have replied. runs: (result, problem) of each schedule's record. clients: the ids of the client
     boards that should have replied.
     """
-    voters, problems, jobs = members["voters"], [], {}  # type: ignore[var-annotated]
+    voters, problems = members["voters"], []
+    jobs: dict = {}
     voting = fit = 0
     for board in member_ids(members) + list(clients):
         fault, follows, is_disabled, own = summaries.get(board, ("unreachable", 0, False, {}))

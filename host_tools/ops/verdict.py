@@ -39,7 +39,8 @@ def judge(
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
     last = max((status["last"] for status in nodes.values()), default=0)
     found = rules.judge(members_of(nodes), leader, last, summaries, runs, expected)
-    return Verdict(**found | {"text": UNPRINTABLE.sub("\ufffd", found["text"])})
+    found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
+    return Verdict(**found)
 
 
 def record_keys(nodes: Statuses, clients: Statuses) -> list[bytes]:
