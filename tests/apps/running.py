@@ -87,7 +87,7 @@ def on_desk(apps, interpreter):
     folder.mkdir()
     file = free_cluster(folder / "cluster.toml", 1).path
     text = file.read_text(encoding="utf-8") + '[app]\nname = "lock"' + SETTINGS
-    file.write_text(text, encoding="utf-8")
+    file.write_text(text + '[clock]\ntimezone = "UTC"\n', encoding="utf-8")
     arguments = ["--id", "1", "--cluster", str(file), "--interpreter", interpreter]
     command = [sys.executable, "-m", "host_tools.cli", "node", *arguments]
     process = Process([*command, "--app", str(apps / "mine.py")])
