@@ -4,10 +4,10 @@ import re
 from pathlib import Path
 from xml.etree import ElementTree
 
-import cli, manualck
+import click
 import pytest
 
-from host_tools import cli
+from host_tools import cli, manual
 from host_tools.cli.examples import EXAMPLES
 from host_tools.cli.group import COMMANDS
 from host_tools.raftlib import FIRMWARE
