@@ -11,7 +11,7 @@ from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
-from raft.jobs import clock, schedule, ledger, timetable
+from raft.jobs import clock, ledger, schedule, timetable
 from raft.server import admin, capacity, watchers
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed

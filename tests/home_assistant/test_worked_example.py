@@ -12,7 +12,7 @@ def test_the_card_has_its_entities_and_a_reading_expires(tmp_path):
         home.start_bridge()
 
         home.assistant.until(lambda states: set(worked_example.card()) <= states.keys())
-        home.assistant.until(lambda states: states["sensor.greenhouse_in_charge"].isdigit())
+        home.assistant.until(lambda states: states["sensor.greenhouse_job_pump_holder"].isdigit())
         home.client.put("soil/state", '"wet"', ttl_s=5)
         for state in "wet", "unknown":
             home.assistant.until(lambda states, s=state: states["sensor.greenhouse_soil"] == s)

@@ -28,6 +28,7 @@ pytestmark = pytest.mark.slow
 
 SENSOR = 21
 EVERY_S = 20  # in place of the page's ten minutes
+SWITCHES = re.compile("watering|run_ended|lock_lost")
 STEP_MS = 250
 PATIENCE_MS = 300_000
 
@@ -86,7 +87,7 @@ class Site:
     def pumping(self):
         """The boards whose relay is closed."""
         lives = {number: self.said(number) for number, b in self.boards.items() if b.is_on}
-        return [n for n in lives if re.findall(r"pump level=(\d)", lives[n])[-1:] == ["1"]]
+        return [n for n in lives if SWITCHES.findall(lives[n])[-1:] == ["watering"]]
 
     def until(self, condition):
         timeline = self.world.timeline
@@ -118,15 +119,18 @@ def site(tmp_path, monkeypatch):
 def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     # given the card, on which the watering is turned on while the soil is wet
     site.until_shown("Soil", "wet")
+    site.until_shown("Result", "done")
     ids = {
-        f"{config['p']}.{worked_example.NAME}_{name.lower().replace(' ', '_')}"
-        for name, config in site.dashboard.entities().items()
+        f"{config['p']}.{device['dev']['name']} {config['name']}".lower().replace(" ", "_")
+        for topic, payload in site.dashboard.latest.items()
+        if topic.startswith("homeassistant/device/") and (device := json.loads(payload))
+        for config in device["cmps"].values()
     }
     assert len(worked_example.card()) == 6 and set(worked_example.card()) <= ids
     site.dashboard.command("Interval", "1")
     site.dashboard.command("Watering", "ON")
     site.until_shown("Watering", "ON")
-    site.until_shown("Next run", "1")
+    site.until_shown("Runs", "2")
     site.pass_time(2)
     assert site.runs == []
 
@@ -136,15 +140,16 @@ def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     site.until_shown("Soil", "None")
     site.until(site.pumping)
     (first,) = site.runs
-    site.until_shown("In charge", str(first))
+    site.until_shown("Holder", str(first))
 
-    # when that board and the router fail during the run, then another board does the next one
+    # when that board and the router fail during the run, then another board resumes it
     site.boards[first].power_off()
     site.router.is_on = False
     site.until_shown("Majority", "OFF")  # as far as the bridge can tell
     site.until(site.pumping)
     second = site.runs[-1]
     assert site.runs == [first, second] and second != first
+    assert re.search("watering from second [1-9]", site.said(second))
 
     # and when all is back, the card follows, and the schedule can be saved
     site.router.is_on = True
@@ -153,7 +158,7 @@ def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     sensor.power_on()
     site.until_shown("Soil", "wet")
     site.until_shown("Majority", "ON")
-    site.until(lambda: site.dashboard.state("In charge") in ("1", "2", "3"))
+    site.until(lambda: site.dashboard.state("Holder") in ("1", "2", "3"))
     saved = site.file.with_name("schedule.json")
     export = Caller(site.world, raftctl, site.file, "export", "schedule/", "--output", saved)
     site.until(lambda: export.is_done)

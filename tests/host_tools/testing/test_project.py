@@ -57,6 +57,8 @@ def test_without_the_router_nothing_is_driven_or_read(tmp_path):
 def test_the_greenhouse_waters_by_its_sensor_and_without_its_router(tmp_path):
     with Project(worked_example.save_for_boards(tmp_path, every_s=20)) as project:
         project.boards[21].set_input(34, 0)
+        project.wait_for(lambda: project.get("soil/state"))
+        project.jump(hours=1)
         project.set("schedule/enabled", True)
         project.set("schedule/every_min", 1)
         project.run(minutes=2)
@@ -64,7 +66,10 @@ def test_the_greenhouse_waters_by_its_sensor_and_without_its_router(tmp_path):
 
         project.cut_router()
 
-        assert project.wait_for(lambda: project.driving(26), seconds=180)
+        (first,) = project.wait_for(lambda: project.driving(26), seconds=180)
+        first.cut_power()
+        (second,) = project.wait_for(lambda: project.driving(26), seconds=20)
+        assert project.runs()[-1].boards == [first.id, second.id]
 
 
 def test_an_exception_fails_the_test_and_shows_the_apps_own_lines(tmp_path):

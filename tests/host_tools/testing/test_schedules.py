@@ -113,6 +113,7 @@ def test_an_apps_own_time_is_not_overruled(tmp_path):
         assert "(2031, 5, 6, 6)" in project.boards[board].lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", [DAILY, HOURLY + RESUME])
 def test_a_sound_schedule_has_its_runs_counted_and_no_finding(tmp_path, when):
     summary = simulate(tmp_path, pump(when), minutes=4, nodes=3)

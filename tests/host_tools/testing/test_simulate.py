@@ -34,10 +34,13 @@ def test_the_starter_passes_and_a_pump_without_a_lock_is_caught_and_replays(tmp_
     assert said.endswith("checked pump(), pin 26.\nNothing found.\n") and "2 of 2 seeds" in said
     (tmp_path / "apps" / "pump.py").write_text(NAIVE_PUMP)
 
-    report = json.loads(raftctl(*SHORT, "2", "--pin", "26", "--json", status=1))
+    report = json.loads(
+        raftctl(*SHORT, "2", "--pin", "26", "--date", "2030-06-01", "--json", status=1)
+    )
 
     (finding,) = report["findings"]
     assert finding["type"] == "overlap" and "drives pin 26 to 1" in finding["timeline"][-1]
+    assert "--date 2030-06-01" in finding["replay"]
     replayed = raftctl(*shlex.split(finding["replay"])[1:], status=1)
     assert finding["message"] in replayed and "\n  ".join(finding["timeline"]) in replayed
 
@@ -113,6 +116,8 @@ def test_shipped_apps_pass(tmp_path, app):
         (["--pin", "99"], "must be a pin"),
         (["--set", "lamp"], "KEY=VALUE"),
         (["--set", "lamp=" + "x" * 2000], "at most 64 bytes, and a value 1024"),
+        (["--date", "tomorrow"], "such as 2026-03-29"),
+        (["--date", "1999-12-31"], "from 2025 to 2099"),
         ([], "has no app to simulate"),
     ],
 )
