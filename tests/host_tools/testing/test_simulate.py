@@ -129,12 +129,13 @@ def test_bad_input_is_refused(words, message):
 
 def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_path):
     page = (PACKAGE / "DESK.md").read_text("utf-8")
-    test, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    *tests, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     raftctl("init", "--desk", "--starter")
     (tmp_path / "desk").mkdir()
     (tmp_path / "desk" / "wiring.py").write_text(wiring)
     names = {}
-    exec(test, names)
+    exec("".join(tests), names)
 
-    (function,) = [names[name] for name in names if name.startswith("test_")]
-    function()
+    first, second = [names[name] for name in names if name.startswith("test_")]
+    first()
+    second()
