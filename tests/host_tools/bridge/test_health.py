@@ -22,6 +22,7 @@ async def water(run):
 node.run()
 """
 BUTTON = '[[entity]]\ntype = "button"\njob = "pump #1"\n'
+CLOCK = '[clock]\ntimezone = "UTC"\n'
 START = '[[entity]]\ntype = "text"\nkey = "settings/start"\nname = "Start"\n'
 
 
@@ -31,7 +32,7 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
     (app := tmp_path / "garden.py").write_text(HEAD + APP)
     with rigged(tmp_path, 3) as rig:
         dashboard = rig.dashboard
-        rig.configure(BUTTON + START, "status_s = 5")
+        rig.configure(BUTTON + START + CLOCK, "status_s = 5")
         for node in rig.cluster.nodes:
             rig.nodes.start(node, options=["--app", str(app)])
         bridge = rig.start_bridge()
