@@ -43,7 +43,7 @@ NEWS = {
     "board": "it is an {chip} with {interpreter}, and runs the deployment {deployed}",
     "clock_set": "it has set its clock to {utc}, from {source}",
     "run_started": (
-        "it resumes run {number} of {name}, of which {done_s} s are done",
+        "it resumes run {number} of {name} after {done_s} s",
         "it starts run {number} of {name}",
     ),
     "run_ended": "run {number} of {name} {result}",

@@ -11,6 +11,9 @@ OWN = """
 name = "leader_led"  # for now
 pin = 4
 
+[clock]
+timezone = "Europe/Berlin"
+
 [[client]]
 id = 4
 mac = "24:0a:c4:00:00:15"

@@ -37,7 +37,7 @@ def test_the_words_need_only_fields_that_the_firmware_prints():
         ("follower last=1 leader=3 term=2", "it follows node 3 in term 2"),
         ("follower last=0 term=0", "it waits for a leader in term 0"),
         ("run_started done_s=0 due=0 name=bed_a number=4", "it starts run 4 of bed_a"),
-        ("run_started done_s=8 name=a number=4", "it resumes run 4 of a, of which 8 s are done"),
+        ("run_started done_s=8 name=a number=4", "it resumes run 4 of a after 8 s"),
         ("run_ended name=pump number=4 result=cut", "run 4 of pump was cut short"),
         ("clock_set source=app utc=60", "1970-01-01 00:01:00 UTC, from an app"),
         (f"clock_set source=app utc={10**30}", "000, from an app"),
