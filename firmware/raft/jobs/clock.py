@@ -20,6 +20,10 @@ from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.timetable import local_time
 from raft.requests import ClusterError
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
 KEY = b"_clock"
 SIZE = 48  # fixed, because a full store refuses a value that grows
 ASKED, OFFERED, CONFIRMED = 0, 1, 2
@@ -82,7 +86,7 @@ class Clock:
         self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see lock.py
         self._offer: tuple | None = None  # (its utc, the time in ms, the ticks then)
         self._value: bytes | None = None
-        self._read_at = None
+        self._read_at: Any = None  # ticks
         self.set_at = self._given = self._utc_ms = self._same_polls = self._ask_in = 0
         self._ticks = ticks_ms()
         self._has_news = False
