@@ -96,14 +96,16 @@ def save(
     symbols: Symbols,
     has_run: bool = True,
     outputs: Iterable[Sequence[object]] = (),
+    app: str = "",
 ) -> None:
     """Keep them for that deployment of the node, and no older ones: whole, or not at all.
 
     folder: where cluster.toml is. has_run: whether its program was seen to run, or there is none.
     outputs: (pin, lock, safe level) of each, for the next deployment to compare.
+    app: a hash of the app and its settings.
     """
     content = {"deployed": deployed, "outputs": sorted(outputs, key=str), **symbols.to_json()}
-    _write(folder, node, content | {"has_run": has_run})
+    _write(folder, node, content | {"has_run": has_run, "app": app})
 
 
 def note_run(folder: Path, node: int) -> None:
@@ -122,6 +124,12 @@ def outputs(folder: Path, node: int, deployed: str = "") -> list[list[Any]] | No
     """As given to `save` for that deployment, by default the last; None if they weren't kept."""
     content = _read(folder, node)
     return content.get("outputs") if deployed in ("", content.get("deployed")) else None
+
+
+def app_hash(folder: Path, node: int, deployed: str) -> str:
+    """As given to `save` for that deployment; empty if it wasn't kept."""
+    content = _read(folder, node)
+    return str(content.get("app", "")) if content.get("deployed") == deployed else ""
 
 
 def exist(folder: Path, node: int) -> bool:

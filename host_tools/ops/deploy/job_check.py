@@ -102,11 +102,22 @@ class _Watch:
                 return "no leader answers"
             # "number owner expiry" while it is held; an owner begins with its board's id
             owner = b"".join((value or b"").split()[1:2]).partition(b"-")[0]
-            if owner.isdigit() and int(owner) not in self._boards:
+            if owner.isdigit() and not self._has_new_app(int(owner), statuses):
                 return f"board {int(owner)}, which wasn't deployed to, holds the lock {lock}"
             if owner and self._locks.setdefault(lock, value) == value:
                 return f"the lock {lock} wasn't renewed, and hasn't expired yet"
         return ""
+
+    def _has_new_app(self, board: int, statuses: Statuses) -> bool:
+        """Whether it was deployed to, or has the same app anyway, as when a board is added."""
+        if board in self._boards:
+            return True
+        folder = self._described.path.parent
+        hashes = {
+            symbols.app_hash(folder, id, statuses.get(id, {}).get("deployed", ""))
+            for id in (board, *self._boards)
+        }
+        return len(hashes) == 1 and "" not in hashes
 
     def _traceback(self, status: Mapping[str, Any]) -> str:
         board, folder = status["node"], self._described.path.parent

@@ -62,7 +62,14 @@ def outputs(app: Mapping[str, Any], board: int) -> frozenset[Output]:
 def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool = True) -> None:
     """Keep the symbols and outputs of that deployment; see `symbols.save`."""
     guarded = outputs(config.get("app", {}), config["id"])
-    symbols.save(folder, config["id"], deployed, built(config).symbols, has_run, guarded)
+    app = _app_hash(config)
+    symbols.save(folder, config["id"], deployed, built(config).symbols, has_run, guarded, app)
+
+
+def _app_hash(config: Mapping[str, Any]) -> str:
+    """Unlike `mark`, this covers only code and the app's settings, not the list of nodes."""
+    code = {path: sha256(data) for path, data in files(config).items()}
+    return sha256(json.dumps([config.get("app"), code], sort_keys=True).encode())[:8]
 
 
 def secrets_of(described: Cluster) -> Secrets:
