@@ -1,20 +1,26 @@
-"""Follows the manual from the installation to an app on boards, by the pages' own commands.
+"""Follows the manual from the installation to a replaced board, by the pages' own commands.
 
 The pages are read with `raftctl manual`, so they are those of the wheel.
 """
 
+import ast
 import re
 import shlex
 import subprocess
 import textwrap
 import threading
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
-from tests.boards.board import several
-from tests.boards.several_boards import CHIP, Desk
+from host_tools.device.event_words import TROUBLES
+from tests.boards import images
+from tests.boards.several_boards import Desk
+from tests.boards.wired import AUTO_RESET, WiredBoard, virtual_usb
 from tests.installation.ways import run
+from tests.support import waiting
+from tests.support.clusters import free_cluster
 
-PATIENCE_S = 90
+PATIENCE_S = 180
+VERDICT = re.compile(r"\$ raftctl status\n +(.+)")
 # The fixture has installed the wheel. A test downloads no MicroPython; `up` is given an image.
 NOT_RUN = "python3 -m venv", "source", "pip install", "raftctl firmware"
 
@@ -48,7 +54,7 @@ def running(command, folder):
             for line in process.stdout:
                 if re.search(pattern, line):
                     return
-                said.append(line)
+                said.append(without_warning(line))
             raise AssertionError(f"{command} ended without {pattern!r}: {said[-30:]}")
 
         deadline = threading.Timer(PATIENCE_S, process.terminate)
@@ -67,48 +73,124 @@ def install(raftctl, folder):
     assert said.endswith("\nlost: 0\n"), said
 
 
-def desk(raftctl, folder):
-    said = ""
-    for line in commands(page(raftctl, "desk")):
-        program, *words = shlex.split(line)
-        if program == "pytest":
-            said += run(raftctl.with_name("python"), "-m", program, *words, cwd=folder)
-        elif words[0] == "view":
-            with running([raftctl, *words, "--no-browser", "--port", "0"], folder) as until:
-                until("http://")
-        else:
-            short = ["--seeds", "2", "--minutes", "2"] * (words[0] == "simulate")
-            said += run(raftctl, *words, *short, cwd=folder)
-    assert "1 passed" in said and "Nothing found." in said, said
+def without_warning(said):
+    print(said.rstrip())  # the transcript, which pytest shows after a failure
+    assert not re.search(r"(?i)warning|error|traceback|not healthy", said), said
+    return said
 
 
-def setup(raftctl, folder):
+def run_test(raftctl, folder):
+    said = run(raftctl.with_name("python"), "-m", "pytest", cwd=folder)
+    assert "2 passed" in without_warning(said), said
+
+
+def first_app(raftctl, folder):
+    text = page(raftctl, "first-app")
+    init, view, test, simulate = (shlex.split(line) for line in commands(text))
+    without_warning(run(raftctl, *init[1:], cwd=folder, with_stderr=True))
+    app, tests = folder / "apps" / "pump.py", folder / "test_pump.py"
+    source = app.read_text("utf-8")
+    assert ast.unparse(ast.parse(source)).endswith(ast.unparse(ast.parse(block(text, "from raft"))))
+
+    with running([raftctl, *view[1:], "--no-browser", "--port", "0"], folder) as until:
+        until("http://")
+
+    function = block(text, "async def pump")
+    app.write_text(re.sub(r"async def pump.*\n(    .*\n)+", function, source), "utf-8")
+    tests.write_text(tests.read_text("utf-8") + block(text, "def test_"), "utf-8")
+    assert test == ["pytest"]
+    run_test(raftctl, folder)
+    short = "--seeds", "2", "--minutes", "2"
+    said = run(raftctl, *simulate[1:], *short, cwd=folder, with_stderr=True)
+    assert "Nothing found." in without_warning(said), said
+
+
+def on_boards(raftctl, folder):
+    """Continues in the folder of `first_app`. Commands find the boards on a virtual USB."""
+    with virtual_usb(folder / "usb") as bus, ExitStack() as stack:
+
+        def plug_in():
+            board = stack.enter_context(WiredBoard(bus, "esp32", AUTO_RESET))
+            board.until_printed("invalid header")
+            return board
+
+        user = Desk(folder, [plug_in() for _ in range(3)], folder, [str(raftctl)])
+        user.firmware.write_bytes(images.firmware("esp32", 0x1000, text=images.BLUETOOTH_TABLES))
+        setup(raftctl, user)
+        check_events(user.boards)
+        replacing(raftctl, user, plug_in)
+
+
+def check_events(boards, allowed=()):
+    """Since the last check, no board has reported an event that `monitor` shows as a warning."""
+    for board in boards:
+        events = [event for name in TROUBLES.keys() - allowed for event in board.events(name)]
+        # That restart is a step of a deployment by cable, which holds the port meanwhile.
+        assert all(event.facts.get("cause") == "soft_reset" for event in events), events
+        board.output.clear()
+
+
+def follow(user, command, *words):
+    """Run a command that must succeed without a warning, with the options that a test needs."""
+    if command == "init":
+        user.init(*words)
+    elif command == "up":
+        user.told(command, *words, "--firmware", user.firmware)
+    elif command == "add":  # virtual boards share one address
+        (free,) = free_cluster(user.project / "free.toml", 1).nodes.values()
+        ports = f"--port={free.port}", f"--client-port={free.client_port}"
+        user.told(command, *words, *ports, "--timeout", "60")
+    else:
+        user.told(command, *words, *["--timeout", "60"] * (command != "deploy"))
+    return without_warning(user.said[-1])
+
+
+def await_verdict(user, verdict):
+    """The output of `raftctl status`, once it begins with that line."""
+
+    def has_verdict():
+        done = user.run("status")
+        user.said.append(done.stdout + done.stderr)
+        return done.stdout.startswith(verdict)
+
+    waiting.until(has_verdict, lambda: user.said[-1])
+    return user.said[-1]
+
+
+def setup(raftctl, user):
     text = page(raftctl, "setup")
-    with several(folder, 3, CHIP, blank=True) as boards:
-        user = Desk(folder, boards, folder, [str(raftctl)])
-        shown = r"\bleader\b"
-        for line in commands(text):
-            program, command, *words = shlex.split(line)
-            if program != "raftctl":
-                continue  # mpremote, for boards that were in use
-            if command == "init":
-                user.init(*words)
-            elif command == "up":
-                user.told(command, *words, *user.ports, "--firmware", user.firmware)
-            elif command == "monitor":
-                ports = [board.port for board in boards]
-                with running([raftctl, command, *words, *ports], folder) as until:
-                    until(shown)
-            elif command == "deploy":
-                (folder / "apps").mkdir()
-                app = block(page(raftctl, "readme"), "import asyncio")
-                # It would pause for ten minutes after the run that `deploy` has watched.
-                app = app.replace("sleep(600)", "sleep(1)").replace('"seconds", 20', '"seconds", 1')
-                app = app.replace("output(26", "output(4")  # as its comment says for a C3
-                (folder / "apps" / "pump.py").write_text(app, "utf-8")
-                user.file.write_text(user.file.read_text("utf-8") + "\n" + block(text, "[app]"))
-                user.told(command, *words, *user.ports)
-                shown = r"board \d waters for 1"
-            else:
-                user.told(command, *words, "--timeout", "60")
-        assert "on\n" in user.said and "waters" in shown
+    expected = r"\bleader\b"
+    for line in commands(text):
+        words = shlex.split(line)[1:]
+        if line == "pytest":
+            app = user.project / "apps" / "pump.py"
+            app.write_text(app.read_text("utf-8").replace("is in charge", "is watering"), "utf-8")
+            expected = r"board \d is watering"
+            run_test(raftctl, user.project)
+        elif words == ["monitor"]:
+            with running([raftctl, *words], user.project) as until:
+                until(expected)
+        elif words == ["status"]:
+            without_warning(await_verdict(user, *VERDICT.findall(text)))
+            check_events(user.boards, {"alone"})  # `up` tries the app on one board first
+        else:
+            follow(user, *words)
+    assert "5\n" in user.said and "watering" in expected
+
+
+def replacing(raftctl, user, plug_in):
+    text = page(raftctl, "replacing")
+    sick, healthy = VERDICT.findall(text)
+    _, *steps, _ = (shlex.split(line)[1:] for line in commands(text))
+    user.boards.pop().unplug()
+    await_verdict(user, sick)
+    for words in steps:
+        if words[0] == "add":
+            user.boards.append(plug_in())
+        follow(user, *words)
+    without_warning(await_verdict(user, healthy))
+    check_events(user.boards)
+
+    # The cluster does survive another failure, which takes the new board's vote.
+    user.boards.pop(0).unplug()
+    assert follow(user, "count", "settings/run_s") == "6\n"

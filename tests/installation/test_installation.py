@@ -18,14 +18,16 @@ def files(raftctl: Path) -> set[Path]:
     return {file for file in raftctl.parents[1].rglob("*") if "__pycache__" not in file.parts}
 
 
-def test_a_wheel_follows_the_manual_from_the_demo_to_an_app_on_boards(raftctl, tmp_path):
+def test_a_wheel_follows_the_manual_from_the_demo_to_a_replaced_board(raftctl, tmp_path):
     before = files(raftctl)
+    assert "raftctl manual wiring" in ways.run(raftctl, "manual", "resistor")  # reads every page
     manual_path.install(raftctl, tmp_path)
     assert list(tmp_path.iterdir()) == []
-    for step in trial.try_cluster, manual_path.desk, manual_path.setup:
+    for step in trial.try_cluster, manual_path.first_app:
         folder = tmp_path / step.__name__
         folder.mkdir()
         step(raftctl, folder)
+    manual_path.on_boards(raftctl, folder)
     assert files(raftctl) == before  # nothing is written there
 
 

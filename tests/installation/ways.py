@@ -15,10 +15,12 @@ LEFT_OUT = (".git", ".venv", ".tools", "build", "state", "*.egg-info", "__pycach
 SDIST = "import sys; from setuptools import build_meta; print(build_meta.build_sdist(sys.argv[1]))"
 
 
-def run(*command: str | Path, cwd: Path | None = None, status: int = 0) -> str:
+def run(
+    *command: str | Path, cwd: Path | None = None, status: int = 0, with_stderr: bool = False
+) -> str:
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
     assert done.returncode == status, (command, done.stdout[-3000:], done.stderr[-3000:])
-    return done.stdout
+    return done.stdout + done.stderr * with_stderr
 
 
 def copied(folder: Path) -> Path:
