@@ -204,7 +204,8 @@ class Schedule:
             self._wait(math.inf, has_ended)  # its end isn't recorded yet
         if moment:
             holder = schedule.holder()
-            self._strike(random.choice([holder and self._project.boards[holder.board.id], None]))
+            board = self._project.boards[holder.board.id] if holder else None
+            self._strike(random.choice([board, None]))
 
     def _approach(self, schedule: Scheduled, has_started: Callable[[], bool]) -> None:
         """Return shortly before its next run, or when none is to be expected."""

@@ -8,6 +8,7 @@ import pytest
 from host_tools.testing import Project, report
 from host_tools.testing.schedule import Options, Run
 from host_tools.testing.summary import Summary
+from tests.benchmarks import redundancy
 from tests.support import projects
 
 BERLIN = '\n[clock]\ntimezone = "Europe/Berlin"\n'
@@ -172,3 +173,10 @@ def test_a_bug_that_is_planted_in_the_firmware_is_found(tmp_path, expected):
     seeds = (simulate(tmp_path / str(seed), app, 3, seed, bug=bug) for seed in range(1, 13))
 
     assert any(re.search(expected, messages(summary)) for summary in seeds)
+
+
+@pytest.mark.parametrize("boards, expected", [(1, "missed"), (3, "done")])
+def test_the_benchmark_judges_a_run_after_a_board_has_died(tmp_path, boards, expected):
+    folder = redundancy.make_project(tmp_path, boards)
+
+    assert redundancy.result_of(redundancy.pumped_s(folder, 1, [(-5, "cut_power", 1)])) == expected
