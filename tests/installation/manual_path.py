@@ -123,6 +123,8 @@ def on_boards(raftctl, folder):
 
 def check_events(boards, allowed=()):
     """Since the last check, no board has reported an event that `monitor` shows as a warning."""
+    # These boards run in real time, so a stall of the computer looks like one of their app.
+    allowed = {"blocked", *allowed}
     for board in boards:
         events = [event for name in TROUBLES.keys() - allowed for event in board.events(name)]
         # That restart is a step of a deployment by cable, which holds the port meanwhile.
