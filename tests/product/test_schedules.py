@@ -101,6 +101,17 @@ def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):
         assert 150 < intervals_s(pump)[0] < 170
 
 
+def test_a_first_run_before_the_cluster_has_an_epoch_delays_no_other(tmp_path):
+    with running(tmp_path, watering("every_s=10"), 1) as pump:
+        pump.boards[0].edit = lambda _, text: text.replace(
+            "PUBLISH_TICKS = 3", "PUBLISH_TICKS = 20"
+        )
+        until(pump, pump.holder)
+        assert not record(pump).epoch
+
+        assert ended(pump, 2).epoch and intervals_s(pump)[0] < 10.5
+
+
 def test_an_interval_follows_its_setting(tmp_path):
     with running(tmp_path, watering("every_s=lambda: settings.local('s', 10)", 1), 1) as pump:
         for count, seconds in enumerate(("20", "5"), 1):

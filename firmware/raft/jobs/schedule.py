@@ -233,8 +233,11 @@ class Schedule:
             record = list(BLANK)
             record[EPOCH] = FOREIGN * (value is not None)
         started_ms = node.events.uptime() - 1000 * (record[EVERY_S] - record[WAIT_S])
-        if self._seen != record[EPOCH : NUMBER + 1] or started_ms < self._started_ms:
-            self._seen, self._started_ms = record[EPOCH : NUMBER + 1], started_ms
+        # A cluster's first run may start before the cluster has its epoch.
+        is_same_run = self._seen in ([0, record[NUMBER]], record[EPOCH : NUMBER + 1])
+        if not is_same_run or started_ms < self._started_ms:
+            self._started_ms = started_ms
+        self._seen = record[EPOCH : NUMBER + 1]
         return value, record
 
     async def _save(self, value, record: list) -> bool:
