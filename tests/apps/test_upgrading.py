@@ -1,9 +1,6 @@
 """Boards with the files of the last release get an app's folder over the network."""
 
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -13,32 +10,16 @@ from tests.apps import running
 from tests.apps.running import NODE, SHOWING
 from tests.boards import callers, deployed
 from tests.boards.greenhouse import Greenhouse
-from tests.support.release import checked_out
+from tests.support.release import released_files
 
 pytestmark = pytest.mark.slow
 
-BUILD = """
-import json
-from host_tools import boards, building
-built = building.build("shared_settings", frozenset(boards.load("esp32_generic").config()))
-print(json.dumps({path: data.hex() for path, data in built.files.items()}))
-"""
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    """The files that the release deploys."""
-    folder = checked_out(tmp_path_factory.mktemp("release"))
-    environment = os.environ | {"PYTHONPATH": str(folder)}
-    printed = subprocess.check_output([sys.executable, "-c", BUILD], cwd=folder, env=environment)
-    return {path: bytes.fromhex(text) for path, text in json.loads(printed).items()}
-
 
 @pytest.fixture
-def house(tmp_path: Path, released, monkeypatch):
+def house(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(folders, "work", tmp_path)
     with monkeypatch.context() as patch:
-        patch.setattr(deployed, "files", lambda config: released)
+        patch.setattr(deployed, "files", lambda config: released_files())
         patch.setattr(deployed, "CONFIG", "config.json")
         made = Greenhouse(tmp_path, 3, {"starts": b"from before "})
     yield made

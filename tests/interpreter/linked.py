@@ -5,6 +5,7 @@ run in that, too.
 """
 
 import functools
+import gc
 import tempfile
 from collections.abc import Collection
 from pathlib import Path
@@ -54,10 +55,13 @@ def link(tests: Collection[str]) -> linker.Linked:
 @functools.cache
 def _written(tests: frozenset[str]) -> tempfile.TemporaryDirectory[str] | str:
     """A folder with what was linked of them, or why there is none."""
+    gc.disable()  # as raftctl does: linking leaves little garbage
     try:
         sources = link(tests).sources
     except LinkError as e:
         return str(e)
+    finally:
+        gc.enable()
     folder = tempfile.TemporaryDirectory(prefix="raft-linked-")
     for name, text in sources.items():
         file = Path(folder.name, *name.split(".")).with_suffix(".mpy")

@@ -1,10 +1,5 @@
 """A board whose update may still be rolled back to a release that knows no keys that expire."""
 
-import json
-import os
-import subprocess
-import sys
-
 import pytest
 
 from host_tools import folders
@@ -13,37 +8,22 @@ from host_tools.ops.deploy.rollout import Rollout
 from tests.boards import deployed
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import LONGEST_MS, STEP_MS, Greenhouse
-from tests.support.release import checked_out
+from tests.support.release import released_files
 
 pytestmark = pytest.mark.slow
 
 OLD = 3  # the node that runs the release
 REFUSAL = f"node {OLD} has not announced"
-BUILD = """
-import json
-from host_tools import boards, building
-built = building.build("shared_settings", frozenset(boards.load("esp32_generic").config()))
-print(json.dumps({path: data.hex() for path, data in built.files.items()}))
-"""
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    """The files that the release deploys."""
-    source = checked_out(tmp_path_factory.mktemp("release"))
-    environment = os.environ | {"PYTHONPATH": str(source)}
-    printed = subprocess.check_output([sys.executable, "-c", BUILD], cwd=source, env=environment)
-    return {path: bytes.fromhex(text) for path, text in json.loads(printed).items()}
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch, released):
+def house(tmp_path, monkeypatch):
     flash = deployed.flash
 
     def flash_one_with_the_release(described, node, more):
         with monkeypatch.context() as patch:
             if node == OLD:
-                patch.setattr(deployed, "files", lambda config: released)
+                patch.setattr(deployed, "files", lambda config: released_files())
                 patch.setattr(deployed, "CONFIG", "config.json")
             return flash(described, node, more)
 

@@ -6,6 +6,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
 from tests.product.observers import RELAY, relay_overlap, relay_periods
 from tests.product.pump import Pump, cluster
+from tests.support import sample
 
 pytestmark = pytest.mark.slow
 
@@ -14,7 +15,7 @@ FAULTS = "cut_power", "isolate", "lose_link", "interrupt"
 APPS = {"traffic_light": {"phase_ms": 800}, "lock": {"button": BUTTON, "hold_ms": 3000, "ttl_s": 2}}
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", range(1, 1 + sample.seeds(2)))
 @pytest.mark.parametrize("app", APPS)
 def test_one_led_is_lit_at_a_time_and_each_has_its_turn(app, seed):
     with Simulation(cluster(name=app, pin=RELAY, **APPS[app]), seed) as simulation:

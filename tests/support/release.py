@@ -1,12 +1,23 @@
 """The source of a released version, from this checkout's history."""
 
+import json
+import os
 import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
 from host_tools.local.supervisor import PROJECT
 
 RELEASE = "9130dab"
+BUILD = """
+import json
+from host_tools import boards, building
+built = building.build("shared_settings", frozenset(boards.load("esp32_generic").config()))
+print(json.dumps({path: data.hex() for path, data in built.files.items()}))
+"""
 
 
 def checked_out(folder, commit=RELEASE):
@@ -17,3 +28,18 @@ def checked_out(folder, commit=RELEASE):
     folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
     return folder
+
+
+def released_files():
+    """The files that the release deploys. They never change, so they are built once and cached."""
+    cached = PROJECT / ".tools" / "cache" / f"release-{RELEASE}.json"
+    if not cached.exists():
+        cached.parent.mkdir(parents=True, exist_ok=True)
+        with TemporaryDirectory(dir=cached.parent) as folder:
+            source = checked_out(Path(folder))
+            environment = os.environ | {"PYTHONPATH": folder}
+            command, new = [sys.executable, "-c", BUILD], source / cached.name
+            new.write_bytes(subprocess.check_output(command, cwd=source, env=environment))
+            new.replace(cached)
+    files = json.loads(cached.read_bytes())
+    return {path: bytes.fromhex(text) for path, text in files.items()}

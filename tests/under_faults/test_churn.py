@@ -8,6 +8,7 @@ import sys
 
 from tests.cluster.churn import ChurnWorld
 from tests.cluster.simulator import check
+from tests.support import sample
 
 PORTABLE = True
 SLOW = True
@@ -19,17 +20,17 @@ SEEDS = 12 if IS_CPYTHON else 1  # of each test
 STEPS = 5000  # of each seed
 
 
-def live_through_changes(first_seed: int) -> dict[str, int]:
+def live_through_changes(first_seed: int, seeds: int = SEEDS) -> dict[str, int]:
     """How often happened what is worth counting."""
     happened: dict[str, int] = {}
-    for seed in range(first_seed, first_seed + SEEDS):
+    for seed in range(first_seed, first_seed + seeds):
         for what, count in check(seed, STEPS, ChurnWorld).watch.happened.items():
             happened[what] = happened.get(what, 0) + count
     return happened
 
 
 def test_no_rule_is_broken_while_members_change_and_all_heals() -> None:
-    live_through_changes(1)
+    live_through_changes(1, sample.seeds(SEEDS))
 
 
 def test_no_rule_is_broken_while_members_change_and_changes_do_happen() -> None:

@@ -8,6 +8,7 @@ import sys
 
 from tests.cluster.board import US
 from tests.cluster.simulator import Plan, World, check
+from tests.support import sample
 
 PORTABLE = True
 SLOW = True
@@ -21,29 +22,29 @@ STEPS = 5000  # of each seed
 QUIET_MS = 20_000  # `make bench` looks at an hour
 
 
-def live_through_faults(first_seed: int) -> dict[str, int]:
+def live_through_faults(first_seed: int, seeds: int = SEEDS) -> dict[str, int]:
     """How often happened what is worth counting."""
     happened: dict[str, int] = {}
-    for seed in range(first_seed, first_seed + SEEDS):
+    for seed in range(first_seed, first_seed + seeds):
         for what, count in check(seed, STEPS).watch.happened.items():
             happened[what] = happened.get(what, 0) + count
     return happened
 
 
 def test_no_rule_is_broken_and_all_heals_1() -> None:
-    live_through_faults(100)
+    live_through_faults(100, sample.seeds(SEEDS))
 
 
 def test_no_rule_is_broken_and_all_heals_2() -> None:
-    live_through_faults(200)
+    live_through_faults(200, sample.seeds(SEEDS))
 
 
 def test_no_rule_is_broken_and_all_heals_3() -> None:
-    live_through_faults(300)
+    live_through_faults(300, sample.seeds(SEEDS))
 
 
 def test_no_rule_is_broken_and_all_heals_4() -> None:
-    live_through_faults(400)
+    live_through_faults(400, sample.seeds(SEEDS))
 
 
 def test_no_rule_is_broken_and_all_heals_and_what_the_rules_are_for_does_happen() -> None:

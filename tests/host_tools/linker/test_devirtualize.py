@@ -3,6 +3,7 @@
 import pytest
 
 from tests.host_tools.linker import random_objects, running
+from tests.support import sample
 
 
 def test_methods_that_are_called_from_one_place_each_are_put_there(same) -> None:
@@ -104,6 +105,6 @@ def test_what_an_exception_brings_along(same) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", (*range(20), 30, 33, 129))
+@pytest.mark.parametrize("seed", (*range(sample.seeds(20)), 30, 33, 129))
 def test_objects_that_go_from_hand_to_hand(tmp_path, seed) -> None:
     running.compare(tmp_path, {"main": random_objects.Writer(seed).source})

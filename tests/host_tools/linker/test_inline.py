@@ -5,6 +5,7 @@ import ast
 import pytest
 
 from tests.host_tools.linker import random_programs, running
+from tests.support import sample
 
 
 def functions(source: str) -> int:
@@ -608,6 +609,6 @@ def test_a_method_that_is_asked_for_by_a_function_from_elsewhere(same) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", (*range(20), 2242, 2276, 3238))
+@pytest.mark.parametrize("seed", (*range(sample.seeds(20)), 2242, 2276, 3238))
 def test_random_programs_do_the_same_when_they_are_linked(tmp_path, seed) -> None:
     running.compare(tmp_path, random_programs.Writer(seed).sources)

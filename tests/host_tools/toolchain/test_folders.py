@@ -9,8 +9,9 @@ from host_tools import folders
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import ClusterFileError
 from host_tools.toolchain import building
+from tests.apps.running import BOARD
 
-APP = "from raft import Node\nnode = Node.from_config()\nnode.events('mine')\nnode.run()\n"
+APP = "from raft import Node\nnode = Node.from_config()\nnode.run()\n"
 
 
 @pytest.fixture
@@ -25,14 +26,14 @@ def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.slow
 def test_own_apps_go_before_the_shipped_ones(work: Path) -> None:
-    shipped = building.build("lock", frozenset()).files
+    shipped = building.build("lock", BOARD).files
     (work / "apps" / "lock.py").write_text(APP)
     (work / "apps" / "mine.py").write_text(APP)
     (work / "machine.py").write_text("raise ValueError")  # for an editor; no part of any app
     building.forget()
 
-    assert building.build("lock", frozenset()).files["apps/lock.mpy"] != shipped["apps/lock.mpy"]
-    assert "apps/mine.mpy" in building.build("mine", frozenset()).files
+    assert building.build("lock", BOARD).files["apps/lock.mpy"] != shipped["apps/lock.mpy"]
+    assert "apps/mine.mpy" in building.build("mine", BOARD).files
 
 
 def test_an_app_that_is_nowhere_is_told_with_all_that_there_are(work: Path) -> None:

@@ -15,6 +15,7 @@ from host_tools.toolchain.firmware.linked_firmware import MAIN, told_apart
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Reader, Symbols
+from tests.apps.running import BOARD
 from tests.support.pty_board import PtyBoard, text_of, watched
 
 SYMBOLS = Symbols(
@@ -161,7 +162,7 @@ def test_functions_whose_names_become_longer_still_run(tmp_path, found) -> None:
 
 @pytest.mark.slow
 def test_all_functions_of_the_firmware_have_names_of_their_own() -> None:
-    built = building.build("shared_settings", frozenset({"led", "button"}))
+    built = building.build("shared_settings", BOARD)
 
     for path, data in built.files.items():
         if path != MAIN and not path.startswith("apps/"):
