@@ -5,12 +5,18 @@ Add to these lists with a release; take nothing away.
 """
 
 import importlib
+import inspect
+import json
 import re
+import subprocess
+import sys
 
 import click
 import pytest
+from click.testing import CliRunner
 
-from host_tools import aio, cli, client
+from host_tools import aio, cli, client, testing
+from host_tools.cli import options
 from host_tools.cli.commands import up
 from host_tools.config.cluster import Member
 from host_tools.folders import FIRMWARE
@@ -19,8 +25,9 @@ from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features
 from raft.server import status
 from tests.support.largest import largest
+from tests.support.release import checked_out
 
-# Of version 0.1.0: the commits a351110, 9130dab and 546fdb9
+# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0) and 55cf48d (0.2.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -38,7 +45,7 @@ COMMANDS = {
     "flash": "--backup --baud --board --firmware --json --port --wipe",
     "get": "--cluster --json --node --prefix --raw --stale --timeout",
     "import": "--cluster --dry-run --force --lock --prune --timeout",
-    "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid",
+    "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid --starter",
     "key": "",
     "key finish": "--cluster --force --timeout",
     "key new": "--cluster",
@@ -46,22 +53,27 @@ COMMANDS = {
     "key show": "--cluster --json --timeout",
     "keys": "--cluster --json --timeout",
     "lock": "--cluster --timeout --ttl --wait",
+    "logs": "--cluster --follow --json -f",
+    "manual": "",
     "members": "--cluster --json --timeout",
+    "micropython": "",
     "monitor": "--cluster --filter --json --log-dir",
-    "node": "--app --cluster --id --interpreter --state",
+    "node": "--app --cluster --hardware --id --interpreter --state",
     "promote": "--cluster --timeout",
     "put": "--cluster --timeout --ttl",
     "recover": "--cluster --timeout --yes",
     "remove": "--cluster --keep --timeout",
     "repl": "",
     "replace": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter",
+    "selftest": "--by-hand --cluster --port --rounds --yes",
+    "simulate": "--cluster --json --minutes --pin --seed --seeds --set",
     "status": "--cluster --flash --json --timeout",
     "transfer": "--cluster --timeout",
-    "up": "--at-once --backup --cluster --firmware --force --json --port --yes",
-    "view": "--browser --cluster --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
+    "up": "--at-once --backup --baud --cluster --firmware --force --json --port --yes",
+    "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
-TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots setup soak test test-all test-home-assistant test-oldest test-power test-windows up view"
+TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots selftest setup soak test test-all test-home-assistant test-oldest test-power test-windows up view"
 CLIENT = {
     "Client": "add add_member advice cas close cluster delete get keys leader local lock members promote put recover remove_member statuses timeout transfer ttls unlock watch",
     "Watch": "advice after close cluster leader timeout",
@@ -82,13 +94,24 @@ FOR_APPS = {
     "raft.watch": "Watch",
 }
 METHODS_FOR_APPS = {
-    "raft.program.Node": "client counter deep_sleep dict exclusive from_config in_thread is_stopped leader_only local lock machine members on_role run serve status task",
+    "raft.program.Node": "client counter deep_sleep dict exclusive from_config in_thread is_stopped leader_only local lock machine members on_role output run serve status task",
     "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
     "raft.shared.Counter": "add get value",
     "raft.shared.Machine": "command local query",
+    "raft.remote.blocking.Client": "add cas close command delete get keys lock put query unlock",
 }
-EVENTS = "address alarm alone blamed blocked board boot candidate channel crash damage failure flash_fault follower forgiven found handover leader learner link links lock_kept lock_lost members moved out overfull precandidate recovered replaced reset restarted restored retry safe_mode sleep start stat stopped swapped trusted tx_power updating wifi_down wifi_up wiped"
-STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost members node out role room silent smallest state term udp uptime_ms version"
+# Of host_tools.testing: methods with their parameters, and attributes
+TESTING = {
+    "Project": "__init__(path,seed,check) cut_router() delete(key) driving(pin,level) get(key,default) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) set(key,value,ttl_s) wait_for(condition,seconds)",
+    "Board": "cut_link() cut_power() pin(number) restart() restore_link() restore_power() set_input(pin,level) set_reading(pin,name,value) stall(seconds)",
+    "Finding": "__init__(type,subject,message,ms,timeline,detail)",
+}
+PROJECT_ATTRIBUTES = "boards findings has_router leader now"
+BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
+SIMULATE_KEYS = "faults findings seconds seeds undriven"
+EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
+EVENTS = "address alarm alone blamed blocked board boot candidate channel crash damage failure flash_fault follower forgiven found handover leader learner link link_kept links lock_failed lock_kept lock_lost members moved out overfull precandidate recovered replaced reset restarted restored retry safe_mode sleep start stat stopped swapped trusted tx_power updating wifi_down wifi_up wiped"
+STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state term udp uptime_ms version"
 DEPLOY_KEYS = "address failure flashed heap_free is_member mac micropython node port problem removed room_kb warnings was_tried was_up wiped written"
 
 
@@ -154,3 +177,50 @@ def test_a_status_has_its_released_keys():
 
 def test_a_deployed_node_is_told_with_its_released_keys():
     assert set(DEPLOY_KEYS.split()) <= up._as_object(Job(Member(1, "auto", 1, 2))).keys()
+
+
+def test_exit_codes_keep_their_numbers():
+    assert {name: getattr(options, name) for name in EXIT_CODES} == EXIT_CODES
+
+
+@pytest.mark.parametrize("name", TESTING)
+def test_the_classes_for_users_tests_take_their_released_arguments(name):
+    for method, listed in re.findall(r"(\w+)\((.*?)\)", TESTING[name]):
+        released = ["self", *re.findall(r"\w+", listed)]
+        function = getattr(getattr(testing, name), method)
+        parameters = list(inspect.signature(function).parameters.values())
+
+        assert [p.name for p in parameters[: len(released)]] == released, method
+        assert all(p.default is not p.empty for p in parameters[len(released) :]), method
+
+
+@pytest.fixture
+def starter(tmp_path):
+    file = str(tmp_path / "cluster.toml")
+    result = CliRunner().invoke(cli.main, ["init", "--starter", "--cluster", file])
+    assert result.exit_code == 0, result.output
+    return file
+
+
+def test_a_simulated_project_and_its_boards_have_their_released_attributes(starter):
+    with testing.Project(starter) as project:
+        for owner, names in (project, PROJECT_ATTRIBUTES), (project.boards[1], BOARD_ATTRIBUTES):
+            assert [name for name in names.split() if not hasattr(owner, name)] == []
+
+
+def test_a_simulation_is_reported_with_its_released_keys(starter):
+    arguments = ["simulate", "--cluster", starter, "--seeds", "1", "--minutes", "1", "--json"]
+
+    result = CliRunner().invoke(cli.main, arguments)
+
+    assert set(SIMULATE_KEYS.split()) <= json.loads(result.stdout).keys()
+
+
+@pytest.mark.slow
+def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path):
+    release, project = checked_out(tmp_path / "release", "55cf48d"), tmp_path / "project"
+    project.mkdir()
+    init = ["init", "--desk", "--starter", "--cluster", project / "cluster.toml"]
+    subprocess.run([sys.executable, "-m", "host_tools.cli", *init], cwd=release, check=True)
+
+    subprocess.run([sys.executable, "-m", "pytest"], cwd=project, check=True)
