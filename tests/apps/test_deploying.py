@@ -13,10 +13,11 @@ from host_tools import folders
 from host_tools.config.boards import BOARD_FILE
 from host_tools.device import detect
 from host_tools.ops.deploy.outcome import Heap
+from host_tools.toolchain import budget
 from tests.apps import running
 from tests.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP
-from tests.boards.one_board import KIND, deployed, done_before  # noqa: F401
+from tests.boards.one_board import KIND, PLAN_TOLERANCE, deployed, done_before  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -64,16 +65,18 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     keep = "kept = [bytearray(500) for _ in range({})]\n".format
     write(desk, keep(0))
     first = desk.done("deploy")
-    assert 22_000 < first["heap_free"] < 40_000 and not first["warnings"]
+    free = first["heap_free"]
+    assert abs(free - desk.planned_free()) < PLAN_TOLERANCE and not first["warnings"]
 
-    write(desk, keep(36))
+    count = (free - budget.RESERVE // 2) // 500
+    write(desk, keep(count))
     second = desk.done("deploy")
 
     assert set(second["written"]) == {"apps/mine.mpy", "raft-node.json", "main.py"}
-    assert second["heap_free"] < first["heap_free"] - 18_000
+    assert second["heap_free"] < free - 500 * count
     assert "the heap is low" in second["warnings"][0]
 
-    write(desk, keep(80))
+    write(desk, keep((free + budget.RESERVE) // 500))
     assert "Wi-Fi has 0 bytes left" in desk.refusal("deploy")
     assert (
         "more than the board can take from its radio" in Heap(-1, 0).failure

@@ -97,9 +97,9 @@ class Greenhouse:
         self.do(ask)
         return found
 
-    def write(self) -> None:
+    def write(self, clients: int = CLIENTS) -> None:
         """Let clients do so, until all is over."""
-        for number in range(CLIENTS):
+        for number in range(clients):
             Caller(self.world, self._write, f"writer-{number}")
 
     def _write(self, key: str) -> None:

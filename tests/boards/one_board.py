@@ -16,6 +16,7 @@ from host_tools.config import boards
 from host_tools.config.cluster import on_free_ports
 from host_tools.config.secrets_file import Wifi
 from host_tools.ops.deploy import plan
+from host_tools.toolchain import budget
 from tests.boards.board import MAC, PROMPT, Board, flashed
 from tests.boards.tools import mpremote
 from tests.support.clusters import give_key
@@ -24,6 +25,8 @@ CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
 PORT = "ttyUSB0"
 PATIENCE_S = 60.0
+# A board may measure this much more or less free heap than its plan, which is for a leader of five.
+PLAN_TOLERANCE = budget.RESERVE // 2
 CONFIG = {"board": KIND.config()}
 
 
@@ -54,6 +57,11 @@ class OneBoard:
         (row,) = json.loads(result.stdout)
         assert row["problem"].count("\n") == 0
         return str(row["problem"])
+
+    def planned_free(self) -> int:
+        """The bytes of heap that the memory plan leaves free while the store is empty."""
+        row = self.done("deploy", "--check")
+        return int(row["reserve"] + 1024 * row["room_kb"])
 
     def told(self, *arguments: str) -> str:
         said = mpremote(self.board.port, *arguments)

@@ -20,7 +20,7 @@ def test_a_node_leaves_room_in_the_heap_of_a_board() -> None:
     found = filled(heap.APP)
 
     assert found.idle - OWN <= heap.LEADER_BYTES
-    assert 112_000 <= found.all <= 112_100 + 3072, "it borrows little from its radio"
+    assert budget.HEAP <= found.all <= budget.HEAP + 100 + 3072, "it borrows little from its radio"
     assert heap.names(heap.APP) <= heap.NAMES
 
 
@@ -29,7 +29,9 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
     found = filled(app)  # fails if a board has no memory left, or its heap grows a second time
 
     assert found.idle < found.full <= found.most
-    assert 112_000 + 6000 < found.all <= 112_100 + budget.MAX_LOAN, "it borrows from its radio"
+    assert budget.HEAP + 6000 < found.all <= budget.HEAP + 100 + budget.MAX_LOAN, (
+        "it borrows from its radio"
+    )
 
 
 @pytest.mark.parametrize("app, room_kb", [("lock", 6), ("everything", 6)])

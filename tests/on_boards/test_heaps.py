@@ -14,13 +14,13 @@ from host_tools.config import boards, cluster
 from host_tools.config.partitions import RAFT, Partition
 from host_tools.device import downloads, heaps, partition_table
 from host_tools.device.heaps import Measured
-from host_tools.toolchain import building
+from host_tools.toolchain import budget, building
 from tests.apps import running
 from tests.boards import images, one_board, rom
 from tests.boards.board import HEAP, PROMPT, PSRAM_HEAP, Board, flashed
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
-from tests.boards.one_board import PORT, OneBoard
+from tests.boards.one_board import PLAN_TOLERANCE, PORT, OneBoard
 
 pytestmark = pytest.mark.slow
 
@@ -172,7 +172,9 @@ def test_a_kind_with_psram_is_refused_where_micropython_finds_none(tmp_path):
 
 
 def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
-    constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(45))
+    running.write(tmp_path, "", before=running.NODE, after="node.run()\n")
+    free = building.build("mine", running.BOARD).budget.free
+    constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(free // 500))
     running.write(tmp_path, constants, before=running.NODE, after="node.run()\n")
     with desk_with(tmp_path, "esp32c3_generic", first=64_000) as desk:
         file = tmp_path / "cluster.toml"
@@ -182,7 +184,8 @@ def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
         done = desk.done("deploy")
 
         # An ESP32's bound would leave 16,000 bytes less, which is below the least reserve.
-        assert 16_000 < done["heap_free"] < 26_000 and done["room_kb"] > 2
+        assert abs(done["heap_free"] - desk.planned_free()) < PLAN_TOLERANCE
+        assert done["room_kb"] > budget.LEAST_ROOM_KB
         rows = [row.rsplit(None, 1) for row in desk.run("deploy", "--check").stdout.splitlines()]
         sizes = {name: int(size.replace(",", "")) for name, size in rows[1:]}
         assert sizes["heap"] - sizes.get("of that, from the radio", 0) == 128_000
@@ -202,7 +205,8 @@ def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
     for board in house.boards:
         used, limit = statuses[board.id]["state"]
         assert statuses[board.id]["room"] == 15 * KB and 30 * KB < used <= limit
-        assert statuses[board.id]["restarts"] == 0 and statuses[board.id]["heap_free"] > 14_000
+        assert statuses[board.id]["restarts"] == 0
+        assert statuses[board.id]["heap_free"] > budget.RESERVE - budget.ROUNDING
 
 
 def test_a_deployment_over_the_network_notices_psram(tmp_path):

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-from host_tools.toolchain.budget import MAX_LOAN
+from host_tools.toolchain import budget
 from host_tools.toolchain.symbols import Symbols
 from tests.boards import deployed, hour
 from tests.boards.watched import Watched
@@ -43,7 +43,12 @@ def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path: Path) 
     told = json.loads(figures.read_text())
     assert told["boards.hour.acknowledged"] > 100 + hour.BURST
     assert told["boards.hour.restarts"] >= 1
-    assert 0 < told["boards.hour.most_bytes"] < told["boards.hour.heap_bytes"] <= 112_100 + MAX_LOAN
+    assert (
+        0
+        < told["boards.hour.most_bytes"]
+        < told["boards.hour.heap_bytes"]
+        <= budget.HEAP + 100 + budget.MAX_LOAN
+    )
 
 
 def life(folder: Path) -> list[str]:

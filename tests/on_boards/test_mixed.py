@@ -10,6 +10,7 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.client import Client, ClusterError
 from host_tools.config import cluster
 from host_tools.config.cluster import on_free_ports
+from host_tools.toolchain import budget
 from tests.boards.mixed import COMPUTER, PATIENCE_S, Mixed, running
 from tests.support.release import checked_out
 from tests.support.waiting import until
@@ -43,7 +44,10 @@ def fill(file: Path, name: int) -> None:
 
 
 def have_kept_their_radios(mixed: Mixed) -> bool:
-    return all(board.memory.heap < 113_000 and not board.events("reset") for board in mixed.boards)
+    return all(
+        board.memory.heap < budget.HEAP + 1000 and not board.events("reset")
+        for board in mixed.boards
+    )
 
 
 def test_a_computer_keeps_to_the_limits_of_boards_and_raftctl_knows_both(mixed: Mixed) -> None:
