@@ -220,6 +220,10 @@ class Taking:
     def rest_outputs(self) -> None:
         """Switch off the outputs of its lock, if that has any."""
 
+    def has_resting_output(self) -> bool:
+        """Whether `min_off_s` keeps one of them off."""
+        return False
+
     def end_replay(self) -> None:
         """A resumed run has reached the point where it was cut: put out the levels it has set."""
         levels, self.replayed = self.replayed, None

@@ -481,7 +481,7 @@ API = {
     "schedules": (
         """
         from raft.lock import GiveWay
-        relay = node.output(26, lock="pump")
+        relay = node.output(26, lock="pump", min_off_s=1)
         @node.schedule("clock", every_s=600)
         async def set_clock(run):
             print(node.set_time(utc=(2040, 2, 29, 5, 59, 56)), node.utc())

@@ -228,6 +228,12 @@ def test_a_run_that_fails_is_not_repeated_and_another_board_does_the_next(tmp_pa
         assert first.board != second.board and intervals_s(pump)[0] >= 15
 
 
+def test_a_run_waits_until_its_load_has_rested(tmp_path):
+    with running(tmp_path, watering("at='6:00'"), 1, date=SIX - 8, min_off_s=20) as pump:
+        assert ended(pump).result == "done"
+        assert lengths_s(pump) == pytest.approx([5], abs=0.1) and periods(pump)[0].start > 20_000
+
+
 def test_a_run_that_never_ends_is_reported(tmp_path):
     with running(tmp_path, watering("every_s=2", 1000), 1) as pump:
         pump.simulation.run(70)

@@ -148,6 +148,12 @@ class GuardedTaking(Taking):
             if output.taking is self:
                 output.rest()
 
+    def has_resting_output(self) -> bool:
+        for output in self._guard.outputs:
+            if output.taking is self and output.limits and output.limits.is_resting():
+                return True
+        return False
+
     def disarm(self) -> None:
         for output in self._guard.outputs:
             if output.taking is self:

@@ -34,6 +34,7 @@ from raft.lock import REASON_CHARACTERS, GiveWay, LockLost, hold, job_of, taking
 from raft.requests import ClusterError
 
 MAY_RESUME = True  # the linker knows whether the app names `resume`
+MAY_LIMIT = True  # and `min_off_s`
 POLL_MS = 1000
 CHECKPOINT_S = 60
 OVERDUE_MS = 60000
@@ -145,6 +146,9 @@ class Schedule:
         await sleep_ms(wait_ms if wait_ms and 0 < wait_ms < POLL_MS else POLL_MS)
 
     async def _perform(self, taking, value, record: list) -> None:
+        if MAY_LIMIT:
+            if taking.has_resting_output():  # the run would count as done, and switch nothing on
+                return await sleep_ms(POLL_MS)
         run = Run(record[NUMBER], record[DONE_S], taking)
         record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
         if MAY_RESUME:
