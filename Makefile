@@ -42,7 +42,7 @@ view: $(VENV)/view  ## watch five nodes in a browser, or the cluster of cluster.
 	@$(BIN)/raftctl view $(ARGS)
 
 test: TIER := quick
-test: $(VENV)/dev  ## test every part in a few minutes, or the tests named (ARGS="-k election")
+test: $(VENV)/dev  ## run the quick tests of every package, or the tests named (ARGS="-k election")
 	$(run_tests)
 
 test-all: TIER := all
