@@ -162,7 +162,7 @@ def test_functions_whose_names_become_longer_still_run(tmp_path, found) -> None:
 
 @pytest.mark.slow
 def test_all_functions_of_the_firmware_have_names_of_their_own() -> None:
-    built = building.build("shared_settings", BOARD)
+    built = building.build("shared_settings", BOARD - {"xtensawin"})  # without machine code
 
     for path, data in built.files.items():
         if path != MAIN and not path.startswith("apps/"):
