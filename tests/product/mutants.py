@@ -359,7 +359,7 @@ MUTANTS = {
         ),
     ),
     "interval-restarts-with-its-holder": Mutant(
-        30,
+        62,
         "starts twice",
         (
             (
@@ -371,13 +371,13 @@ MUTANTS = {
         needs="interval",
     ),
     "resumed-run-skips-nothing": Mutant(
-        20,
+        45,
         "on for too long",
         (("raft.jobs.schedule", "end_ms - 1000 * self.done_s))", "end_ms))"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
-        39,
+        67,
         "neither started nor missed",
         (("raft.jobs.daily", "record[MISSED] += 1", "pass"),),
         needs="daily",

@@ -85,7 +85,7 @@ class Plan:
         self.sickness = random.choice(SICKNESSES) if random.random() < 0.7 else None
         self.has_calm = random.random() < 0.5
         self.timing = None
-        if has_schedule or random.random() < 0.15:
+        if has_schedule or random.random() > 0.85:
             self.timing = Timing(random.random() < 0.5, *random.choice(SCHEDULES))
             self.storm_s += 20
             self.meets_last_index = False  # that jump goes back to an earlier state
