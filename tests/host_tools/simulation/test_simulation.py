@@ -152,7 +152,9 @@ def test_no_coroutine_outlives_its_boot_when_ctrl_c_strikes_in_its_wrapper(tmp_p
     with running(app_of(tmp_path, "node.run()")) as (simulation, _):
         simulation.run(2)
         boot, coroutine = simulation.boards[1].boot, asyncio.sleep(100)
-        watched = boot.importer.module("board.watched").Watched(boot._tasks, "+work", coroutine)
+        watched = boot.importer.module("board.supervision.watched").Watched(
+            boot._tasks, "+work", coroutine
+        )
         # The wrapper reads the clock before a step, and after it.
         boot.loop.call_soon(boot.board.interrupt, 1 + has_started)
         task = boot.loop.create_task(watched)
