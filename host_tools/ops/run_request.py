@@ -21,8 +21,13 @@ def start(client: Client, name: str, wait_s: float) -> Record:
         request.send()
         deadline = time.monotonic() + wait_s
         while time.monotonic() < deadline:
-            if started := request.started(client.get(request.key)):
+            value = client.get(request.key)
+            if started := request.started(value):
                 return started
+            found = schedules.record(value)
+            # A new holder drops any request, because it may be days old.
+            if found and not found.asked and found.result != schedules.RUNNING:
+                client.cas(request.key, value, schedules.requesting(value))
             time.sleep(POLL_S)
     except (ClusterError, KeyboardInterrupt):
         if request.number is None:

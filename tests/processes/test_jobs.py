@@ -3,6 +3,7 @@
 import json
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import datetime
 from zoneinfo import ZoneInfo
@@ -13,8 +14,10 @@ from host_tools.client import Client
 from host_tools.config.cluster import on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
+from host_tools.ops import run_request, schedules
 from host_tools.ops.salvage import replay
 from raft.jobs import clock, ledger
+from tests.support import waiting
 from tests.support.backups import raftctl, values_in
 from tests.support.clusters import INTERPRETERS, free_cluster
 from tests.support.waiting import PATIENCE_S, until
@@ -174,6 +177,18 @@ def test_a_request_that_no_board_takes_is_withdrawn(plain):
 
     assert "withdrawn" in run(plain, "jobs", "--run", "pump", "--wait", "1", status=3).stderr
     assert plain.get("_jobs/pump") == RECORD
+
+
+def test_a_request_that_a_new_holder_drops_is_made_again(plain):
+    plain.put("_jobs/pump", RECORD)
+    before, asked = schedules.record(RECORD), schedules.requesting(RECORD)
+    started = json.dumps(before._replace(number=before.number + 1, result="running"))
+    with ThreadPoolExecutor() as pool, Client(plain.cluster.path) as client:
+        request = pool.submit(run_request.start, client, "pump", 60)
+        waiting.until(lambda: plain.cas("_jobs/pump", asked, RECORD))
+        waiting.until(lambda: plain.cas("_jobs/pump", asked, started))
+
+        assert request.result().number == before.number + 1
 
 
 def test_a_schedule_that_no_status_lists_is_found_by_its_lock(plain):
