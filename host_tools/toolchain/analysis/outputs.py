@@ -51,11 +51,11 @@ class Declared:
             if (output := self._read(path, call, scope))
         )
 
-    def locks(self) -> set[str]:
-        """Those that it takes, unless their names are computed."""
+    def locks(self, *methods: str) -> set[str]:
+        """Those that it takes by these methods or by any, unless their names are computed."""
         names = (
             self._evaluator.value(path, _arguments(call, ("name",)).get("name"), scope)
-            for path, call, scope in self._calls("lock", "exclusive", "schedule")
+            for path, call, scope in self._calls(*methods or ("lock", "exclusive", "schedule"))
         )
         return {name for name in names if isinstance(name, str)}
 

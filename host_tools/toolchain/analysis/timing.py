@@ -67,6 +67,11 @@ def _is_daily(call: NodeCall) -> bool:
 def notes(cluster: Cluster, member: Member, apps: dict[int, Declared]) -> Iterator[str]:
     """Warnings for that board. apps: of all boards that have one, by id."""
     app = apps[member.id]
+    for name in sorted(app.locks("schedule") & app.locks("lock", "exclusive")):
+        yield (
+            f"the schedule {name!r} keeps its lock all the time, so it and the app's other use of "
+            "that lock block each other: rename one of them"
+        )
     if not cluster.clock.timezone:
         for call in app.node_calls("local_time")[:1]:
             yield f"{call.place(call.tree)}: without a time zone, local time is UTC: {ADD_ZONE}"

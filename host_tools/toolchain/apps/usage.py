@@ -55,7 +55,8 @@ class Usage:
     bases: what its classes derive from. aliases: (name, as what) of each `from ... import`. texts:
     its string constants. computed: `getattr` and `hasattr`, if they get a name that is no constant
     for an object other than `self`. unpacks: whether a call has `*` or `**`. opaque: the names of a
-    module with machine code, which doesn't show how they are used.
+    module with machine code, which doesn't show how they are used. passed: (method, text) for each
+    keyword or string in a call of a method, with "" for any call and "*" for one that unpacks.
     """
 
     imports: list[Import] = field(default_factory=list)
@@ -74,6 +75,7 @@ class Usage:
     computed: set[str] = field(default_factory=set)
     unpacks: bool = False
     opaque: set[str] = field(default_factory=set)
+    passed: set[tuple[str, str]] = field(default_factory=set)
 
 
 def of(module: Module) -> Usage:
@@ -153,6 +155,7 @@ class _Reader:
         name = self._names[instruction.operand] if LOAD_CONST_STRING <= code <= IMPORT_FROM else ""
         if code == LOAD_CONST_STRING and not self._is_imported(at):
             usage.texts.add(name)
+            usage.passed.update((method, name) for method in self._methods[-1:])
         elif code in (LOAD_NAME, LOAD_GLOBAL):
             usage.loaded.add(name)
             if name in ("getattr", "hasattr") and self._is_computed(at):
@@ -168,6 +171,7 @@ class _Reader:
                 self._methods.append(name)
         elif code in (CALL_METHOD, CALL_METHOD_VAR_KW) and self._methods:
             method = self._methods.pop()
+            usage.passed.add((method, "*" if code == CALL_METHOD_VAR_KW else ""))
             if self._is(at + 1, GET_ITER) and self._is(at + 3, YIELD_FROM):
                 usage.awaited.add(method)
         usage.unpacks |= code in (CALL_FUNCTION_VAR_KW, CALL_METHOD_VAR_KW)

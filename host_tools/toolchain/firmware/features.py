@@ -168,11 +168,13 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
 
 def _timing(usage: Usage) -> set[str]:
     """Empty if the app's `schedule` is another one, such as that of the module `micropython`."""
-    timing = TIMING & (usage.texts | usage.opaque)
-    if timing - {"resume"}:
-        return timing
-    is_another = "schedule" in usage.functions | usage.own or "micropython" in usage.loaded
-    return set() if is_another or not usage.unpacks else TIMING
+    passed = {text for method, text in usage.passed if method == "schedule"}
+    if "schedule" not in usage.functions | usage.own | usage.stored:
+        if "*" in passed:
+            return TIMING
+        if not passed and "schedule" in usage.read | usage.opaque:  # called by another name
+            passed = usage.texts | usage.opaque
+    return TIMING & passed if passed & {"at", "every_s"} else set()
 
 
 def _imported(

@@ -11,6 +11,8 @@ from host_tools.config.secrets_file import Wifi
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import timing
 from host_tools.toolchain.analysis.jobs import Jobs
+from host_tools.toolchain.apps.app import compile_app
+from host_tools.toolchain.firmware import features
 from tests.support.backups import raftctl
 from tests.support.clusters import give_key
 
@@ -113,3 +115,29 @@ def test_a_schedule_is_a_job_with_a_lock(project):
     assert building.jobs_of("mine", "xtensawin") == Jobs(False, True, frozenset({"pump"}))
     project("micropython.schedule(print, 'pump')")
     assert not building.jobs_of("mine", "xtensawin")
+
+
+def test_a_lock_that_a_schedule_shares_gets_a_warning(project):
+    loaded, app = project("node.schedule('tank', every_s=5)\nnode.exclusive('tank')")
+
+    assert "block each other" in next(timing.notes(loaded, loaded.nodes[1], {1: app}))
+
+
+@pytest.mark.parametrize(
+    "text, linked",
+    [
+        ("node.schedule('a', every_s=s.local('at'))", "every_s"),
+        ("node.schedule('a', at=lambda: 1, resume=True); micropython.schedule(f, 1)", "at resume"),
+        ("node.schedule('a', **options)", "at every_s resume"),
+        ("plan = node.schedule; plan('a', every_s=1)", "every_s"),
+        ("micropython.schedule(f, 1); print('at', s['every_s'])", ""),
+        ("app.schedule = node.dict('schedule'); app.schedule['at']", ""),
+    ],
+)
+def test_only_what_a_schedule_uses_is_linked(project, text, linked):
+    project(text)
+    app = compile_app(building.main_file("mine"), True, "")
+
+    used = features.of(app.usage, app.firmware, everything=False)
+
+    assert list(used.timing) == linked.split() and ("schedule" in used.attributes) == bool(linked)
