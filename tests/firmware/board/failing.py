@@ -76,7 +76,8 @@ def live(folder: Path, interpreter: str, share: str) -> Outcome:
                 quiet_since = time.monotonic()
         status = client.statuses()[1]
         value = int(client.get("n") or 0)
-        assert life.stop() == 0, life.lines[-10:]
+        # Ctrl-C's own handler has no supervisor: the user gets its traceback, and the REPL.
+        assert life.stop() == 0 or life.faults[-1].endswith("halt:interrupted"), life.lines[-10:]
     assert not any(tells(line) for line in life.lines), "the cluster's key was told"
     lost = "" if added <= value <= asked else f"{added} of {asked} were added, and {value} is there"
     return Outcome(
