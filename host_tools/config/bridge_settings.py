@@ -10,7 +10,7 @@ from pathlib import Path
 from host_tools.config import cluster, tomlfile
 from host_tools.config.cluster import ClusterFileError
 from host_tools.config.tomlfile import Table
-from host_tools.raftlib import kv
+from host_tools.raftlib import kv, ledger
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
 BINARY_SENSOR, BUTTON = "binary_sensor", "button"
@@ -26,7 +26,7 @@ TYPES = {
     BINARY_SENSOR: ("device_class",),
     BUTTON: (),  # it has `job` in place of `key`
 }
-JOBS = "_jobs/"  # and a schedule's name: the key of its record
+JOBS = ledger.PREFIX.decode()  # and a schedule's name: the key of its record
 LOCK_KEY = "raftctl/bridge"
 PORT, TLS_PORT = 1883, 8883
 STATUS_S = 60

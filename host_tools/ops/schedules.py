@@ -1,14 +1,13 @@
 """What the boards' statuses and the keys `_jobs/NAME` say about each job. Nothing here does I/O."""
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-Statuses = Mapping[int, Mapping[str, Any]]
+from host_tools.ops.health import Statuses
+from host_tools.raftlib import ledger
 
-PREFIX = b"_jobs/"
-FORMAT = 1
+PREFIX = ledger.PREFIX
 NEW, RUNNING, DONE, CUT, FAILED, MISSED = RESULTS = (
     "new", "running", "done", "cut", "failed", "missed",
 )  # fmt: skip
@@ -63,14 +62,11 @@ class Job:
 
 def record(value: bytes | None) -> Record | None:
     """None unless the value is a schedule's record."""
-    try:
-        found = Record(*json.loads(value or b""))
-    except (ValueError, TypeError, RecursionError):
+    if not (fields := ledger.unpack(value)):
         return None
-    if list(map(type, found)) != list(Record.__annotations__.values()):
-        return None
+    found = Record(*fields)
     is_bounded = all(abs(field) < MAX_NUMBER for field in found if isinstance(field, int))
-    return found if is_bounded and found.format == FORMAT and found.result in RESULTS else None
+    return found if is_bounded and found.result in RESULTS else None
 
 
 def requesting(value: bytes | None, is_wanted: bool = True) -> bytes:
@@ -82,8 +78,7 @@ def requesting(value: bytes | None, is_wanted: bool = True) -> bytes:
         raise ValueError("no board has started that schedule yet")
     if is_wanted and found.result == RUNNING:
         raise ValueError(f"run {found.number} hasn't ended")
-    text = json.dumps(found._replace(asked=int(is_wanted)), separators=(",", ":"))
-    return text.encode().ljust(len(value))  # a full store takes a value of the same size
+    return ledger.pack(list(found._replace(asked=int(is_wanted))))
 
 
 def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
