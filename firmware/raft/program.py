@@ -115,7 +115,10 @@ class Node(Driver):
     def schedule(
         self, name, *, at=None, days=None, every_s=None, resume=False, late_s=3600, ttl_s=10
     ):
-        """A decorator: one board runs the coroutine function at those times (SCHEDULES.md)."""
+        """A decorator: one board runs the coroutine function at those times.
+
+        firmware/SCHEDULES.md describes the arguments. Raises ValueError for a bad one.
+        """
         from raft.jobs.declare import declare
 
         forget("raft.jobs", "declare")
@@ -136,7 +139,8 @@ class Node(Driver):
     def set_time(self, utc) -> bool:
         """Give the cluster the time of a clock chip. Returns whether that is plausible.
 
-        utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC.
+        utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC. Raises ValueError
+        for a tuple of another length.
         """
         from raft.jobs.clock import clock_of, seconds_of
 

@@ -106,11 +106,12 @@ class Schedule:
         return function
 
     async def _lead(self, number: int) -> None:
-        """What the lock's holder does."""
+        """Start the runs that are due, for as long as this board holds the lock."""
         for taking in takings:
             if taking.holder is asyncio.current_task():
                 break
-        epoch, takes_requests = b"", False  # one from before its time may be days old
+        # The first step drops a pending request for a run, because it may be days old.
+        epoch, takes_requests = b"", False
         while True:
             if IS_CLIENT:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()
@@ -175,7 +176,7 @@ class Schedule:
             taking.rest_outputs()
         if MAY_RESUME:
             if taking.replayed is not None and not error:
-                result = "cut"  # nothing was left that is certainly not done
+                result = "cut"  # all of it was skipped, so its end may never have run
             taking.replayed = None
         # After a lost lock, the guard may have switched an output off early.
         while taking.left_ms() > 0:
@@ -191,7 +192,7 @@ class Schedule:
             raise error
 
     async def _follow(self) -> None:
-        """On all boards, notice each start. Beside a run, keep its record current."""
+        """On all boards, notice each start. During a run, keep its record current."""
         while True:
             await sleep_ms(POLL_MS)
             value, record = await self._load()
@@ -245,7 +246,7 @@ class Schedule:
         return value, record
 
     async def _save(self, value, record: list) -> bool:
-        """Replace that value by the record, and return whether it was still there."""
+        """Store the record in place of `value`. Returns False if another write came first."""
         new, events = pack(record), self.node.events
         while new != value:
             try:
@@ -293,7 +294,7 @@ class Schedule:
         return is_trusted
 
     def age_s(self, record: list) -> int:
-        """Since the last run was due."""
+        """The seconds by which `late_s` judges a cut run: here, those since its start."""
         return (self.node.events.uptime() - self._started_ms) // 1000
 
 
