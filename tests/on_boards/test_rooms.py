@@ -1,6 +1,8 @@
 """A deployment that changes how much room boards have for keys and values."""
 
+import re
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -10,6 +12,8 @@ from host_tools.client.status import usage_of
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.toolchain import building
+from raft.kv import SLACK_BYTES
+from raft.limits import SNAPSHOT_BYTES
 from tests.apps import running
 from tests.apps.running import BOARD, NODE
 from tests.boards import callers, deployed
@@ -77,6 +81,10 @@ def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(
     # when it is forced upon one board, that one says so, and sets the limit
     assert deploy(house, 1, force=True).problem == ""
     until(house, lambda told: told[1].get("overfull") and limits(told) == {ROOM})
+
+    # it keeps its heap free for the snapshot that will bring it back
+    waiting = re.findall(r"stat applied=0 .* heap=(\d+)", house.boards[0].log.read_text())
+    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES
 
     # and a board that leads brings it back as soon as the keys fit
     def keep_ten() -> None:

@@ -159,7 +159,7 @@ def _review(node, data, publish) -> int:
         if data is None:
             from raft.server.overfull import wait
 
-            wait(node, lambda: announce(node, OVERFULL))
+            return wait(node, lambda: announce(node, OVERFULL))
         return EACH_TICK if node.relief else SOON
     rooms = announced(node.own_kv.get(TABLE))
     _set_limit(node, rooms)

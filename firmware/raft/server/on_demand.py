@@ -9,8 +9,8 @@ DEFER_TICKS = 10  # of a review for which the heap has no room
 
 def review_capacity(node, data) -> None:
     """See `review` in capacity.py."""
-    # With a relief the code is loaded already.
-    if SMALL_HEAP and not node.relief and not make_room(node, REVIEW_BYTES) and data is None:
+    is_loaded = node.core.leading and node.relief
+    if SMALL_HEAP and not is_loaded and not make_room(node, REVIEW_BYTES) and data is None:
         if node.compaction.writer or node.service.writes:  # these will free their memory
             node.review_in = DEFER_TICKS
             return

@@ -14,38 +14,6 @@ from raft.wire.messages import MAX_PIECE, SNAPSHOT
 OFFER_TICKS = 30
 
 
-class Waiting:
-    """An overfull node.
-
-    It can't compact its log, so it must add little to it: the pause between its announcements
-    doubles without end. If it is elected, it offers leadership to each voter in turn. Those that
-    are overfull too ignore that, which costs no entry.
-    """
-
-    def __init__(self) -> None:
-        self._ticks = self._led = self._offers = 0
-        self._announce_at = 2
-
-    def tick(self, node, announce) -> None:
-        self._ticks += 1
-        if self._ticks >= self._announce_at:
-            self._announce_at *= 2
-            announce()
-        leading = node.core.leading
-        if not leading:
-            self._led = 0
-        elif not leading.successor:
-            self._led += 1
-            fit = [peer.node for peer in leading.peers.values() if peer.votes and peer.is_fit()]
-            # After a whole round it pauses, since an offer keeps announcements out of the log.
-            if fit and (self._led <= len(fit) or self._led % OFFER_TICKS == 0):
-                self._offers += 1
-                try:
-                    leading.start_transfer(sorted(fit)[self._offers % len(fit)])
-                except Refused:
-                    return
-
-
 class Relief:
     """A leader that sends a new snapshot to overfull nodes.
 
@@ -81,10 +49,46 @@ class Relief:
         self._offset += len(data)
 
 
-def wait(node, announce) -> None:
-    """One tick of an overfull node. announce(): tells the leader that it is overfull."""
-    node.relief = node.relief or Waiting()
-    node.relief.tick(node, announce)
+def wait(node, announce) -> int:
+    """One tick of an overfull node. Returns the ticks until the next call.
+
+    announce(): tells the leader that the node is overfull. It can't compact its log, so it must add
+    little to it: the pause between its announcements doubles without end.
+
+    Its state is a plain tuple, so that a follower can unload this module and capacity.py during a
+    pause. It needs their heap for the snapshot that brings it back.
+    """
+    ticks, announce_at, led, offers = node.relief or (0, 2, 0, 0)
+    ticks += 1
+    if ticks >= announce_at:
+        announce_at *= 2
+        announce()
+    leading, pause = node.core.leading, 1
+    if not leading:
+        led = 0
+        if SMALL_HEAP:
+            pause = announce_at - ticks  # a new leader is reviewed at once (housekeeping.py)
+    elif not leading.successor:
+        led += 1
+        offers += _offer(leading, led, offers)
+    node.relief = ticks + pause - 1, announce_at, led, offers
+    return pause
+
+
+def _offer(leading, led: int, offers: int) -> bool:
+    """Offer leadership to the next voter in turn, if that is due; whether it was.
+
+    Voters that are overfull too ignore that, which costs no entry. led: ticks without a successor.
+    """
+    fit = [peer.node for peer in leading.peers.values() if peer.votes and peer.is_fit()]
+    # After a whole round it pauses, since an offer keeps announcements out of the log.
+    if not fit or led > len(fit) and led % OFFER_TICKS:
+        return False
+    try:
+        leading.start_transfer(sorted(fit)[(offers + 1) % len(fit)])
+    except Refused:
+        pass  # the next tick tries the next voter
+    return True
 
 
 def relieve(node, fits: dict, is_tick: bool, is_news: bool) -> bool:
