@@ -33,11 +33,15 @@ class Seen:
     notes: tuple[str, ...] = ()
 
 
-def watch(described: Cluster, boards: Collection[int], jobs: Jobs) -> Seen:
-    """boards: the ids of those that were deployed to."""
+def watch(described: Cluster, boards: Collection[int], jobs: Jobs, leader: int = 0) -> Seen:
+    """boards: the ids of those that were deployed to.
+
+    leader: the node that has to lead meanwhile, or 0. Leadership is transferred to it whenever
+    another node leads, because a transfer can time out, and an election can undo it.
+    """
     try:
         with Client(described.path, ASK_S) as client:
-            return _Watch(described, client, boards, jobs).run()
+            return _Watch(described, client, boards, jobs).run(leader)
     except OSError as e:
         return _unseen(f"the cluster can't be reached ({e.strerror or e})")
 
@@ -57,8 +61,9 @@ class _Watch:
         self._counts: dict[int, int] = {}  # of failures, when each board was first heard
         self._locks: dict[str, bytes | None] = {}  # as they were first read
 
-    def run(self) -> Seen:
-        began = running = led = time.monotonic()
+    def run(self, wanted: int) -> Seen:
+        began = led = time.monotonic()
+        running: float | None = None  # since when no obstacle was seen
         while True:
             statuses, now = self._statuses(), time.monotonic()
             if failing := self._failing(statuses):
@@ -66,8 +71,12 @@ class _Watch:
             leader = leader_of({i: statuses[i] for i in statuses if i in self._described.nodes})
             led = now if leader else led
             obstacle = self._obstacle(statuses, leader)
-            running = now if obstacle else running
-            if now - running >= RUN_S:
+            if wanted and leader not in (0, wanted):
+                obstacle = f"node {wanted} didn't become the leader, or didn't stay it"
+                with suppress(ClusterError):
+                    self._client.transfer(wanted)
+            running = None if obstacle else running or now
+            if running and now - running >= RUN_S:
                 return Seen()
             if obstacle and (now - began >= START_S or now - led >= NO_LEADER_S):
                 return _unseen(obstacle)

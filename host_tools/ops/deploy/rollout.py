@@ -51,6 +51,7 @@ from host_tools.toolchain.analysis.jobs import Jobs
 Report = Callable[[str, str, float | None], None]
 
 TROUBLE = (PortError, ReplError, FlashError, DeployError, NotUp, FileError, capacity.TooSmall)
+HAND_BACK_ROUNDS = 3  # of transfers away from a leader whose app fails; one may time out
 
 
 class Rollout:
@@ -129,8 +130,7 @@ class Rollout:
         for job in running:
             self._each([job], lambda job: self._restart(job, majority))
             if not job.is_done and job.app not in tried:
-                tried.add(job.app)
-                self._each([job], self._try_as_leader)
+                self._each([job], partial(self._try_as_leader, tried=tried))
 
         if not members and any(job.is_stranger for job in jobs):
             # Only the file was asked. The cluster may answer now, such as with a new key.
@@ -272,19 +272,25 @@ class Rollout:
 
     # The app's jobs
 
-    def _try_as_leader(self, job: Job) -> None:
-        """A board starts as a follower. Before others get its app, let it run what leaders do."""
+    def _try_as_leader(self, job: Job, tried: set[str]) -> None:
+        """A board starts as a follower. Before others get its app, let it run what leaders do.
+
+        tried: the apps that were seen to run on a leader. If this board can't lead, such as a
+        learner, its app isn't added, and the next board is tried.
+        """
         node = job.member.id
-        if job.has_vote and not job.is_stranger and _jobs_of(job).has_leader_only:
-            self._reporter(job)("trying the app as the leader", None)
-            quorum.await_caught_up(self._cluster.path, node)
-            if quorum.hand_over(self._cluster.path, node):
-                failure = job_check.watch(self._cluster, {node}, Jobs(True)).failures.get(node)
-                if failure:
-                    # To a named node: a copy of a request for "any other" may hand it back.
-                    others = (other for other in self._cluster.nodes if other != node)
-                    any(quorum.hand_over(self._cluster.path, other) for other in others)
-                    raise job.fail(failure)
+        if not job.has_vote or job.is_stranger or not _jobs_of(job).has_leader_only:
+            return
+        self._reporter(job)("trying the app as the leader", None)
+        quorum.await_caught_up(self._cluster.path, node)
+        seen = job_check.watch(self._cluster, {node}, Jobs(True), leader=node)
+        if failure := seen.failures.get(node):
+            # To a named node: a copy of a request for "any other" may hand it back.
+            others = [other for other in self._cluster.nodes if other != node]
+            any(quorum.hand_over(self._cluster.path, other) for other in others * HAND_BACK_ROUNDS)
+            raise job.fail(failure)
+        if not seen.notes:
+            tried.add(job.app)
 
     def _watch_jobs(self, jobs: list[Job]) -> None:
         """See the leader and the holders of locks run the app."""
