@@ -271,6 +271,7 @@ def test_names_in_texts_keywords_and_tasks_stay(build):
     assert b"litres_3\0" in code and b"water_the_garden" in code
 
 
+LAYOUT_BYTES = 256  # by which the same program's heap differs with the paths of checkout and flash
 MEASURING = """
 import asyncio, gc
 @node.task
@@ -292,4 +293,5 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
 
     # The estimate is that of a leader of five, and this node is alone.
     assert all(0 <= estimated - measured < 5000 for estimated, measured in (small, large))
-    assert abs((large[0] - small[0]) / (large[1] - small[1]) - 1) < 0.1
+    estimated, measured = large[0] - small[0], large[1] - small[1]
+    assert abs(estimated - measured) < measured / 10 + 2 * LAYOUT_BYTES
