@@ -1,6 +1,7 @@
 """The two tiers together are all tests, and the quick one reaches every source package."""
 
 import ast
+import os
 import subprocess
 import sys
 
@@ -31,7 +32,8 @@ NOT_IMPORTED = {
 
 def collected(*arguments):
     command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *arguments]
-    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True)
+    env = os.environ | {"PYTEST_ADDOPTS": ""}  # a caller's -v would change the listing's format
+    done = subprocess.run(command, cwd=PROJECT, env=env, capture_output=True, text=True, check=True)
     return {line for line in done.stdout.splitlines() if "::" in line}
 
 
