@@ -94,8 +94,8 @@ class Update:
             self._stop_reusing()
             self._close()
             self._tasks.parts.remove(self)
-            for name in ("versions", "halt"):
-                unload("board", name)
+            unload("board", "versions")
+            unload("board.supervision", "halt")
             for name in ("orders", "reuse", "update"):
                 unload("board.ota", name)
 
