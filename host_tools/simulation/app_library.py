@@ -31,6 +31,30 @@ class Server:
         await self._closed.wait()
 
 
+class MQTTException(Exception):
+    """Of `umqtt.simple`."""
+
+
+class MQTTClient:
+    """Of `umqtt.simple`, with a broker that can't be reached."""
+
+    sock = None
+
+    def __init__(self, client_id: object, server: object, *args: object, **named: object) -> None:
+        self.client_id, self.server = client_id, server
+
+    def set_callback(self, f: object) -> None:
+        """No message ever arrives."""
+
+    def set_last_will(self, topic: object, msg: object, retain: bool = False, qos: int = 0) -> None:
+        """No broker ever gets it."""
+
+    def connect(self, *args: object, **named: object) -> NoReturn:
+        _unreachable()
+
+    disconnect = ping = publish = subscribe = unsubscribe = wait_msg = check_msg = connect
+
+
 def importing(importer: Importer, is_board: bool) -> Callable[..., Any]:
     """The board's `__import__`. An app on a computer keeps all of CPython's names."""
 
@@ -55,11 +79,21 @@ def importing(importer: Importer, is_board: bool) -> Callable[..., Any]:
         try:
             return importer.import_(name, globals, locals, fromlist, level)
         except ImportError as e:
+            if e.name == "umqtt" and is_board and "umqtt" not in importer.modules:
+                importer.modules |= _mqtt_modules()
+                return importer.import_(name, globals, locals, fromlist, level)
             if name not in requests.NAMES or e.name != name:
                 raise
         return import_("requests") if name == "urequests" else requests.module(_unreachable)
 
     return import_
+
+
+def _mqtt_modules() -> dict[str, ModuleType]:
+    package, simple = ModuleType("umqtt"), ModuleType("umqtt.simple")
+    vars(simple).update(MQTTClient=MQTTClient, MQTTException=MQTTException)
+    vars(package).update(simple=simple)
+    return {module.__name__: module for module in (package, simple)}
 
 
 async def _start_server(

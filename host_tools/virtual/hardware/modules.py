@@ -23,7 +23,8 @@ IMITATED = (
 # What a board has, and a desk hasn't
 MISSING_MODULES = (
     "aioespnow", "apa106", "bluetooth", "btree", "cryptolib", "deflate", "espnow", "mip",
-    "requests", "ubluetooth", "ucryptolib", "uctypes", "umqtt", "urequests", "vfs", "webrepl",
+    "requests", "ubluetooth", "ucryptolib", "uctypes", "umqtt", "umqtt.robust", "urequests",
+    "vfs", "webrepl",
 )  # fmt: skip
 
 

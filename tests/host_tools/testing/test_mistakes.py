@@ -10,6 +10,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.testing import Project, jobs, report, seeds
 from host_tools.testing.schedule import Options, Run
 from host_tools.testing.summary import Summary
+from tests.boards.deployed import settings_of
 from tests.support import projects
 
 HELPERS = """
@@ -96,6 +97,23 @@ def test_the_manuals_heartbeat_survives_an_outage(tmp_path, catches):
         project.run(seconds=20)
 
         assert bool(project._observer.warnings) != catches
+
+
+@pytest.mark.parametrize("name", sorted(file.stem for file in FIRMWARE.glob("apps/[a-z]*.py")))
+def test_a_shipped_app_has_no_finding(tmp_path, name):
+    settings = (f"{key} = {json.dumps(value)}" for key, value in settings_of(name).items())
+    file = projects.make(tmp_path, "") / "cluster.toml"
+    text = file.read_text()
+    if name == "sleeping_sensor":
+        file.write_text(f"{text}{projects.CLIENT}sleeps = true\napp = {{{', '.join(settings)}}}\n")
+    else:
+        file.write_text(text.replace('name = "mine"', "\n".join(settings)))
+    assert name in file.read_text()
+    summary = Summary(True)
+
+    summary.add(Run(Options(tmp_path, 1), 1, True).complete())
+
+    assert not summary.findings
 
 
 def test_polling_is_slowed_and_starves_nothing(tmp_path):

@@ -59,3 +59,20 @@ asyncio.run(main())
         project.wait_for(lambda: project.leader)
 
         assert projects.printed(project.boards[1].lines) == ["b'line\\n' 4", "118 4"]
+
+
+@pytest.mark.parametrize("has_fake", [False, True])
+def test_in_the_simulator_only_the_users_own_broker_answers(tmp_path, has_fake):
+    app = """
+    from umqtt.simple import MQTTClient
+    try:
+        print(MQTTClient("pump", "127.0.0.1").connect())
+    except OSError as e:
+        print(e.errno)
+    """
+    fake = "class MQTTClient:\n    def __init__(*_): pass\n    def connect(_): return 'fake'"
+    files = {"desk__umqtt__simple": fake} if has_fake else {}
+    with Project(projects.make(tmp_path, app, 1, **files)) as project:
+        project.wait_for(lambda: project.leader)
+
+        assert projects.printed(project.boards[1].lines) == ["fake" if has_fake else "118"]
