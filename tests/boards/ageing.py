@@ -118,7 +118,9 @@ class Ageing:
 
     def growth(self):
         """Of each resource, on the board where it is greatest."""
-        first, last = _least(self.samples[WARM_UP - ROUND : WARM_UP]), _least(self.samples[-ROUND:])
+        first = _least(self.samples[WARM_UP - ROUND : WARM_UP])
+        # Two rounds, since a board may lead or hold the lock in all samples of one.
+        last = _least(self.samples[WARM_UP:][-2 * ROUND :])
         pairs = list(zip(first, last, strict=True))
         return {name: max(new[name] - old[name] for old, new in pairs) for name in ALLOWED}
 

@@ -26,7 +26,7 @@ FAULTS = {
 
 @pytest.mark.parametrize("link", APPS)
 def test_nothing_grows_with_the_cycles(tmp_path, link):
-    assert aged(tmp_path, link, 3 * ROUND).problems() == []
+    assert aged(tmp_path, link, 4 * ROUND).problems() == []
 
 
 def test_each_leak_is_found_when_it_is_put_back(tmp_path, monkeypatch, request):
