@@ -97,11 +97,15 @@ def _has_32_bits() -> bool:
     return any(found.bits == 32 for found in interpreters())
 
 
-def command(flash: Path, program: Path = POWER_ON, number: int = 0, heap: str = HEAP) -> list[str]:
-    """What starts a board's interpreter. number: of a file that outlives resets; 0: none."""
+def interpreter(heap: str) -> list[str]:
     kb = int(heap[:-1]) * {"k": 1, "m": 1024}[heap[-1]] + MODEL_KB
-    interpreter = [*interpreter_command(MICROPYTHON), "-X", f"heapsize={kb}k"]
-    return [*interpreter, str(program), str(flash), str(number), *interpreter]
+    return [*interpreter_command(MICROPYTHON), "-X", f"heapsize={kb}k"]
+
+
+def command(flash: Path, heap: str = HEAP) -> list[str]:
+    """What starts a board's interpreter."""
+    micropython = interpreter(heap)
+    return [*micropython, str(POWER_ON), str(flash), "0", *micropython]
 
 
 def environment(chip: str, mac: str, address: str, reason: str) -> dict[str, str]:

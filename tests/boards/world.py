@@ -14,18 +14,18 @@ import struct
 import subprocess
 import sys
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from host_tools.simulation.network import Network
 from host_tools.simulation.timeline import Timeline
 from host_tools.virtual.habits import RTOS_TICK_MS
 from host_tools.virtual.lwip import DATAGRAM_BYTES, DRIVER_BUFFERS, MAILBOX, MOST_BYTES, READ_MS
-from tests.boards import boot
+from tests.boards import boot, fixed_paths
 from tests.boards.board import (
     HEAP,
     POWER_ON,
     Memory,
-    command,
     environment,
     lose_power,
     need_32_bits,
@@ -208,11 +208,13 @@ class Board:
         if not self.world.is_measured:
             own["BOARD_UNMEASURED"] = "1"
         program = self.world.program if self.world.names is None else MOVES
+        self._folder = TemporaryDirectory(prefix="raft-board-")
+        folder = Path(self._folder.name)
         with link, open(self.log, "ab") as log:
             self._process = subprocess.Popen(
-                command(self.flash, program, link.fileno(), self.heap),
-                stdin=subprocess.PIPE, stdout=log, stderr=log, env=own,
-                pass_fds=[link.fileno()],
+                fixed_paths.command(folder, self.flash, program, link.fileno(), self.heap),
+                stdin=subprocess.PIPE, stdout=log, stderr=log, env=own | fixed_paths.ENVIRONMENT,
+                pass_fds=[link.fileno()], cwd=folder,
             )  # fmt: skip
         self.is_on = True
         self.world.runs(self)
@@ -224,6 +226,7 @@ class Board:
         self.world.stops(self)
         self._process.kill()
         self._process.communicate()
+        self._folder.cleanup()
         self._link.close()
         self._close_all()
 
