@@ -16,6 +16,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops import key_rotation
 from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
 from host_tools.raftlib import FIRMWARE
@@ -362,3 +363,14 @@ def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole() -> None:
     assert done.returncode == 0, done.stdout + done.stderr
     writes, olds, news, _ = map(int, done.stdout.split())
     assert writes > 100 and olds > news > 0 and olds + news == 3 * writes
+
+
+def test_a_rollback_is_a_failure_even_if_its_reason_was_not_written(built, broken):
+    house = built(2)
+    before = house.versions()
+    broken("import machine\nopen('/versions/a/failure', 'w').close()\nmachine.reset()")
+
+    jobs = house.deploy()
+
+    assert [job.failure for job in jobs if job.was_tried] == [NO_REASON]
+    assert all(job.problem for job in jobs) and house.versions() == before

@@ -21,6 +21,8 @@ LOOK_S = 3.0  # for its status
 PAUSE_S = 0.5  # between two looks
 SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
+# The file with the reason is empty if the board has crashed or lost power while it wrote that.
+NO_REASON = "the board has rolled back without recording why, as it does when it runs out of memory"
 
 
 class GoneBack(Exception):
@@ -59,7 +61,7 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
 def _why(asks: Updater, node: int) -> str:
     asks.timeout = ANSWER_S
     asks.order(node, BEGIN)
-    return text(asks.order(node, WHY)).strip()
+    return text(asks.order(node, WHY)).strip() or NO_REASON
 
 
 def deploy(
