@@ -45,6 +45,9 @@ COUNTING = 1_600  # more with locks or counters, for their code
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
 COUNTING_PARTS = "lock", "exclusive", "schedule", "counter"  # of the API
 THREAD_START = "start_new_thread"
+# Reserve and room together. Until a node has started, the code for its start and its trial is
+# loaded too. With 16,600 bytes, stock MicroPython 1.28 ran out of heap then.
+STARTING = 19_500
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/memory/heap_loan.py).
@@ -131,9 +134,14 @@ class Budget:
         return RESERVE + self.roaming + self.counting
 
     @property
+    def wanted(self) -> int:
+        """The heap that should be free: for the full reserve and the room, and for a start."""
+        return max(self.full_reserve + 1024 * self.room_kb, STARTING if self.max_loan else 0)
+
+    @property
     def loan(self) -> int:
         """By which the heap is made larger, at the cost of the radio's buffers."""
-        lacking = max(0, self.full_reserve + 1024 * self.room_kb - self.free)
+        lacking = max(0, self.wanted - self.free)
         if lacking > self.usual_loan:
             lacking = max(self.usual_loan, lacking - YIELDED)
         return min(lacking - lacking % 1024, self.max_loan)
@@ -145,7 +153,7 @@ class Budget:
     @property
     def is_tight(self) -> bool:
         """Whether the reserve needs more than the usual loan."""
-        return self.free + self.usual_loan - 1024 * self.room_kb < self.full_reserve - YIELDED
+        return self.free + self.usual_loan < self.wanted - YIELDED
 
     @property
     def missing(self) -> int:

@@ -44,6 +44,13 @@ def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
     assert all(plan.reserve >= least for plan in plans if not plan.missing)
 
 
+def test_an_app_that_leaves_little_room_gets_the_heap_for_its_start_or_a_warning():
+    for size in range(0, 30_000, 250):
+        plan = budget.Budget(89_000, {"app": size})
+
+        assert plan.is_tight or plan.free + plan.loan >= budget.STARTING - budget.YIELDED, size
+
+
 def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
     board = frozenset({"small_heap", "watchdog_ms", "button", "xtensawin"})
     plan = building.build("mqtt_gateway", board).budget
