@@ -6,6 +6,8 @@ Healing all boards hides a cluster that needs all of them, as TigerBeetle's live
 from contextlib import suppress
 
 from host_tools.client import ClusterError
+from raft.fsm.sessions import RETRIES_S
+from raft.limits import SMALL_SESSIONS
 from tests.product.age import CHURNED
 from tests.product.plan import SLEEPER
 from tests.product.replicas import model_of
@@ -18,6 +20,7 @@ SICK_S = 12
 STALL_S = 10
 LAGGING_S = 5
 TURN_S = 2  # between two holders that take turns
+SPARE_SESSIONS = 6  # that clients and boards may still open when the faults have ended
 LONG_BYTES = 400  # of a datagram that a poor link loses
 
 
@@ -27,6 +30,8 @@ def check_calm(run, has_job):
     run.wait(run.plan.ttl_s / 2)  # a lock may still be lost to the last election
     if has_job:
         _expect_work(run, SETTLE_S)
+    if run.plan.small_heaps and _has_many_sessions(run.leader()):
+        run.wait(RETRIES_S)  # each restart has opened some, and a small table refuses more so long
     run.note("the calm begins")
     before, end = run.happened.copy(), run.simulation.now + 1000 * CALM_S
     while run.simulation.now < end:
@@ -38,6 +43,10 @@ def check_calm(run, has_job):
         if run.happened[what] != before[what]:
             run.fail(f"{what} without any fault")
     run.count("calm periods")
+
+
+def _has_many_sessions(leader):
+    return leader and len(leader.node.sessions._sessions) > 2 * SMALL_SESSIONS - SPARE_SESSIONS
 
 
 def _expect_work(run, seconds):
