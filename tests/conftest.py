@@ -5,7 +5,7 @@ import os
 import platform
 import re
 from collections import Counter
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
@@ -15,7 +15,7 @@ from xdist.scheduler import LoadScopeScheduling
 from host_tools.config import cluster
 from host_tools.micropython import Interpreter
 from tests.interpreter import portable
-from tests.support import own_network, sample, tiers
+from tests.support import isolation, own_network, sample, tiers
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
@@ -27,6 +27,12 @@ collect_ignore = ["home_assistant", "windows"]  # each has downloads, and a targ
 def interpreter_of(nodeid: str) -> str:
     match = IN_MICROPYTHON.search(nodeid)
     return match[1] if match else CPYTHON
+
+
+@pytest.fixture(scope="module", autouse=True)
+def restored_after_each_file() -> Iterator[None]:
+    with isolation.settings_restored():
+        yield
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
