@@ -10,7 +10,7 @@ import struct
 from collections.abc import Callable, Iterator
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
 from raft import requests as encode
@@ -243,7 +243,8 @@ def test_what_is_no_message_changes_nothing_where_datagrams_are_joined(
     monkeypatch.setattr(Endpoint, "joins", True)
     target = Target(FOLLOWER)
     target.peers.joins = True
-    mutations = Mutations(originals(target), sealer(target), SEAL_BYTES, whole=True)
+    frames = originals(target)
+    mutations = Mutations(frames, sealer(target), SEAL_BYTES, whole=True)
     before = target.state()
 
     @DETERMINISTIC
@@ -251,6 +252,9 @@ def test_what_is_no_message_changes_nothing_where_datagrams_are_joined(
     def feed(seed: int, arbitrary: list[bytes]) -> None:
         datagrams = [*mutations.some(seed, 100), *arbitrary]
         random.Random(seed).shuffle(datagrams)
+        # A frame that lacks its last byte is authentic again if the next datagram begins with it.
+        joined = b"".join(datagrams)
+        assume(not any(frame in joined for frame in frames))
         dropped = target.node.dropped
 
         target.take(datagrams, target.peers, target.node.hear_peers)
