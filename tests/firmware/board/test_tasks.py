@@ -2,8 +2,8 @@
 
 import asyncio
 
-from raft.interpreter import sleep_ms, ticks_ms
-from tests.support.board_folder import stand_in
+from raft.interpreter import sleep_ms
+from tests.support.board_folder import new_path, stand_in
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 
@@ -19,6 +19,9 @@ from board.supervision import failure, safe_mode, tasks, watchdog  # noqa: E402
 from raft import program  # noqa: E402
 
 PATIENCE_MS = 10000
+
+# A folder that doesn't exist, so that failing tasks leave no file in the checkout
+failure.FAILURE_FILE = new_path() + "/failure.txt"
 
 
 class Told:
@@ -317,7 +320,6 @@ def test_a_node_ends_whose_program_has_left_no_memory_to_tell_of_it() -> None:
     machine.RTC().memory(b"")
     beside, no_memory = tasks.Tasks(tell, safe_mode.Lives()), [True]
     beside.node = node = Node()
-    failure._written_at = ticks_ms()  # so that it writes no file here
     for _ in range(tasks.UNTOLD - 1):
         beside.failed("app", ValueError(1))
     no_memory[0] = False
