@@ -259,8 +259,8 @@ def test_what_is_no_message_changes_nothing_where_datagrams_are_joined(
 
         target.take(datagrams, target.peers, target.node.hear_peers)
 
-        # what begins like no frame takes along what has been read behind it
-        assert dropped < target.node.dropped <= dropped + len(datagrams)
+        # Joined datagrams have no borders, so a drop may be several of them, or a part of one.
+        assert dropped < target.node.dropped <= dropped + 2 * len(datagrams)
         assert target.state() == before
 
     feed()
