@@ -22,6 +22,9 @@ MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a v
 # Of the request by which a node opens a session for its app (opening.py). Other clients start at a
 # random number.
 NODES_REQUEST = 1
+# MemoryErrors in a row that end the node. A read that fails leaves its datagram in the socket, so a
+# fragmented heap would otherwise keep the node deaf to clients and hellos for ever.
+MAX_MEMORY_ERRORS = 200
 
 _GET = bytes((0, GET))  # how a query for a key's value begins
 _IN_EXPIRING = 9  # where the store's command begins in one for fsm/expiry.py
@@ -56,6 +59,7 @@ class Service:
         self.held = []
         self.dropped = self.pace = 0
         self._backlog = 0  # datagrams that were read since the socket was last empty
+        self._memory_errors = 0  # in a row
         self._has_begun = False  # to change anything for the present request
         self.watching = None  # nobody has asked yet
         # When the latest status left (ticks), then the numbers of the requests answered last
@@ -71,10 +75,13 @@ class Service:
                 return
             self._has_begun = False
             try:
-                if not self._receive_one():
+                may_go_on = self._receive_one()
+                self._memory_errors = 0
+                if not may_go_on:
                     return
             except MemoryError:  # many have come at once: who is dropped asks again
-                if self._has_begun:
+                self._memory_errors += 1
+                if self._has_begun or self._memory_errors == MAX_MEMORY_ERRORS:
                     raise
                 self.dropped += 1
                 if SMALL_HEAP:

@@ -8,6 +8,7 @@ import asyncio
 
 from raft.fsm.sessions import OPEN, entry
 from raft.server.events import Events
+from raft.server.service import MAX_MEMORY_ERRORS
 from raft.wire.messages import COMMAND, WRITE
 from raft.wire.udp import Endpoint, resolve
 from tests.support.asserts import raises
@@ -82,6 +83,22 @@ def test_a_request_that_finds_no_memory_is_dropped_unless_it_has_changed_somethi
 
     node.core.propose = propose
     node.endpoint.close()
+
+
+def test_only_an_unbroken_row_of_reads_without_memory_ends_the_node():
+    node = node_that_leads(Told())
+    node._clients.close()
+    node.endpoint.close()
+    service = node.service
+
+    for _ in range(2):
+        service.endpoint.receive_from = lambda most: None
+        service.receive(1)
+        service.endpoint.receive_from = raising(MemoryError())
+        for _ in range(MAX_MEMORY_ERRORS - 1):
+            service.receive(1)
+
+    raises(MemoryError, service.receive, 1)
 
 
 def test_after_a_step_that_fails_behind_the_flash_nothing_is_written_or_sent() -> None:

@@ -7,6 +7,7 @@
     fail NAME KIND        the next call of that function raises it
     fail_any NUMBER KIND  so does that of one out of all that are loaded
     leave KB              take all memory but so much
+    fragment BYTES        leave plenty of memory, but no free piece of that size
 
 It is then told by an event: `ordered`.
 """
@@ -108,6 +109,19 @@ def do_leave(kb: str) -> None:
             hoard = (hoard, bytearray(size))  # a list would want room in one piece
         except MemoryError:  # there are no pieces of that size any more
             size //= 2
+
+
+def do_fragment(size: str) -> None:
+    global hoard
+    holes = None
+    gc.collect()
+    try:
+        while True:
+            holes = [holes, bytearray(int(size) * 2 // 3)]
+            hoard = (hoard, bytearray(int(size) * 2 // 3))
+    except MemoryError:
+        while holes:  # one by one: a stale pointer on the stack could keep the whole chain
+            holes[1], holes = None, holes[0]
 
 
 def kind_of(name: str) -> type:
