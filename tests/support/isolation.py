@@ -11,14 +11,15 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import PurePath
+from types import FunctionType
 
 PACKAGES = ("raft", "board", "apps", "host_tools")
-PLAIN = (type(None), int, float, str, bytes, tuple, PurePath)
+PLAIN = (type(None), int, float, str, bytes, tuple, PurePath, FunctionType, type)
 
 
 @contextmanager
 def settings_restored() -> Iterator[None]:
-    """At its end, restores the handler of SIGTERM and the loaded modules' immutable globals."""
+    """At its end, restores the handler of SIGTERM and the loaded modules' PLAIN globals."""
     handler = signal.getsignal(signal.SIGTERM)
     saved = [
         (module, {key: value for key, value in vars(module).items() if isinstance(value, PLAIN)})
