@@ -19,7 +19,7 @@ PLAIN = (type(None), int, float, str, bytes, tuple, PurePath, FunctionType, type
 
 @contextmanager
 def settings_restored() -> Iterator[None]:
-    """At its end, restores the handler of SIGTERM and the loaded modules' PLAIN globals."""
+    """On exit, restores the SIGTERM handler and the modules' constants, functions and classes."""
     handler = signal.getsignal(signal.SIGTERM)
     saved = [
         (module, {key: value for key, value in vars(module).items() if isinstance(value, PLAIN)})
