@@ -5,7 +5,8 @@
 STUBS := 1.22 1.29
 
 # Tests of what uses other packages: not of the firmware, nor once more under MicroPython
-OLDEST := tests/on_boards tests/host_tools tests/project tests/elections/test_charts.py \
+OLDEST := tests/boards/on_boards tests/host_tools tests/benchmarks/elections/test_charts.py \
+    --ignore=tests/host_tools/installation \
     --ignore-glob='*/web/*' --ignore-glob='*/test_hour.py' --ignore-glob='*/test_fill.py' \
     -k 'not [micropython and not [linked'
 
@@ -30,7 +31,7 @@ help:  ## list these commands
 	    /^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: $(VENV)/dev micropython  ## install everything: raftctl, test tools, MicroPython
-	@$(BIN)/python -m tests.interpreter.claimed
+	@$(BIN)/python -m tests.support.interpreter.claimed
 
 micropython: $(BIN)/python  ## put a real MicroPython into .tools/ (i386 and amd64 where they run)
 	@$(BIN)/python -m host_tools.micropython
@@ -53,16 +54,16 @@ test-oldest: $(VENV)/oldest  ## test what uses other packages with the oldest th
 	@$(VENV)/oldest/bin/python -m pytest -n auto $(OLDEST) $(ARGS)
 
 test-windows: $(VENV)/dev micropython  ## test raftctl for Windows, under Wine
-	@$(BIN)/python -m tests.windows.downloads
-	@$(BIN)/python -m pytest tests/windows $(ARGS)
+	@$(BIN)/python -m tests.host_tools.windows.downloads
+	@$(BIN)/python -m pytest tests/host_tools/windows $(ARGS)
 
 test-home-assistant: $(VENV)/dev micropython  ## test the bridge with the real Home Assistant
-	@$(BIN)/python -m tests.home_assistant.downloads
-	@$(BIN)/python -m pytest tests/home_assistant $(ARGS)
+	@$(BIN)/python -m tests.host_tools.home_assistant.downloads
+	@$(BIN)/python -m pytest tests/host_tools/home_assistant $(ARGS)
 
 proof: $(VENV)/proof  ## show all that is claimed, in some hours (ARGS="model lab", --list)
 	@$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
-	@$(BIN)/python -m tests.proof $(ARGS)
+	@$(BIN)/python -m tests.support.proof $(ARGS)
 
 test-power: $(VENV)/dev  ## cut the power at every program and every erase of whole workloads
 	@$(BIN)/python -m tests.firmware.storage.power $(ARGS)
@@ -89,7 +90,7 @@ bench: $(VENV)/bench micropython  ## measure flash, wire, heap, failover; writes
 	@$(BIN)/python -m tests.benchmarks $(ARGS)
 
 screenshots: $(VENV)/dev micropython  ## take the pictures in README anew, of real runs
-	@$(BIN)/python -m tests.screenshots
+	@$(BIN)/python -m tests.support.screenshots
 
 clean:  ## remove all that make has made
 	rm -rf $(VENV) .tools build *.egg-info .hypothesis .mypy_cache .pytest_cache .ruff_cache
@@ -207,8 +208,8 @@ $(VENV)/firmware: $(VENV)/runtime
 
 define run_tests
 @$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
-@$(BIN)/python -m tests.interpreter.claimed
-@$(BIN)/python -m tests.apps.umqtt
+@$(BIN)/python -m tests.support.interpreter.claimed
+@$(BIN)/python -m tests.boards.apps.umqtt
 @$(BIN)/python -m pytest -n auto --tier $(TIER) $(ARGS)
 endef
 

@@ -60,11 +60,11 @@ TESTS = {
     "benchmarks": "tests/benchmarks/README.md",
     "cluster-tests": "tests/cluster/README.md",
     "product-tests": "tests/product/README.md",
-    "election-tests": "tests/elections/README.md",
-    "lab-tests": "tests/lab/README.md",
-    "model-checking": "tests/model/README.md",
-    "mutants": "tests/mutants/README.md",
-    "specification": "tests/specification/README.md",
+    "election-tests": "tests/benchmarks/elections/README.md",
+    "lab-tests": "tests/cluster/mit_lab/README.md",
+    "model-checking": "tests/cluster/model/README.md",
+    "mutants": "tests/cluster/mutants/README.md",
+    "specification": "tests/cluster/specification/README.md",
 }
 PARTS = {"Guides": GUIDES, "Reference": REFERENCE, "Design": DESIGN, "Tests": TESTS}
 PAGES = GUIDES | REFERENCE | DESIGN | TESTS

@@ -14,14 +14,15 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import cluster
 from host_tools.micropython import Interpreter
-from tests.interpreter import portable
 from tests.support import isolation, own_network, sample, tiers
+from tests.support.interpreter import portable
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
 HOW_TO_GET = "run `make setup`"
 
-collect_ignore = ["home_assistant", "windows"]  # each has downloads, and a target in the Makefile
+# Each of these has downloads, and a target in the Makefile.
+collect_ignore = ["host_tools/home_assistant", "host_tools/windows"]
 
 
 def interpreter_of(nodeid: str) -> str:

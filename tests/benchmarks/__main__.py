@@ -32,8 +32,8 @@ from tests.benchmarks import (
     wire,
 )
 from tests.benchmarks.comparison import report as comparison
-from tests.cluster import flood
-from tests.interpreter import linked
+from tests.processes import flood
+from tests.support.interpreter import linked
 
 PROJECT = Path(__file__).resolve().parent.parent.parent
 OUTPUT = PROJECT / "build" / "bench.json"

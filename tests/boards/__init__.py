@@ -1,1 +1,1 @@
-"""Virtual boards, and the long runs on them. The tests that use them are in tests/on_boards/."""
+"""Virtual boards, and the long runs on them. Their tests are in on_boards/ and apps/."""

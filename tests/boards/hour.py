@@ -25,9 +25,9 @@ from host_tools.config.model import BOTH, WIFI
 from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
-from tests.apps import umqtt
-from tests.apps.broker import Broker
 from tests.boards import callers, deployed
+from tests.boards.apps import umqtt
+from tests.boards.apps.broker import Broker
 from tests.boards.callers import Caller
 from tests.boards.fill import PROGRAMS
 from tests.boards.radio import boards_of

@@ -6,7 +6,7 @@
     python -m tests.cluster.endless --only 1000001                 one of them, and all that happens
 
     python -m tests.cluster.endless --steps 5000 --seed 1 --mistake WhatWasSentIsCommitted
-                                                      what a failure looks like (tests/mutants/)
+                                                      what a failure looks like (mutants/)
 
 Every other seed is one of `churn.py`; one in four has a plan of its own, so that more often happens
 what otherwise is rare. The first violation ends it: the seed is reduced to a short script
@@ -31,10 +31,10 @@ from typing import Any
 from tests.cluster import simulator
 from tests.cluster.board import US
 from tests.cluster.churn import ChurnPlan, ChurnWorld
+from tests.cluster.mutants.named import mistake, parts_of
 from tests.cluster.seen import HELP, seen
 from tests.cluster.shrinking import shrink, told
 from tests.cluster.simulator import Plan, World
-from tests.mutants.named import mistake, parts_of
 from tests.support.options import at_least_1, write_figures
 
 STEPS = 5000  # of one seed, before all faults end

@@ -212,8 +212,8 @@ def main() -> int:
     import argparse
     from pathlib import Path
 
+    from tests.cluster.mutants.named import parts_of
     from tests.cluster.seen import HELP, seen
-    from tests.mutants.named import parts_of
 
     parser = argparse.ArgumentParser(description="Replay a script; see the module's text.")
     parser.add_argument("file", type=Path)

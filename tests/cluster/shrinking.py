@@ -1,7 +1,7 @@
 """A seed that fails is reduced to a short script that fails in the same way.
 
     python -m tests.cluster.shrinking --seed 123 --steps 5000 [--churn]
-    python -m tests.cluster.shrinking --mistake VoteErasedAtStepDown     of tests/mutants/
+    python -m tests.cluster.shrinking --mistake VoteErasedAtStepDown     of tests/cluster/mutants/
 
 What the seed's dice have decided is written down as a script (`scripted.py`): thousands of lines,
 most of them about delays. So for some seconds others are tried without those, which a mistake that
@@ -21,11 +21,11 @@ from re import sub
 from typing import Any
 
 from tests.cluster import simulator
+from tests.cluster.mutants.mutant import Mutant
+from tests.cluster.mutants.named import mistake
 from tests.cluster.script import CUT, DECISIONS, DEEDS, FATE, Line, Script
 from tests.cluster.scripted import KINDS, Calm, record, replay
 from tests.cluster.simulator import World
-from tests.mutants.mutant import Mutant
-from tests.mutants.named import mistake
 
 MOST_SEEDS = 600  # of a mistake, to look for one that shows it
 AT_MOST_S = 60  # after so long, what is left is good enough

@@ -1,6 +1,6 @@
 """Under a flood of 5,000 datagrams a second the cluster commits on, and counts what it drops.
 
-How fast it still is tells `python -m tests.cluster.flood`: here others use the machine, too.
+How fast it still is tells `python -m tests.processes.flood`: here others use the machine, too.
 """
 
 from pathlib import Path
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client
-from tests.cluster.flood import running
+from tests.processes.flood import running
 from tests.support.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow

@@ -1,6 +1,6 @@
 """What clients of real processes record under faults is linearizable, and the checker would tell.
 
-`python -m tests.cluster.histories` records longer ones.
+`python -m tests.processes.histories` records longer ones.
 """
 
 import shlex
@@ -10,11 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster import histories, history
-from tests.cluster.histories import Run, keep, record, verdict
+from tests.cluster import history
 from tests.cluster.history import CAS, GET, Operation
 from tests.cluster.recording import READINGS, SHARES
 from tests.cluster.workers import CHILDREN, THREADS
+from tests.processes import histories
+from tests.processes.histories import Run, keep, record, verdict
 from tests.support.faulty_process import FaultyProcesses
 
 pytestmark = pytest.mark.slow
@@ -105,7 +106,7 @@ def test_a_history_that_was_kept_is_checked_again_by_the_command_that_was_printe
     monkeypatch.setattr(histories, "BUILD", tmp_path / "build")
     path = keep(replace(run, seed=77))
     assert history.load(path) == run.history
-    arguments = capsys.readouterr().out.split(": python -m tests.cluster.histories ")[1]
+    arguments = capsys.readouterr().out.split(": python -m tests.processes.histories ")[1]
     monkeypatch.setattr("sys.argv", ["histories.py", *shlex.split(arguments)])
 
     assert histories.main() == 0

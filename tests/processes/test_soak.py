@@ -1,11 +1,11 @@
-"""Boards live through faults of the machine; for longer: `python -m tests.cluster.soak`."""
+"""Boards live through faults of the machine; for longer: `python -m tests.processes.soak`."""
 
 from pathlib import Path
 
 import pytest
 
 from host_tools.local.launcher import CPYTHON
-from tests.cluster.soak import FAULTS, soak
+from tests.processes.soak import FAULTS, soak
 from tests.support.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ from host_tools.raftlib import kv, messages
 from raft.values.blobs import size_of
 from tests.product.model import BY_LEADER
 
-# Amounts of free heap, which isn't simulated: tests/on_boards/ measures those.
+# Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
 OF_THE_HEAP = (
     "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "OPENING_BYTES", "REVIEW_BYTES",
     "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "UPDATE_BYTES", "RADIO_BYTES",

@@ -13,7 +13,7 @@ from paho.mqtt import client as paho
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
-from tests.apps.broker import HOST, IS_INSTALLED, Broker
+from tests.boards.apps.broker import HOST, IS_INSTALLED, Broker
 from tests.support.clusters import free_cluster
 from tests.support.node_process import Process
 

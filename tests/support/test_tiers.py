@@ -11,15 +11,15 @@ from host_tools.local.supervisor import PROJECT
 
 QUICK_PORTABLE = "tests/firmware/consensus/test_request_vote.py"
 SLOW_PORTABLE = "tests/firmware/storage/test_damage.py"
-SLOW_WITH_ONE_QUICK = "tests/on_boards/test_deploy.py"
+SLOW_WITH_ONE_QUICK = "tests/boards/on_boards/test_deploy.py"
 FEW = "-o", f"testpaths={QUICK_PORTABLE} {SLOW_PORTABLE} {SLOW_WITH_ONE_QUICK}"
 FURTHER = "amd64]", "oldest]", "newest]"
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
     "apps": "tests/firmware/api/test_apps.py",
-    "board.memory": "tests/on_boards/test_deploy.py",
-    "board.ota": "tests/on_boards/test_updates.py",
+    "board.memory": "tests/boards/on_boards/test_deploy.py",
+    "board.ota": "tests/boards/on_boards/test_updates.py",
     "board.storage": "tests/firmware/board/test_identity_memory.py",
     "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_passes",
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",

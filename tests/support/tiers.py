@@ -12,13 +12,13 @@ from zlib import crc32
 
 import pytest
 
-from tests.interpreter.portable import LINKED, PortableFile
+from tests.support.interpreter.portable import LINKED, PortableFile
 
 QUICK, SLOW, ALL = "quick", "slow", "all"
 
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
-ALWAYS = "tests/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
+ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
 
 
 def is_marked_slow(item: pytest.Item) -> bool:

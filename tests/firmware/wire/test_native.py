@@ -8,7 +8,7 @@ from host_tools import micropython
 from host_tools.config import boards
 from host_tools.toolchain import building
 from host_tools.toolchain.firmware import linked_firmware
-from tests.interpreter.linked import MACHINE_CODES
+from tests.support.interpreter.linked import MACHINE_CODES
 
 SCRIPT = """
 import sys

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 from host_tools.bridge import connection
 from host_tools.cli import main
 from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
-from tests.apps.broker import HOST, free_port
+from tests.boards.apps.broker import HOST, free_port
 from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from host_tools.toolchain import linker
 from host_tools.toolchain.mpy import compiler, peephole
-from tests.interpreter import portable
+from tests.support.interpreter import portable
 
 TIMEOUT_S = 60
 MAIN = "main"

@@ -9,7 +9,7 @@ from host_tools import folders
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import ClusterFileError
 from host_tools.toolchain import building
-from tests.apps.running import BOARD
+from tests.boards.apps.running import BOARD
 
 APP = "from raft import Node\nnode = Node.from_config()\nnode.run()\n"
 

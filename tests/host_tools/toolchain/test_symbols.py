@@ -15,7 +15,7 @@ from host_tools.toolchain.firmware.linked_firmware import MAIN, told_apart
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Reader, Symbols
-from tests.apps.running import BOARD
+from tests.boards.apps.running import BOARD
 from tests.support.pty_board import PtyBoard, text_of, watched
 
 SYMBOLS = Symbols(

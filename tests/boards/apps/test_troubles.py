@@ -1,0 +1,317 @@
+"""Apps that hang, leak or fail on three deployed boards, for ten minutes of virtual time."""
+
+import os
+import textwrap
+from itertools import pairwise
+
+import pytest
+
+from host_tools import folders
+from host_tools.client import Client, ClusterError
+from host_tools.device.app_failures import LONG_MS
+from host_tools.device.log_parser import parse
+from host_tools.toolchain import building
+from tests.boards import callers, deployed
+from tests.boards.apps import umqtt
+from tests.boards.apps.broker import IS_INSTALLED, Broker
+from tests.boards.callers import Caller
+from tests.boards.greenhouse import Greenhouse
+from tests.boards.world import BLOCKING
+
+pytestmark = pytest.mark.slow
+
+HOST = "10.0.0.100"  # of the broker, for the boards
+OUTAGE_S = 600
+HEALING_S = 400  # the longest pause, and the time that a leader lets others recover
+WRITE_MS = 2000
+
+HEAD = """
+import asyncio, time
+from raft import Node
+node = Node.from_config()
+
+def is_broken():
+    return time.ticks_ms() < 1000 * node.settings["broken_s"]  # of the world, over all resets
+"""
+PUBLISHING = """
+from umqtt.simple import MQTTClient
+
+@node.leader_only
+async def publish():
+    client = MQTTClient("raft-%d" % node.id, node.settings["broker"], node.settings["port"])
+    try:
+        client.connect()
+        while True:
+            client.publish("state", str(node.id))
+            await asyncio.sleep(1)
+    finally:
+        client.sock.close()
+"""
+LOOPING = """
+@node.task
+async def measure():
+    while is_broken():
+        time.sleep_ms(100)  # for the world, in which computing takes no time
+    print("works")
+"""
+LEAKING = """
+readings = []
+
+@node.task
+async def measure():
+    while is_broken():
+        readings.append(bytes(200))
+        await asyncio.sleep_ms(200)
+    print("works")
+"""
+OWN_TASK = """
+async def measure():
+    await asyncio.sleep(10)
+    while is_broken():
+        time.sleep_ms(100)
+    print("works")
+
+async def main():
+    asyncio.create_task(node.serve())
+    await asyncio.create_task(measure())
+
+asyncio.run(main())
+"""
+BYSTANDER = """
+@node.task
+async def blink():
+    while True:
+        await asyncio.sleep(10)
+        print("blinks")
+"""
+
+
+class House(Greenhouse):
+    """With a client that writes all the time. acknowledged: when it was answered, in s."""
+
+    def __init__(self, folder, app, **settings):
+        self.acknowledged = []
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(deployed, "settings_of", lambda name: {"name": name, **settings})
+            files = umqtt.files() if "port" in settings else {}
+            super().__init__(folder, 3, files, app=app, program=BLOCKING)
+        Caller(self.world, self._count)
+
+    @property
+    def now(self):
+        return self.world.timeline.now / 1000
+
+    def _count(self):
+        with Client(self.described.path, timeout=60) as client:
+            while True:
+                try:
+                    count = client.add("count")
+                    self.acknowledged.append(self.now)
+                    assert count == len(self.acknowledged), "a write is lost, or applied twice"
+                except ClusterError as e:
+                    pytest.fail(f"no write for a minute, at {self.now} s: {e}\n{self.said()}")
+                callers.sleep(WRITE_MS)
+
+    def pass_time(self, seconds):
+        self.world.timeline.run_until(self.world.timeline.now + 1000 * seconds)
+
+    def until(self, condition, seconds):
+        end = self.now + seconds
+        while not condition():
+            assert self.now < end, self.said()
+            self.pass_time(1)
+
+    def ask(self, method, *args):
+        answers = []
+
+        def call():
+            with Client(self.described.path) as client:
+                answers.append(getattr(client, method)(*args))
+
+        self.do(call)
+        return answers[0]
+
+    def events(self, what, board=None):
+        lines = [line for b in ([board] if board else self.boards) for line in self.lines(b)]
+        return [event.facts for event in map(parse, lines) if event and event.what == what]
+
+    def lines(self, board):
+        return board.log.read_text().splitlines()
+
+    def outages(self):
+        """The lengths of the times in which no write was acknowledged, in s."""
+        times = [*self.acknowledged, self.now]
+        pauses = [later - earlier for earlier, later in pairwise(times)]
+        return [round(pause) for pause in pauses if pause > 3 * WRITE_MS / 1000]
+
+
+@pytest.fixture
+def build(tmp_path, monkeypatch):
+    houses = []
+
+    def build(program, app="mine", **settings):
+        if program:
+            text = HEAD + textwrap.dedent(program) + "node.run()\n" * ("serve()" not in program)
+            (tmp_path / "apps").mkdir()
+            (tmp_path / "apps" / "mine.py").write_text(text)
+        building.forget()
+        houses.append(House(tmp_path, app, **settings))
+        return houses[0]
+
+    monkeypatch.setattr(folders, "work", tmp_path)
+    yield build
+    for house in houses:
+        print("outages:", house.outages(), "resets:", len(house.events("restarted")))
+        house.end()
+    callers.give_back()
+
+
+@pytest.fixture
+def broker(tmp_path):
+    if not (IS_INSTALLED and umqtt.FILE.exists()):
+        missing = pytest.fail if os.environ.get("CI") else pytest.skip
+        missing("it needs Debian's mosquitto and mosquitto-clients, and umqtt.simple (umqtt.py)")
+    made = Broker(tmp_path)
+    made.switch_on()
+    yield made
+    made.switch_off()
+
+
+def mend(house):
+    """Deploy another app over the network, which works; it has to come up on all boards."""
+    house.change(app=deployed.settings_of("shared_settings"))
+    jobs = house.deploy()
+    assert [job.problem for job in jobs] == [""] * 3, house.said()
+    assert not any("blamed" in status for status in house.statuses().values())
+
+
+def test_a_blocking_app_publishes_again_when_its_broker_is_back(build, broker):
+    house = build(PUBLISHING, broker=HOST, port=broker.port)
+    house.until(lambda: broker.messages, 20)
+
+    broker.switch_off()
+    house.pass_time(OUTAGE_S)
+
+    blamed = house.events("blamed")
+    assert {(facts["task"], facts["cause"]) for facts in blamed} == {("publish", "watchdog")}
+    assert {facts["left_out"] for facts in blamed} == {"nothing", "task"}
+    assert max(int(facts["retry_s"]) for facts in blamed) >= 240
+    assert len(house.outages()) <= 1 and not house.events("safe_mode")
+    assert {status["blamed"] for status in house.statuses().values()} == {"publish"}
+
+    broker.switch_on()
+    house.until(lambda: broker.messages, HEALING_S)
+
+
+def test_a_blocking_app_is_replaced_over_the_network_while_its_broker_is_off(build, broker):
+    broker.switch_off()
+    house = build(PUBLISHING, broker=HOST, port=broker.port)
+    house.pass_time(60)
+
+    mend(house)
+
+
+@pytest.mark.parametrize(
+    "program, cause, left_out",
+    [(LOOPING, "watchdog", "task"), (LEAKING, "memory", "task"), (OWN_TASK, "watchdog", "app")],
+    ids=["loop", "leak", "own_task"],
+)
+class TestAnAppThatResetsAllBoards:
+    def test_is_left_out_and_tried_again_until_it_works(self, build, program, cause, left_out):
+        house = build(BYSTANDER + program, broken_s=OUTAGE_S)
+
+        house.pass_time(OUTAGE_S)
+
+        for board in house.boards:
+            _, *blamed = house.events("blamed", board)
+            told = {(facts["task"], facts["cause"], facts["left_out"]) for facts in blamed}
+            assert told == {("measure", cause, left_out)}
+            assert [int(facts["retry_s"]) for facts in blamed[1:3]] == [120, 240]
+            blinks = house.lines(board).count("blinks")
+            assert blinks > OUTAGE_S / 20 if left_out == "task" else blinks < 10
+        # Only before the boards take turns. A leader whose heap runs out drops requests for some
+        # seconds before it is replaced.
+        later_s = 10 if cause == "memory" else 0
+        assert max(house.outages()[2:], default=0) <= later_s and not house.events("safe_mode")
+        house.until(lambda: all("works" in house.lines(b) for b in house.boards), HEALING_S)
+
+    def test_is_replaced_over_the_network(self, build, program, cause, left_out):
+        house = build(program, broken_s=100 * OUTAGE_S)
+        house.until(lambda: len(house.events("blamed")) == 6, 200)
+        house.pass_time(10)
+
+        mend(house)
+
+
+def test_a_leader_whose_task_fails_hands_over_until_a_board_can_do_it(build):
+    program = """
+        @node.leader_only
+        async def report():
+            if is_broken() or node.id != 2:
+                raise OSError("no sensor")
+            print("works")
+    """
+    house = build(program, broken_s=OUTAGE_S)
+
+    house.pass_time(OUTAGE_S)
+
+    handovers = house.events("handover")
+    assert {facts["to"] for facts in handovers} == {"1", "2", "3"}
+    assert {facts["task"] for facts in handovers} == {"report"} and len(handovers) <= 15
+    assert not house.outages() and not house.events("restarted")
+    house.until(lambda: "works" in house.lines(house.boards[1]), HEALING_S)
+
+
+def test_a_task_that_blocks_is_named_and_the_same_call_in_a_thread_harms_nobody(build):
+    program = """
+        roles = []
+        node.on_role(roles.append)
+
+        @node.task
+        async def measure():
+            await asyncio.sleep(5)
+            if roles[-1] != "leader":
+                time.sleep_ms(750)
+            await asyncio.sleep(5)
+            print("measured", await node.in_thread(lambda ms: time.sleep_ms(ms) or ms, 20000))
+    """
+    house = build(program)
+
+    house.until(lambda: all("measured 20000" in house.lines(b) for b in house.boards), 60)
+
+    assert house.events("blocked") == [
+        {"task": "measure", "ms": "750", "remedy": "node.in_thread"}
+    ] * 2  # fmt: skip
+    assert len(house.events("leader")) == 1
+    told = [(s.get("blocked"), s.get("blocked_ms")) for s in house.statuses().values()]
+    assert told.count(("measure", 750)) == 2
+
+
+def test_the_gateway_lives_through_an_outage_and_a_failover(build, broker):
+    house = build("", "mqtt_gateway", broker=HOST, port=broker.port, topic="home")
+    house.ask("put", "home/küche #1+", b"21.5")
+    house.ask("put", "home/door", b'"shut"')
+    house.until(lambda: ("home/state/küche %231%2B", "21.5") in broker.messages, 20)
+
+    broker.switch_off()
+    house.pass_time(OUTAGE_S // 2)
+    house.ask("delete", "home/door")
+    house.ask("put", "home/mode", b'"night"')
+    house.pass_time(OUTAGE_S // 2)
+    broker.switch_on()
+
+    wanted = {("home/state/mode", '"night"'), ("home/state/door", "")}
+    house.until(lambda: wanted <= set(broker.messages), 40)
+    assert len(house.events("leader")) == 1 and not house.outages()
+    assert not house.events("restarted") and not house.events("failure")
+    assert all(int(facts["ms"]) < LONG_MS for facts in house.events("blocked"))  # first imports
+    (leader,) = {payload for topic, payload in broker.messages if topic == "home/leader"}
+
+    house.boards[int(leader) - 1].power_off()
+    house.until(lambda: len({p for topic, p in broker.messages if topic == "home/leader"}) == 2, 20)
+    for topic, payload in ("%zz", "1"), ("long", "x" * 2000), ("a%2Bb", "on"), ("mode", "[1]"):
+        assert broker.publish(f"home/set/{topic}", payload)
+
+    house.until(lambda: ("home/state/mode", "[1]") in broker.messages, 60)
+    assert house.ask("get", "home/a+b") == b'"on"'
+    assert len([facts for facts in house.events("mqtt") if "refused" in facts]) == 2

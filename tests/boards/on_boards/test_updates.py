@@ -1,0 +1,376 @@
+"""New versions over the network, for boards that no cable leads to: whole, or not at all."""
+
+import subprocess
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from host_tools.config import keys, secrets_file
+from host_tools.config.boards import load
+from host_tools.config.cluster import CLIENT_PORT, PORT
+from host_tools.config.partitions import VFS
+from host_tools.config.secrets_file import Secrets, Wifi
+from host_tools.local import launcher
+from host_tools.ops import key_rotation
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.network import NO_REASON
+from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.ota import BEGIN, UpdateError, Updater
+from host_tools.raftlib import FIRMWARE
+from host_tools.toolchain import building
+from host_tools.toolchain.mpy.compiler import compiled
+from tests.boards import callers, deployed
+from tests.boards.deployed import KIND, SECRETS
+from tests.boards.fill import fill_up
+from tests.boards.greenhouse import START_MS, Greenhouse
+from tests.boards.world import SCARCE_HEAP
+
+pytestmark = pytest.mark.slow
+
+APP = "apps/shared_settings.mpy"
+CUTS = Path(__file__).parents[1] / "micropython" / "cuts.py"
+SONG_BYTES = 5 * 4000
+
+
+Built = Callable[..., Greenhouse]
+
+
+@pytest.fixture
+def built(tmp_path: Path) -> Iterator[Built]:
+    houses = []
+
+    def build(
+        nodes: int = 3, more: Mapping[str, bytes] = deployed.NOTHING, **options: str
+    ) -> Greenhouse:
+        houses.append(Greenhouse(tmp_path, nodes, more, **options))
+        return houses[-1]
+
+    yield build
+    for house in houses:
+        house.end()
+
+
+@pytest.fixture
+def broken(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
+    """Let what is deployed from now on have that in the place of its app."""
+    made = plan.files
+
+    def break_it(source: str) -> None:
+        new = compiled("apps.shared_settings", source)
+        monkeypatch.setattr(plan, "files", lambda config: {**made(config), APP: new})
+
+    return break_it
+
+
+def test_five_boards_get_another_app_and_setting_while_clients_write(built: Built) -> None:
+    house = built(5)
+    sent: list[bytes] = []
+    send = house.world.send
+    house.world.send = lambda data, *way: (sent.append(data), send(data, *way))  # type: ignore
+    house.write()
+    house.change(app=deployed.settings_of("leader_led"), session_s=1800)
+
+    jobs = house.deploy()
+
+    assert [job.problem for job in jobs] == [""] * 5, house.said()
+    assert all({"raft-node.json", "apps/leader_led.mpy"} <= set(job.written) for job in jobs)
+    assert len(set(house.versions())) == 1
+    assert house.written > 0 and not house.refused
+    assert SECRETS.wifi and not any(SECRETS.wifi.password.encode() in data for data in sent)
+    # and a second time there is nothing to do
+    assert all(job.was_up and not job.written for job in house.deploy())
+
+
+def seconds_of_update(house, session_s):
+    house.change(session_s=session_s)
+    began = house.world.timeline.now
+    (job,) = house.deploy()
+    assert job.problem == "" and job.written == ("raft-node.json",), house.said()
+    return (house.world.timeline.now - began) / 1000
+
+
+@pytest.mark.quick
+def test_a_changed_setting_takes_seconds_beside_the_start_and_the_trial(built):
+    house = built(1)
+
+    seconds = [seconds_of_update(house, 1000 + number) for number in range(3)]
+
+    assert 20 < min(seconds) <= max(seconds) < 40, seconds
+
+
+def test_a_board_that_restarts_while_files_are_sent_gets_the_rest(built):
+    house = built(1)
+    house.change(app=deployed.settings_of("leader_led"))
+    board, send, pieces = house.boards[0], house.world.send, []
+
+    def cut_at_a_piece(data, sender, to):
+        if sender[0] == callers.HOST and len(data) > 500:
+            pieces.append(data)
+            if len(pieces) == 30:
+                for step in board.power_off, board.power_on:
+                    house.world.timeline.at(house.world.timeline.now + 1, step)
+        send(data, sender, to)
+
+    house.world.send = cut_at_a_piece
+    before = house.versions()
+
+    (job,) = house.deploy()
+
+    assert job.problem == "" and house.versions() != before
+    assert board.log.read_text().count(" start ") == 3
+
+
+@pytest.mark.parametrize(("longest", "arrives"), [(300, True), (150, False)])
+def test_a_board_that_drops_long_datagrams_gets_shorter_ones(built, longest, arrives):
+    house = built(1)
+    house.change(app=deployed.settings_of("leader_led"))
+    before, send, sent = house.versions(), house.world.send, []
+
+    def drop_long_ones(data, sender, to):  # as a heap does that fragments during the update
+        sent.append(len(data) > 500)
+        if sender[0] != callers.HOST or len(data) <= longest or sum(sent) < 30:
+            send(data, sender, to)
+
+    house.world.send = drop_long_ones
+
+    (job,) = house.deploy()
+
+    assert ("deploy again" not in job.problem) == arrives, job.problem
+    assert (house.versions() != before) == arrives
+
+
+RAISES = "raise RuntimeError('the pump is missing')"
+HANGS = "import time\nwhile True:\n    time.sleep(1)"
+
+
+@pytest.mark.parametrize(
+    ("source", "why"), [(RAISES, "the pump is missing"), (HANGS, "something stood still")]
+)
+def test_a_board_goes_back_from_an_app_that_fails_and_no_other_gets_it(
+    built: Built, broken: Callable[[str], None], source: str, why: str
+) -> None:
+    house = built()
+    before = house.versions()
+    broken(source)
+
+    jobs = house.deploy()
+
+    failed = next(job for job in jobs if job.was_tried)
+    assert why in failed.failure and why in failed.problem, house.said()
+    assert sum(job.was_tried for job in jobs) == 1
+    assert house.versions() == before
+
+
+def test_a_board_goes_back_from_a_password_that_is_wrong(built: Built) -> None:
+    assert SECRETS.wifi
+    house = built(more={"wifi.password": SECRETS.wifi.password.encode()})
+    before = house.versions()
+
+    jobs = house.deploy(replace(SECRETS, wifi=Wifi(SECRETS.wifi.ssid, "correct house")))
+
+    failed = next(job for job in jobs if job.was_tried)
+    assert "doesn't join its network: wrong_password" in failed.failure, house.said()
+    assert house.versions() == before
+
+
+def test_a_full_file_system_is_told_before_anything_is_sent(built: Built) -> None:
+    many = (load(KIND).partition(VFS).size - 440_000) // (5 * 4096)
+    house = built(more={f"{i}.wav": bytes(SONG_BYTES) for i in range(many)})
+    before = house.versions()
+    house.change(session_s=1800)
+
+    jobs = house.deploy()
+
+    assert all("KB left for files" in job.problem for job in jobs), [job.problem for job in jobs]
+    assert house.versions() == before
+
+
+LARGE = '''"""Wants much of the heap: "app": {"name": "large"}."""
+from raft import Node
+
+node = Node.from_config()
+node.room = []
+
+@node.task
+async def take():
+    while len(node.room) < 5:
+        node.room.append(bytearray(1000))
+    node.events("large", role=node.core.role_name())
+
+node.run()
+'''
+
+
+def test_boards_without_heap_to_spare_leave_their_app_out_meanwhile(
+    built: Built, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "large.py").write_text(LARGE)
+    monkeypatch.setattr(building, "PLACES", (FIRMWARE, tmp_path))
+    house = built(5, heap=SCARCE_HEAP, app="large")
+    house.do(lambda: fill_up(house.described.path))
+    before = house.versions()
+    house.change(session_s=1800)
+
+    jobs = house.deploy()
+
+    assert [job.problem for job in jobs] == [""] * 5, house.said()
+    assert not set(before) & set(house.versions())
+    for board in house.boards:
+        said = board.log.read_text()
+        assert "updating" in said and "restarted after" not in said, said[-3000:]
+        assert " large role=" in said[said.rindex(" start ") :]
+
+
+def test_through_a_bad_network_and_a_power_cut(built: Built) -> None:
+    house = built()
+    house.world.air.lost = 200  # per mille
+    before = house.versions()
+    house.change(app=deployed.settings_of("leader_led"))
+    first = house.boards[0]
+    house.world.timeline.at(house.world.timeline.now + 8000, first.power_off)
+
+    jobs = house.deploy()
+    assert "doesn't answer any more" in jobs[0].problem
+
+    first.power_on()
+    house.world.timeline.run_until(house.world.timeline.now + START_MS)
+    assert house.versions()[0] == before[0]
+    assert [job.problem for job in house.deploy()] == [""] * 3, house.said()
+    assert not set(before) & set(house.versions())
+
+
+@pytest.mark.parametrize("deaf_ms", [1500, 15_000])
+def test_a_board_that_starts_anew_before_its_last_answer_is_heard(
+    built: Built, monkeypatch: pytest.MonkeyPatch, deaf_ms: int
+) -> None:
+    house = built(1)
+    before = house.versions()
+    house.change(session_s=1800)
+    lose_at_the_switch(house, monkeypatch, house.boards[0].host, deaf_ms)
+
+    assert [job.problem for job in house.deploy()] == [""], house.said()
+    assert house.versions() != before
+
+
+def test_a_board_that_never_hears_the_last_order_keeps_its_version(
+    built: Built, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    house = built(1)
+    before = house.versions()
+    house.change(session_s=1800)
+    lose_at_the_switch(house, monkeypatch, callers.HOST, 15_000)
+
+    (job,) = house.deploy()
+
+    assert "has not started the new version" in job.problem, house.said()
+    assert house.versions() == before
+
+
+def lose_at_the_switch(
+    house: Greenhouse, monkeypatch: pytest.MonkeyPatch, host: str, ms: int
+) -> None:
+    """From the order to switch on, all that this host sends is lost for so long."""
+    world, send, switch = house.world, house.world.send, Transfer.switch
+
+    def switch_unheard(transfer: Transfer, mark: str) -> float:
+        end = world.timeline.now + ms
+
+        def send_some(data: bytes, sender: Any, to: Any) -> None:
+            if sender[0] != host or world.timeline.now > end:
+                send(data, sender, to)
+
+        monkeypatch.setattr(world, "send", send_some)
+        return switch(transfer, mark)
+
+    monkeypatch.setattr(Transfer, "switch", switch_unheard)
+
+
+def test_only_the_owner_may_bring_one(built: Built) -> None:
+    house = built(1)
+    own = house.described.path.with_name(secrets_file.FILE)
+    issued = keys.issued(house.described, "gardener", "admin")
+    own.unlink()
+    secrets_file.save(own, Secrets(credential=issued))
+    refused: list[str] = []
+
+    def ask() -> None:
+        with Updater(house.described) as asks:
+            try:
+                asks.order(1, BEGIN)
+            except UpdateError as e:
+                refused.append(str(e))
+
+    house.do(ask)
+
+    assert "only from who has the cluster's key" in refused[0]
+
+
+def test_changed_and_recorded_orders_do_nothing(built: Built) -> None:
+    house = built(1)
+    before = house.versions()
+    recorded: list[Any] = []
+    send = house.world.send
+
+    def with_a_changed_copy(data: bytes, sender: Any, to: Any) -> None:
+        if to[1] == CLIENT_PORT:
+            recorded.append((data, sender, to))
+            at = len(recorded) % len(data)
+            send(data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :], sender, to)
+        send(data, sender, to)
+
+    house.world.send = with_a_changed_copy  # type: ignore[method-assign]
+    house.change(session_s=1800)
+    assert [job.problem for job in house.deploy()] == [""], house.said()
+    house.world.send = send  # type: ignore[method-assign]
+    after = house.status()
+    assert after["deployed"] != before[0]
+    assert after["udp"]["forged"] > 20 < len(recorded)
+
+    for datagram in recorded:
+        send(*datagram)
+        house.world.timeline.run_until(house.world.timeline.now + 5)
+    house.world.timeline.run_until(house.world.timeline.now + START_MS)
+
+    later = house.status()
+    assert later["uptime_ms"] > after["uptime_ms"] and later["deployed"] == after["deployed"]
+    assert later["last"] == after["last"]
+
+
+def test_a_new_key_and_new_ports_reach_boards_by_the_network(built: Built) -> None:
+    house = built()
+    own = house.described.path.with_name(secrets_file.FILE)
+    old = house.status()["keys"]
+    key_rotation.begin(house.described)
+    moved = {i: replace(node, port=PORT + 1) for i, node in house.described.nodes.items()}
+    house.change(nodes=moved)
+    assert [job.problem for job in house.deploy(secrets_file.load(own))] == [""] * 3, house.said()
+
+    key_rotation.finish(house.described)
+    assert [job.problem for job in house.deploy(secrets_file.load(own))] == [""] * 3, house.said()
+
+    assert house.status()["keys"] != old and len(house.status()["keys"]) == 1
+
+
+def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole() -> None:
+    command = [*launcher.interpreter_command(launcher.MICROPYTHON), "-X", "heapsize=4m", str(CUTS)]
+
+    done = subprocess.run(command, capture_output=True, text=True)
+
+    assert done.returncode == 0, done.stdout + done.stderr
+    writes, olds, news, _ = map(int, done.stdout.split())
+    assert writes > 100 and olds > news > 0 and olds + news == 3 * writes
+
+
+def test_a_rollback_is_a_failure_even_if_its_reason_was_not_written(built, broken):
+    house = built(2)
+    before = house.versions()
+    broken("import machine\nopen('/versions/a/failure', 'w').close()\nmachine.reset()")
+
+    jobs = house.deploy()
+
+    assert [job.failure for job in jobs if job.was_tried] == [NO_REASON]
+    assert all(job.problem for job in jobs) and house.versions() == before

@@ -1,0 +1,38 @@
+"""Installed, the project does without its checkout."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.host_tools.installation import manual_path, trial, ways
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def raftctl(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return ways.install("wheel", tmp_path_factory.mktemp("installed"), is_offline=True)
+
+
+def files(raftctl: Path) -> set[Path]:
+    return {file for file in raftctl.parents[1].rglob("*") if "__pycache__" not in file.parts}
+
+
+def test_a_wheel_follows_the_manual_from_the_demo_to_a_replaced_board(raftctl, tmp_path):
+    before = files(raftctl)
+    assert "raftctl manual wiring" in ways.run(raftctl, "manual", "resistor")  # reads every page
+    manual_path.install(raftctl, tmp_path)
+    assert list(tmp_path.iterdir()) == []
+    for step in trial.try_cluster, manual_path.first_app:
+        folder = tmp_path / step.__name__
+        folder.mkdir()
+        step(raftctl, folder)
+    manual_path.on_boards(raftctl, folder)
+    assert files(raftctl) == before  # nothing is written there
+
+
+def test_a_wheel_tests_and_simulates_the_starter_project(raftctl, tmp_path):
+    def call(program, *words, status=0):
+        return ways.run(raftctl.with_name(program), *words, cwd=tmp_path, status=status)
+
+    trial.try_starter(call, tmp_path)
