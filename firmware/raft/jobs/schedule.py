@@ -57,7 +57,9 @@ class Run:
             self.slept_ms = self.booked_s = 0
 
     async def sleep(self, seconds) -> None:
-        """Wait for that long, less what an earlier board has done of it."""
+        """Wait for that long, less what an earlier board has done of it. Raises TypeError."""
+        if not isinstance(seconds, (int, float)):  # "5" * 1000 would be a number of 1,000 digits
+            raise TypeError("run.sleep() takes a number, not %.20r" % (seconds,))
         left_ms, before = int(seconds * 1000), ticks_ms()
         if MAY_RESUME:
             end_ms = self.slept_ms + max(0, left_ms)
