@@ -1,6 +1,8 @@
 """The library of the firmware, for the host."""
 
+import ast
 import sys
+from functools import cache
 
 from host_tools.folders import FIRMWARE
 
@@ -50,6 +52,7 @@ __all__ = [
     "machines",
     "members",
     "messages",
+    "node_parameters",
     "records",
     "requests",
     "schedule",
@@ -63,3 +66,12 @@ __all__ = [
     "verdict",
     "watchers",
 ]
+
+
+@cache
+def node_parameters(method: str) -> tuple[str, ...]:
+    """The named parameters of that method of an app's node; empty if there is no such method."""
+    for node in ast.walk(ast.parse((FIRMWARE / "raft" / "program.py").read_bytes())):
+        if isinstance(node, ast.FunctionDef) and node.name == method:
+            return tuple(arg.arg for arg in node.args.args[1:] + node.args.kwonlyargs)
+    return ()

@@ -142,13 +142,12 @@ class Board:
         return start(self, self._lives, node, serve)
 
     def guard_of(self, node):
-        """The outputs.Guard of an app that has outputs."""
-        if not node.make_taking:
-            from board.app.outputs import Guard
+        """The guard.Guard of an app that has outputs."""
+        from board.app.guard import Guard
 
+        if not isinstance(self._watchdog, Guard):
             deployed = self._settings.get("deployed", "")
             self._watchdog = Guard(self._tasks, deployed, self._around.get("watchdog_ms", 0))
-            node.make_taking = self._watchdog.make_taking
         return self._watchdog
 
     async def serve(self, node, serve, begin):

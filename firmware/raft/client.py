@@ -144,7 +144,7 @@ class Client:
                 if status == messages.BAD:
                     raise NotCommitted("there is no answer to %r" % payload[:20])
                 is_asked = False
-        raise NotCommitted(NO_LEADER)
+        raise requests.outage(NO_LEADER)
 
     async def command(self, payload):
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
@@ -178,7 +178,7 @@ class Client:
         began = ticks_ms()
         passed_ms = due_ms = 0
         data = None  # of its log entry; not sent yet
-        why, goal = NO_LEADER, messages.MAX_NUMBER
+        refusal, goal = "", messages.MAX_NUMBER
         while passed_ms < self.timeout_ms:
             is_whole = node.compaction.restored  # the node's copy, by which all is judged
             # Not beside a long log that is being applied: to open a session takes 4 KB of heap for
@@ -204,7 +204,7 @@ class Client:
                         raise NotCommitted(FULL)
                     node.do(node.core.submit, data)
                 except Refused as e:  # see expiry.py: members that have just started need a moment
-                    why = str(e)
+                    refusal = str(e)
                 due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
             if is_whole and data:
                 result = sessions.known_result(head_of(data))
@@ -220,7 +220,7 @@ class Client:
             passed_ms = ticks_diff(ticks_ms(), began)
         if data:
             raise Unknown("the write may have happened, or still may: read the key")
-        raise NotCommitted(why)
+        raise NotCommitted(refusal) if refusal else requests.outage(NO_LEADER)
 
     def _check(self, payload) -> None:
         """The leader would drop the command without a reply. Raises NotCommitted or Busy."""
@@ -265,7 +265,7 @@ class Client:
     async def _ask_for_session(self, began):
         """As other clients do. Leaders of earlier versions want that. Raises NotCommitted."""
         if ticks_diff(ticks_ms(), began) >= self.timeout_ms:
-            raise NotCommitted("no leader has opened a session in time")
+            raise requests.outage("no leader has opened a session in time")
         if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
             if self.node.core.leader in getattr(self.node.endpoint, "indirect", ()):
                 return  # the leader's client port is out of reach: the caller tries `_open` again

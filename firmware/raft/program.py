@@ -36,7 +36,8 @@ class Node(Driver):
     """
 
     is_served = False  # whether the app has called `serve`
-    make_taking = None  # takes the place of lock.Taking once the app has an output
+    time_of_day = None  # jobs.clock.Clock, once the app uses it
+    known_jobs = None  # jobs.job.Job by key, once the app has one
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None):
@@ -47,6 +48,7 @@ class Node(Driver):
             self.clock_config = config.get("clock", {})
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
+        self.takings = []  # of locks, all that aren't over (jobs/locking.py)
         self.supervisor = None
         self._waiting = []  # (name, function, args): to be started then
 
@@ -104,7 +106,7 @@ class Node(Driver):
 
         The function gets the fencing number, and is cancelled before another board can start it.
         """
-        from raft.lock import hold
+        from raft.jobs.job import hold
 
         def start(function):
             self.beside(_name(function), hold, self, _checked(name).encode(), ttl_s, function)

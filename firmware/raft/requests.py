@@ -32,7 +32,12 @@ ANY_EPOCH = b"\0\0\0\0"
 
 
 class ClusterError(Exception):
-    """The cluster could not do what it was asked."""
+    """The cluster could not do what it was asked.
+
+    is_outage: it has given no reply in time. If not, it has refused the request.
+    """
+
+    is_outage = False
 
 
 class NotCommitted(ClusterError):
@@ -42,6 +47,8 @@ class NotCommitted(ClusterError):
 class Unknown(ClusterError):
     """It may have had an effect, or may have one yet."""
 
+    is_outage = True
+
 
 class Gone(ClusterError):
     """Changes were missed: read the keys anew, and go on behind `index`."""
@@ -49,6 +56,13 @@ class Gone(ClusterError):
     def __init__(self, index):
         super().__init__("changes up to %d are forgotten: read the keys again" % index)
         self.index = index
+
+
+def outage(text: str) -> NotCommitted:
+    """The error for a request that has found no leader in time."""
+    error = NotCommitted(text)
+    error.is_outage = True
+    return error
 
 
 def put(key, value, ttl_s=None):

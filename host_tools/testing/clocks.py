@@ -39,8 +39,7 @@ def to_utc(date: str | datetime, config: Cluster) -> int:
 
 def clock_of(boot: Boot | None) -> Any:
     """The firmware's clock, or None if the app has none."""
-    module = boot and boot.importer.modules.get(MODULE)
-    return next(iter(getattr(module, "_clocks", {}).values()), None)
+    return getattr(boot and boot.node, "time_of_day", None)
 
 
 class Clocks:

@@ -1,7 +1,5 @@
 """Finds jobs that no board runs, during one seed."""
 
-from typing import Any
-
 from host_tools.testing.findings import ENDED, IDLE
 from host_tools.testing.observer import Job
 from host_tools.testing.project import Project
@@ -58,8 +56,8 @@ class Jobs:
     def _pause_s(self, lock: str, id: int) -> int:
         """For which that board holds back, since the job has failed there or given way."""
         boot = self._project._simulation.boards[id].boot
-        jobs: dict[str, Any] = boot.node.about.get("jobs", {}) if boot and boot.node else {}
-        return int(jobs[lock][1]) if lock in jobs else 0
+        job = (getattr(boot and boot.node, "known_jobs", None) or {}).get(lock.encode())
+        return int(job.pause_s) if job else 0
 
     def _report_end(self, lock: str, job: Job) -> None:
         """A job without a load may be meant to end; so may one that switches it just once."""

@@ -36,14 +36,14 @@ class Jumps:
     def wait_s(self, schedule: Scheduled) -> float | None:
         """Until its next run. None while it is busy or may recover; infinite if it has stopped."""
         now, holder = self._simulation.now, schedule.holder()
-        wait_s: int | None = [*schedule.status(holder), None][3] if holder else None
+        wait_s: int | None = schedule.job(holder).due_s if holder else None
         awaits_time = (
             holder and holder.chip.is_online() and schedule.record[ledger.PROBLEM] == "time"
         )
         if wait_s is not None or awaits_time or schedule.is_running():
             self._planned_at[schedule.name] = now
             return None if schedule.record[ledger.RESULT] == RUNNING else wait_s
-        pause_s = min((schedule.status(boot)[1] for boot in schedule.instances()), default=0)
+        pause_s = min((schedule.job(boot).pause_s for boot in schedule.instances()), default=0)
         passed_s = (now - self._planned_at.setdefault(schedule.name, now)) / 1000
         return math.inf if passed_s > TAKEOVER_S + schedule.ttl_s + pause_s else None
 
@@ -74,17 +74,16 @@ class Jumps:
 
 def _advance(schedule: Scheduled, seconds: int) -> None:
     schedule.jumped_s += seconds
-    for boot, instance in schedule.instances().items():
+    for instance in schedule.instances().values():
         if instance._seen:
             instance._started_ms -= 1000 * seconds
-        status = schedule.status(boot)
-        if any(status[3:]):  # a holder that is cut off doesn't refresh it
-            status[3] -= seconds
+        if instance.job.due_s:  # a holder that is cut off doesn't refresh it
+            instance.job.due_s -= seconds
 
 
 def _shorten_rests(boot: Boot, ms: int) -> None:
     """Those of `min_off_s` (firmware/board/app/limited.py)."""
-    for taking in getattr(boot.importer.modules.get("raft.lock"), "takings", ()):
-        for output in taking._guard.outputs if hasattr(taking, "_guard") else ():
-            if output.taking is taking and output.limits and output.limits._is_resting:
+    for job in (getattr(boot.node, "known_jobs", None) or {}).values():
+        for output in job.outputs:
+            if output.taking and output.limits and output.limits._is_resting:
                 output.limits._switched_at -= min(ms, output.limits._min_off_ms)

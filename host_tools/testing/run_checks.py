@@ -43,9 +43,9 @@ class RunChecks:
             self._warn(f"no run of {name} came to its end: let it return, or raise --minutes")
         if schedule.missed:
             self._warn(f"{name} misses runs without any fault: they last too long, or fail")
-        for call in ended:
+        for call in (call for call in ended if call.argument.IS_RESUMABLE):
             unrecorded_s = call.run.seconds - call.argument.slept_ms / 1000
-            if call.record[ledger.DONE_S] and unrecorded_s > schedule.ttl_s:
+            if unrecorded_s > schedule.ttl_s:
                 self._warn(f"{name} can resume only the time that it spends in run.sleep()")
 
     def _check_call(self, call: Call, previous: Call | None) -> None:
@@ -70,8 +70,8 @@ class RunChecks:
     def _check_record(self) -> None:
         schedule, name = self._schedule, self._name
         record, holder = schedule.record, schedule.holder()
-        if record[ledger.PROBLEM] == "setting" and holder and schedule.status(holder)[2]:
-            reason = printable(schedule.status(holder)[2])
+        if record[ledger.PROBLEM] == "setting" and holder and schedule.job(holder).reason:
+            reason = printable(schedule.job(holder).reason)
             self._report(SETTING, f"{name} runs nothing, because of a bad setting: {reason}")
         run = schedule.runs.get(record[ledger.NUMBER])
         if run and record[ledger.RESULT] == DONE != run.result:
@@ -85,7 +85,7 @@ class RunChecks:
     def _check_due(self, able: set[int]) -> None:
         """A run that the record has announced must start, or be counted as missed."""
         schedule, record = self._schedule, self._schedule.record
-        pauses = {b: schedule.status(b)[1] for b in schedule.instances() if b.board.id in able}
+        pauses = {b: schedule.job(b).pause_s for b in schedule.instances() if b.board.id in able}
         has_changed, self._boards = pauses != self._boards, pauses
         now_s = (
             self._follow_timetable() if schedule.is_daily else self._follow_interval(has_changed)

@@ -72,13 +72,12 @@ class Scheduled:
         """The firmware's Schedule on each board that is up."""
         return {boot: one for boot, one in self._instances.values() if not boot.loop.is_closed()}
 
-    def status(self, boot: Boot) -> list[Any]:
-        """[state, pause in s, reason], and on the holder the seconds until the next run."""
-        status: list[Any] = self._instances[boot.board.id][1].node.about["jobs"][self.name]
-        return status
+    def job(self, boot: Boot) -> Any:
+        """The firmware's Job on that board."""
+        return self._instances[boot.board.id][1].job
 
     def holder(self) -> Boot | None:
-        return next((boot for boot in self.instances() if self.status(boot)[0] == RUNNING), None)
+        return next((boot for boot in self.instances() if self.job(boot).state == RUNNING), None)
 
     def read_record(self) -> None:
         """From the node that has applied most, without any traffic."""
@@ -117,7 +116,7 @@ class Runs:
         new = Scheduled(self._simulation, name, is_daily, instance._ttl_s, instance.late_s)
         schedule = self.schedules.setdefault(name, new)
         schedule.add(boot, instance)
-        lock = boot.importer.module("raft.lock")
+        lock, jobs = map(boot.importer.module, ("raft.jobs.locking", "raft.jobs.job"))
 
         @wraps(function)
         async def watched(argument: Any) -> None:
@@ -125,11 +124,10 @@ class Runs:
             result = CUT
             try:
                 await function(argument)
-                taking = argument._taking
-                if taking.state == lock.HELD and taking.replayed is None:
+                if argument.taking.state == lock.HELD and argument.job.deferred is None:
                     result = DONE
             except Exception as e:
-                result = CUT if isinstance(e, lock.LockLost | lock.GiveWay) else FAILED
+                result = CUT if isinstance(e, lock.LockLost | jobs.GiveWay) else FAILED
                 raise
             finally:
                 call.is_over = True

@@ -176,7 +176,7 @@ MUTANTS = {
         12, "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
     ),
     "late-renewals": Mutant(
-        1, "without any fault", (("raft.lock", "RENEWALS = 4", "RENEWALS = 1"),)
+        1, "without any fault", (("raft.jobs.locking", "RENEWALS = 4", "RENEWALS = 1"),)
     ),
     # Written by a model that had not seen the simulation
     "vote-without-entries-is-not-written": Mutant(
@@ -320,7 +320,7 @@ MUTANTS = {
         ),
     ),
     "lease-is-counted-from-the-reply": Mutant(
-        1, "", (("raft.lock", "self._asked = asked", "self._asked = ticks_ms()"),)
+        1, "", (("raft.jobs.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
     ),
     "logged-expiry-deletes-a-renewed-key": Mutant(
         10,
@@ -373,7 +373,7 @@ MUTANTS = {
     "resumed-run-skips-nothing": Mutant(
         45,
         "on for too long",
-        (("raft.jobs.schedule", "end_ms - 1000 * self.done_s))", "end_ms))"),),
+        (("raft.jobs.resume", "end_ms - 1000 * self.done_s)", "end_ms)"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
@@ -388,8 +388,8 @@ MUTANTS = {
 _OUTPUT = 'node.output(26, lock=name, safe=safe, **settings["options"])'
 PUMP_MUTANTS = {
     "unguarded": (("apps.pump", _OUTPUT, "machine.Pin(26, machine.Pin.OUT, value=safe)"),),
-    "watchdog-is-not-armed": (("board.app.outputs", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
-    "no-time-to-restart": (("board.app.outputs", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
+    "watchdog-is-not-armed": (("board.app.guard", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
+    "no-time-to-restart": (("board.app.guard", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
     "levels-are-not-restored": tuple(
         (module, "levels.restore()", "pass") for module in ("board.versions", "board.boot")
     ),

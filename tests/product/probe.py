@@ -82,7 +82,7 @@ class Probe:
         # The holder must count its time from before the cluster does.
         loop, run = self._boot.loop, self._run
         most_ms = 900 * (run.plan.ttl_s - 1) - (loop.now() - run.replicas.renewed_at) * loop.rate
-        for taking in getattr(self._boot.importer.module("raft.lock"), "takings", ()):
+        for taking in getattr(self._boot.node, "takings", ()):
             if taking.holder is asyncio.current_task():
                 self.expect(taking.left_ms() <= max(0, most_ms + 2), "counts on its lock too long")
 

@@ -303,7 +303,7 @@ def test_recovery_from_a_board_that_missed_a_run_does_not_repeat_it(tmp_path, wh
         call(pump, "recover", survivor.id, [survivor.id])
         pump.simulation.run(15)
 
-        assert survivor.node.about["jobs"]["pump"][0] == "running"
+        assert survivor.node.status()["jobs"]["pump"][0] == "running"
         assert len(periods(pump)) == count
 
 

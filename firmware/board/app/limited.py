@@ -5,7 +5,6 @@ so the rest counts from then.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.lock import HELD, LOST
 
 MAX_S = 5 * 24 * 3600  # a difference of ticks ends at 6.2 days
 POLL_MS = 100
@@ -48,12 +47,11 @@ class Limits:
 
     def shorten(self, left_ms: int) -> int:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
-        taking = self._output.taking
+        output = self._output
         if self._max_on_ms:
             left_ms = min(left_ms, self._max_on_ms - ticks_diff(ticks_ms(), self._switched_at))
-        if left_ms <= 0 and taking.state == HELD:
-            taking.state, taking.has_overrun = LOST, True
-            taking.loss = "pin %d was on for longer than max_on_s" % self._output.number
+        if left_ms <= 0:  # the load then rests until the lock has expired
+            output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms
 
     async def _end_rests(self) -> None:

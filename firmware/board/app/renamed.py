@@ -7,15 +7,15 @@ deployment, this board holds both locks.
 import asyncio
 
 from raft.interpreter import sleep_ms
-from raft.lock import LOST, Taking, takings
+from raft.jobs.locking import LOST, Taking
 
 POLL_MS = 100
 
 
 async def take_former(taking, key: bytes) -> None:
     """Wait until the board also has that lock. It keeps it for as long as `taking`."""
-    for other in takings:
-        if other.key == key and (other.job or other.holder in taking.helpers):
+    for other in taking.node.takings:
+        if other.key == key and (other.observer or other.holder in taking.helpers):
             return  # the name belongs to another job now, or two outputs had it
     former = Taking(taking.node, key, taking.ttl_s)
     former.sure_ms, former.renew_ms = taking.sure_ms, taking.renew_ms
@@ -27,7 +27,7 @@ async def take_former(taking, key: bytes) -> None:
 
 async def _keep(taking, former) -> None:
     former.holder = asyncio.current_task()
-    takings.append(former)
+    former.node.takings.append(former)
     try:
         await former.take()
         taking.formers += (former,)

@@ -8,7 +8,7 @@ import struct
 
 from raft.fsm.sessions import OPEN, command
 from raft.interpreter import forget, sleep_ms, ticks_diff, ticks_ms
-from raft.requests import NotCommitted
+from raft.requests import NotCommitted, outage
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BAD, OK, STALE, STATE_FULL, WRITE
 from raft.wire.udp import Endpoint
@@ -87,4 +87,4 @@ def _is_known_to_agree(node, leader: int) -> bool:
 
 def _check_time(began, timeout_ms):
     if ticks_diff(ticks_ms(), began) >= timeout_ms:
-        raise NotCommitted("no leader has answered in time: is a majority connected?")
+        raise outage("no leader has answered in time: is a majority connected?")

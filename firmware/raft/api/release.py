@@ -21,14 +21,14 @@ POLL_MS = 10
 RESEND_MS = 100
 
 
-async def release(node, held: list) -> None:
-    """End the tasks that hold or want a lock of this node, and unlock. held: lock.takings."""
+async def release(node) -> None:
+    """End the tasks that hold or want a lock of this node, and unlock."""
     began = ticks_ms()
     locks: list = []
 
     def cancel_new() -> None:  # a task that the app has created itself may ask for a lock even now
-        for lock in held:
-            if lock.node is node and lock not in locks:
+        for lock in node.takings:
+            if lock not in locks:
                 locks.append(lock)
                 lock.disarm()
                 if lock.holder:
@@ -107,7 +107,7 @@ async def _ask(node, caller, endpoint, number: int, request: bytes) -> bytes:
     while True:
         if due_ms <= 0:
             due_ms = RESEND_MS
-            for peer in node.others():  # no `get` here: see `Taking.__init__`
+            for peer in node.others():  # `get` would make the linker keep the reads of dicts
                 if peer in node.clients and (address := node.clients[peer]):
                     size = caller.request(peer, WRITE, number, request)
                     endpoint.send(caller.frame(size), address)

@@ -1,1 +1,1 @@
-"""Scheduled jobs, and the time of day."""
+"""Locks, the jobs that run under them, their schedules and runs, and the time of day."""

@@ -38,14 +38,11 @@ STEP_MS = 2000  # a smaller difference is no news to the other boards
 REFRESH_S = 3600  # unless their time is so old
 EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
 
-_clocks: dict = {}
-
 
 def clock_of(node):
     """The node's clock, which starts at the first call."""
-    if node not in _clocks:
-        _clocks[node] = Clock(node)
-    return _clocks[node]
+    node.time_of_day = node.time_of_day or Clock(node)
+    return node.time_of_day
 
 
 def seconds_of(utc) -> int:
@@ -83,7 +80,7 @@ class Clock:
     def __init__(self, node) -> None:
         config = node.clock_config
         self.node = node
-        self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see lock.py
+        self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see release.py
         self._offer: tuple | None = None  # (its utc, the time in ms, the ticks then)
         self._value: bytes | None = None
         self._read_at: Any = None  # ticks

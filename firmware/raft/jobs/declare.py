@@ -1,27 +1,30 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
+from raft.jobs.job import job_of
 from raft.jobs.ledger import PREFIX
-from raft.jobs.schedule import BOOKINGS, Schedule, interval
+from raft.jobs.run import Run
+from raft.jobs.schedule import Schedule, interval
 from raft.kv import MAX_KEY
-from raft.lock import Lock, job_of
 
 MAY_USE_CLOCK = True  # the linker knows what the app names
-MAY_RESUME = True
 
 
 def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s: int) -> Schedule:
     """Raises ValueError."""
     if (at is None) == (every_s is None) or at is None and days is not None:
         raise ValueError("a schedule takes either at= and perhaps days=, or every_s=")
-    _check(node, name.encode(), late_s, ttl_s)
-    if resume and not MAY_RESUME:
-        raise ValueError("write resume= in the app")
-    if resume and ttl_s < BOOKINGS:
-        raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
+    job = _free_job(node, name.encode(), late_s, ttl_s)
+    run_type = Run
+    if resume:
+        from raft.jobs.resume import BOOKINGS, ResumableRun
+
+        if ttl_s < BOOKINGS:
+            raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
+        run_type = ResumableRun
     if at is None:
         if not callable(every_s):
             interval(every_s)
-        return Schedule(node, name, every_s, resume, late_s, ttl_s)
+        return Schedule(job, every_s, run_type, late_s, ttl_s)
     if MAY_USE_CLOCK:
         from raft.jobs.clock import clock_of
         from raft.jobs.daily import Daily
@@ -29,17 +32,18 @@ def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
         clock_of(node)
-        return Daily(node, name, (at, days), resume, late_s, ttl_s)
+        return Daily(job, (at, days), run_type, late_s, ttl_s)
     raise ValueError("write at= in the app")
 
 
-def _check(node, key: bytes, late_s: int, ttl_s: int) -> None:
+def _free_job(node, key: bytes, late_s: int, ttl_s: int):
     if len(PREFIX + key) > MAX_KEY:
         raise ValueError("a schedule's name has at most %d bytes" % (MAX_KEY - len(PREFIX)))
     if not (isinstance(late_s, int) and isinstance(ttl_s, int) and late_s >= 0):
         raise ValueError("late_s and ttl_s are whole seconds")
-    Lock(node, key, ttl_s)
     job = job_of(node, key)
-    if job[3:]:
+    job.new_taking(ttl_s)  # a bad ttl_s is refused here
+    if job.is_scheduled:
         raise ValueError("two schedules are named %s: give one of them all times" % key.decode())
-    job.append(None)
+    job.is_scheduled = True
+    return job

@@ -9,7 +9,7 @@ from binascii import unhexlify
 
 from raft.fsm.sessions import DONE, OPEN, command
 from raft.interpreter import draw, ticks_diff, ticks_ms
-from raft.requests import NotCommitted, Unknown, read
+from raft.requests import NotCommitted, Unknown, outage, read
 from raft.wire import messages, udp
 from raft.wire.access import EVERYBODY, Credential
 from raft.wire.client_codec import Caller
@@ -148,7 +148,7 @@ class Connection:
         doubts: a list that gets an item if a copy was sent whose outcome isn't known.
         """
         why = "no leader has answered in time: check the network, the nodes and the credential"
-        wait_ms, unanswered, number = FIRST_WAIT_MS, 0, 0
+        wait_ms, unanswered, number, error = FIRST_WAIT_MS, 0, 0, outage
         while ticks_diff(ticks_ms(), began) < timeout_ms:
             leader = self.leader
             if leader not in self.addresses:
@@ -171,7 +171,7 @@ class Connection:
             if status == messages.OK:
                 return result
             if status == messages.REFUSED:
-                why = result.decode()
+                why, error = result.decode(), NotCommitted
                 # The members of a new cluster need a moment to announce their features (expiry.py).
                 if "announced" not in why:
                     raise NotCommitted(why)
@@ -185,7 +185,7 @@ class Connection:
                 why = "the leader has too many requests, or too many clients"
             if status != messages.STALE and self.leader in (leader, 0):
                 await self.pause(draw(POLL_MS, REFUSED_MS))
-        raise NotCommitted(why)
+        raise error(why)
 
     async def ask(self, node: int, kind: int, payload: bytes, wait_ms: int, poll_ms: int, number=0):
         """Send one copy to a node that has an address; (status, result), or None after wait_ms."""

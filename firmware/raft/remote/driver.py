@@ -40,7 +40,7 @@ class Driver:
     asked_at: when raftctl was heard last, in ticks, or None. on_sleep: see board/sleep.py.
     """
 
-    core = cache = asked_at = on_update = on_sleep = _agent = None
+    core = cache = asked_at = on_update = on_sleep = known_jobs = _agent = None
     is_offline = has_ticked = _is_stopped = False
 
     def __init__(self, config, machine=None, events=None) -> None:
@@ -182,6 +182,8 @@ class Driver:
         }  # fmt: skip
         for facts in [self.about] + self.facts:
             status.update(facts)
+        if self.known_jobs:
+            status["jobs"] = {key.decode(): job.as_list() for key, job in self.known_jobs.items()}
         return status
 
     def _report(self) -> None:

@@ -38,7 +38,7 @@ def status(node):
 def parts(node) -> list:
     """The same as a list of dicts."""
     found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
-    return found + [node.about] + node.facts
+    return found + [node.about, _jobs(node)] + node.facts
 
 
 def _named(names: str, *values) -> dict:
@@ -127,6 +127,11 @@ def _trouble(node) -> dict:
     if node.stuck and not node.store.has_room(MAX_DATA):
         found["log_full"] = True
     return found
+
+
+def _jobs(node) -> dict:
+    jobs = getattr(node, "known_jobs", None)  # a node without an app has none
+    return {"jobs": {key.decode(): jobs[key].as_list() for key in jobs}} if jobs else {}
 
 
 def packed(found: list, room: memoryview) -> memoryview:

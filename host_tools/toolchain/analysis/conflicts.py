@@ -15,7 +15,7 @@ from host_tools.toolchain.apps.app_folder import APPS, LIB, RESERVED
 from host_tools.toolchain.errors import BuildError
 
 ANY, NODE, SMALL_NODE = "any board", "a node", "a node without PSRAM"
-OUTPUTS_TIMER = 2  # firmware/board/app/outputs.py
+OUTPUTS_TIMER = 2  # firmware/board/app/guard.py
 LOCAL_READS = ("local", "keys", "values", "items")
 
 WATCHDOG = (

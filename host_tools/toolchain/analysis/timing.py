@@ -4,10 +4,10 @@ import ast
 from collections.abc import Iterator
 
 from host_tools.config.model import Clock, Cluster, Member
-from host_tools.raftlib import schedule, timetable
+from host_tools.raftlib import node_parameters, schedule, timetable
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 
-KEYWORDS = "name", "at", "days", "every_s", "resume", "late_s", "ttl_s"
+KEYWORDS = node_parameters("schedule")
 ADD_ZONE = 'add a section [clock] to cluster.toml with yours, such as timezone = "Europe/Berlin"'
 NO_SOURCE = (
     "the app needs the time of day, which is lost whenever all boards are off at once: run "

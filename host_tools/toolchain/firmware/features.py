@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import cache
 
 from host_tools.folders import FIRMWARE
+from host_tools.raftlib import node_parameters
 from host_tools.toolchain import linker
 from host_tools.toolchain.apps.app_folder import PROJECT
 from host_tools.toolchain.apps.usage import Usage
@@ -22,7 +23,7 @@ from host_tools.toolchain.linker import parser
 class Part:
     """What a method of the node returns. asking: its methods that ask the cluster.
 
-    keywords: the arguments of the node's method, and of its own.
+    keywords: the arguments of its methods.
     """
 
     module: str
@@ -35,20 +36,14 @@ class Part:
 PARTS = {
     "dict": Part(
         "raft.shared", "keys values items local changes on_change", "get set delete cas update",
-        "name key value ttl_s default expected new function call",
+        "key value ttl_s default expected new function call",
     ),
-    "counter": Part("raft.shared", "value", "get add", "name delta"),
-    "lock": Part("raft.lock", "number", "", "name ttl_s"),
-    "exclusive": Part("raft.lock", "", "", "name ttl_s"),
-    "schedule": Part(
-        "raft.jobs.schedule", "sleep number done_s", "",
-        "name at days every_s resume late_s ttl_s seconds",
-    ),
-    "output": Part(
-        "board.app.outputs", "value on off rested", "",
-        "pin lock safe level active_low max_on_s min_off_s",
-    ),
-    "machine": Part("raft.api.custom", "local", "command query", "name machine payload"),
+    "counter": Part("raft.shared", "value", "get add", "delta"),
+    "lock": Part("raft.lock", "number left_ms disarm", "", ""),
+    "exclusive": Part("raft.jobs.job", "", "", ""),
+    "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds"),
+    "output": Part("board.app.guard", "value on off rested", "", "level"),
+    "machine": Part("raft.api.custom", "local", "command query", "payload"),
     "members": Part("raft.api.roster", "", "", ""),
     "health": Part("raft.survey", "", "", ""),
     "client": Part(
@@ -56,10 +51,6 @@ PARTS = {
         "get put delete cas add lock unlock query command",
         "key value expected new delta owner ttl_s prefix after payload",
     ),
-}  # fmt: skip
-NODE_KEYWORDS = {
-    "task": "function", "leader_only": "function", "on_role": "call", "local": "query",
-    "in_thread": "function", "deep_sleep": "ms", "set_time": "utc",
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`
 MACHINE = ("apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes")
@@ -140,7 +131,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     for name in named & PARTS.keys():
         attributes |= named & {*PARTS[name].attributes.split(), *PARTS[name].asking.split()}
         keywords.update(PARTS[name].keywords.split())
-    keywords |= {NODE_KEYWORDS[name] for name in attributes & NODE_KEYWORDS.keys()}
+    keywords |= {name for method in attributes for name in node_parameters(method)}
     attributes |= named & set(EVENTS) if "events" in named else set()
     attributes |= set(MACHINE) if "machine" in named else set()
     reserved = usage.stored

@@ -26,8 +26,9 @@ PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED = "board.app.limited"
-OUTPUTS = "board.app.outputs", LIMITED, "board.app.renamed"
+OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, "board.app.renamed"
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
+RESUME = "raft.jobs.resume"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
@@ -39,8 +40,9 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 # Only a program ever asks anything of objects of these.
 FOR_PROGRAMS = (
     "raft.shared", "raft.api.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.api.feed", "raft.api.release", "raft.api.backoff", "raft.jobs.declare",
-    "raft.jobs.schedule", TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
+    "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
+    "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME,
+    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
 )  # fmt: skip
 NODE_BASES = [f"raft.runtime.{file.stem}" for file in FIRMWARE.glob("raft/runtime/[a-z]*.py")]
 # These use an app's node too.
@@ -141,7 +143,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
     if features:
         modules = [PARTS[part].module for part in features.parts]
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
-        modules += [LIMITED] * features.limits_outputs
+        modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
 
@@ -157,6 +159,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
         circles["raft.client"] = FOR_PROGRAMS
     for name in PARTS.keys() - {"client"} | {NODES}:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
+    circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
+    circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}
     if features:
         imports[PROGRAM] = (*imports.get(PROGRAM, ()), "Node")
@@ -165,9 +169,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     )
     known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
     known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
-    known |= {"APP_CREATES_TASKS": used.creates_tasks, "MAY_LIMIT": used.limits_outputs}
+    known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
-    known |= {"MAY_RESUME": "resume" in used.timing}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 FAULTS = {
     "nvs_handles": ("board/storage/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
     "timer_starts": (
-        "board/app/outputs.py",
+        "board/app/guard.py",
         "await super().take()",
         "await super().take(); guard._timer.init(period=TIMER_MS, callback=guard._on_timer)",
     ),

@@ -157,8 +157,8 @@ BUGS = {
     ),
     "doubled: .* repeats": (
         DAILY + RESUME,
-        "record[DONE_S], taking",
-        "min(1, record[DONE_S]), taking",
+        "self.done_s = self.booked_s = record[DONE_S]",
+        "self.done_s = self.booked_s = min(1, record[DONE_S])",
     ),
     "lost: .* recorded as done": (DAILY, 'record[RESULT] = "cut"', 'record[RESULT] = "done"'),
     "lost: .* as missed": (DAILY, "0 < due <= now and", "now - 3 < due <= now and"),

@@ -1,0 +1,177 @@
+"""The guard of a board's outputs, which may be on only while this board holds their lock.
+
+Three things bring a pin back, each where the one before can't:
+
+1. The lock does, when its job ends or it is lost.
+2. A hardware timer does, while a task blocks the event loop in Python code or in `time.sleep`.
+3. The watchdog resets a board that blocks in a call which runs no timer, such as `connect()`.
+   The next start then puts out the safe level (board/levels.py).
+
+So that even the third is in time, a guarded lock counts as lost SPARE_MS before another does.
+"""
+
+import machine
+
+from board.app.outputs import Output
+from board.supervision.watchdog import START_MS, Watchdog
+from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.job import job_of
+from raft.jobs.locking import RENEWALS, Taking
+
+RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
+TIMER_MS = 100
+GRACE_MS = 300  # for the timer, before the watchdog bites
+SPARE_MS = RESTART_MS + GRACE_MS
+MIN_TTL_S = 10  # with less, a lock would be lost whenever an election delays its renewal
+TIMERS = 2, 1, 0  # the first that the chip has; apps tend to take the lowest
+UNWATCHED_MS = 3600 * 1000  # the watchdog's timeout where the configuration has none
+LEAST_MS = 50  # of the watchdog's timeout
+# Callbacks of the timer at one tick, after which the clock has stopped. MicroPython queues up to
+# eight while a call blocks, and then runs them at once.
+STOPPED_CALLS = 10
+
+
+class GuardedTaking(Taking):
+    """Of a lock that has outputs. formers: the takings of their former locks."""
+
+    deleted_s = MIN_TTL_S
+    formers: tuple = ()
+
+    def __init__(self, guard, job, ttl_s: int) -> None:
+        if ttl_s < MIN_TTL_S:
+            raise ValueError(
+                "the lock %s has an output, so its ttl_s must be at least %d: a board that hangs "
+                "has to restart before the lock expires" % (job.key.decode(), MIN_TTL_S)
+            )
+        super().__init__(job.node, job.key, ttl_s, job)
+        self._guard = guard
+        self.sure_ms -= SPARE_MS
+        self.renew_ms = self.sure_ms // RENEWALS  # the rest of that time bridges an outage
+
+    async def take(self) -> None:
+        guard = self._guard
+        # A reset on trial starts the version before, which may not know the pin's safe level.
+        while guard.tasks.lives.trial:
+            await sleep_ms(TIMER_MS)
+        await super().take()
+        for output in self.observer.outputs:
+            if output.former:
+                from board.app.renamed import take_former
+
+                await take_former(self, output.former)
+            output.rest()
+            output.taking = self
+
+    def disarm(self) -> None:
+        for output in self.observer.outputs:
+            if output.taking is self:
+                output.rest()
+                output.taking = None
+        self._guard.enforce()
+        super().disarm()
+
+
+class Guard:
+    """A board's outputs. It takes the place of watchdog.Watchdog, because a chip has only one.
+
+    tasks: the board's tasks.Tasks. deployed, watchdog_ms: of its configuration. node: None until
+    it is open.
+    """
+
+    NAME = "watchdog"
+    EVERY = 1  # step: while a long log is applied, steps are far apart
+
+    def __init__(self, tasks, deployed: str, watchdog_ms: int) -> None:
+        self.tasks = tasks
+        self.node = None
+        self._deployed = deployed
+        self._timeout_ms = watchdog_ms or UNWATCHED_MS
+        self._allowed_ms = START_MS  # from the time of `_fed` on
+        self._fed = ticks_ms()
+        self.outputs: list = []
+        self._tick: object = None  # at the timer's last callback; None until it runs
+        self._calls = 0  # of the timer, at that tick
+        on_stopped_clock.append(self._reset_for_clock)
+        for number in TIMERS:
+            try:
+                self._timer = machine.Timer(number)
+                break
+            except ValueError:
+                pass
+
+    def make_output(self, node, number, key, safe, active_low, max_on_s, min_off_s) -> Output:
+        """See `Node.output`. Raises ValueError."""
+        from board import levels  # here, so that nothing keeps it when it is unloaded
+
+        safe = levels.checked(self.outputs, number, safe, active_low)
+        job = job_of(node, key)
+        output = Output(self, number, job, safe, bool(active_low))
+        levels.remember(number, safe, self._deployed)
+        output.former = levels.former_lock(number, key, self._deployed)
+        if max_on_s or min_off_s:
+            from board.app.limited import Limits
+
+            limits = Limits(node, output, max_on_s or 0, min_off_s or 0)
+            output.limits = limits  # type: ignore[assignment, unused-ignore]
+        self.outputs.append(output)
+        job.outputs += (output,)
+        job.guard = self
+        node.about.setdefault("outputs", []).append((number, key.decode(), safe))
+        return output
+
+    def guarded_taking(self, job, ttl_s: int) -> Taking:
+        return GuardedTaking(self, job, ttl_s)
+
+    def step(self) -> None:
+        """Feed the watchdog if the node's clock runs."""
+        node = self.node
+        allowed_ms = self._timeout_ms if node else START_MS
+        if not node or node.has_ticked or allowed_ms != self._allowed_ms:
+            self._fed = ticks_ms()
+            self._allowed_ms = allowed_ms
+        if node:
+            node.has_ticked = False
+        if node and self._tick is None:
+            # Only once: on MicroPython 1.26 to 1.28 the 255th call stops the clock.
+            self._tick = self._fed
+            self._timer.init(period=TIMER_MS, callback=self._on_timer)
+            # No more outputs are made, and the board's own watchdog is replaced: free that code.
+            Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None
+        self.enforce()
+
+    def _on_timer(self, timer) -> None:
+        now = ticks_ms()
+        self._calls = self._calls + 1 if now == self._tick else 0
+        self._tick = now
+        if self._calls >= STOPPED_CALLS:
+            self._reset_for_clock()
+        for output in self.outputs:
+            if output.is_active:
+                output.job.on_ms += TIMER_MS
+                return self.enforce()
+
+    def _reset_for_clock(self) -> None:
+        """Without a clock no lock would ever seem lost, and the watchdog stops along with it."""
+        for output in self.outputs:
+            output.rest()
+        self.tasks.lives.reset_for_clock()
+
+    def enforce(self) -> None:
+        """Switch off what has lost its lock, and let the watchdog bite in time for the others.
+
+        The timer calls this in the middle of any task, so it must not touch asyncio.
+        """
+        ms = self._allowed_ms - ticks_diff(ticks_ms(), self._fed)
+        for output in self.outputs:
+            if output.is_active:
+                left_ms = output.taking.left_ms()
+                if output.limits:
+                    left_ms = output.limits.shorten(left_ms)
+                for former in output.taking.formers:
+                    left_ms = min(left_ms, former.left_ms())
+                if left_ms <= 0 or self.tasks.is_stopped:
+                    output.rest()
+                else:
+                    ms = min(ms, left_ms + GRACE_MS)
+        if ms >= LEAST_MS:  # else it is about to bite, and to set it again would feed it
+            machine.WDT(timeout=ms)

@@ -1,0 +1,99 @@
+"""A job: work that one board of the cluster does, under the lock of the same name (LOCKS.md)."""
+
+from raft.jobs.locking import HELD, LOST, LockLost, Taking
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
+REASON_CHARACTERS = 60  # in the status
+
+
+class GiveWay(Exception):
+    """A job raises this, with a reason, to leave its work to the other boards for now."""
+
+
+async def hold(node, key: bytes, ttl_s: int, function) -> None:
+    """Run `function(fencing number)` under the lock, and again until it returns."""
+    job = job_of(node, key)
+    while True:
+        try:
+            async with job.new_taking(ttl_s) as number:
+                await function(number)
+                job.state = "done"
+                return
+        except LockLost as e:
+            node.events("lock_lost", name=key.decode(), error=e)
+        except GiveWay:
+            pass
+
+
+def job_of(node, key: bytes) -> "Job":
+    """The job of that lock. The first call makes it."""
+    jobs = node.known_jobs = node.known_jobs or {}
+    if key not in jobs:
+        jobs[key] = Job(node, key)
+    return jobs[key]
+
+
+class Job:
+    """This board's part in a job. It observes each taking of the job's lock (locking.py).
+
+    state: "waiting", "running", "done", "failed" or "declined". reason: why it doesn't run here.
+    pause_s: for which the lock must be free before this board takes it again (backoff.py).
+    """
+
+    outputs: tuple = ()  # that its lock guards
+    guard: "Any" = None  # of those outputs
+    deferred: "Any" = None  # or a dict, which gets the outputs' levels in place of their pins
+    taking: "Any" = None  # the latest that has held the lock
+    started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
+    is_scheduled = False
+    due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
+
+    def __init__(self, node, key: bytes) -> None:
+        self.node = node
+        self.key = key
+        self.start_over()
+
+    def start_over(self) -> None:
+        """Wait for the lock without a pause."""
+        self.state, self.pause_s, self.reason = "waiting", 0, ""
+
+    def explain(self, reason) -> None:
+        """Show that text or error in the status."""
+        self.reason = str(reason)[:REASON_CHARACTERS]
+
+    def as_list(self) -> list:
+        """As the status has it."""
+        return [self.state, self.pause_s, self.reason] + [self.due_s] * self.is_scheduled
+
+    def new_taking(self, ttl_s: int) -> Taking:
+        """Raises ValueError for a bad ttl_s."""
+        if self.guard:
+            return self.guard.guarded_taking(self, ttl_s)
+        return Taking(self.node, self.key, ttl_s, self)
+
+    # What a taking calls
+
+    async def wait_turn(self, taking: Taking) -> None:
+        if self.pause_s:
+            from raft.jobs.backoff import pause
+
+            await pause(self, taking)
+
+    def note_obstacle(self, error) -> None:
+        if self.state == "waiting":
+            self.explain(error)
+
+    def note_start(self, taking: Taking) -> None:
+        self.state, self.taking = "running", taking
+        self.started_ms, self.on_ms = self.node.events.uptime(), 0
+
+    def note_end(self, taking: Taking, state: int, error) -> None:
+        if taking.is_abandoned or state == HELD and isinstance(error, Exception):
+            from raft.jobs.backoff import note_failure
+
+            note_failure(self, taking, error, isinstance(error, GiveWay))
+        elif self.state != "done" or state == LOST:
+            self.start_over()
