@@ -6,6 +6,10 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - nodes: per id: `host`, `port`, `client_port`; optionally `voter`, `priority`, `join` (waits to be
   added).
 - keys: list with the cluster key, 64 hexadecimal digits; two during a rotation, newest first.
+- listen: the address that the node binds. Default: its own `host` if that is on loopback, else
+  0.0.0.0, which is every address of the board or computer.
+- broadcast: list of addresses at which it looks for nodes whose host is `auto`. Default: its own
+  `host` if that is on loopback, else 255.255.255.255.
 - dead, heartbeat_ms, election_ms, lease, session_s, secrecy: as in cluster.toml.
 - state_kb: RAM for the state machine. Default: 24, or by the kind; without PSRAM, `room_kb`.
 - room_kb: RAM that the app leaves for it, as estimated by `raftctl deploy`. Default: 8.
@@ -27,7 +31,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.
   Default: none.
 - deployed: the deployment's mark, reported by the `board` event. Default: empty.
-- desk: `habits` and `broadcast`, for a node on a computer. Default: none.
+- desk: for `raftctl node`; see host_tools/virtual/run.py. Default: none.
 
 A client board's file has `client` and perhaps `tls` in `board`, the keys of its `[[client]]`, the
 board's own key in `keys`, and a `credential`: `key_number`, `number`, `role` (1 reads, 2 writes)
@@ -109,8 +113,16 @@ def checked(config):
         )
     if config.get("session_s", SESSION_S) < 1:
         raise ConfigError("config: session_s must be at least 1")
+    _check_addresses(config.get("listen", ""), config.get("broadcast", ()))
     keys = _keys(config["keys"], config["cluster"])
     return config["id"], config["cluster"], keys, peers, founders(config["id"], peers)
+
+
+def _check_addresses(listen: object, broadcast: object) -> None:
+    if not isinstance(listen, str):
+        raise ConfigError("config: listen must be one address, such as '0.0.0.0'")
+    if not isinstance(broadcast, (list, tuple)) or not all([isinstance(a, str) for a in broadcast]):
+        raise ConfigError("config: broadcast must be a list, such as ['192.168.1.255']")
 
 
 def _keys(secrets, cluster):

@@ -13,6 +13,7 @@ import tomlkit
 from host_tools.config.board_settings import BoardSettings
 from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import udp
+from host_tools.virtual import loopback
 
 DEFAULT_FILE = "cluster.toml"
 FILE_VARIABLE = "RAFTCTL_CLUSTER"  # in the environment: another one
@@ -279,7 +280,7 @@ class Cluster:
         if self.habits:
             config["desk"] = {"habits": list(self.habits)}
         if self.has_boards:
-            config.setdefault("desk", {})["broadcast"] = list(self.broadcast)
+            config["broadcast"] = list(dict.fromkeys([*loopback.ADDRESSES, *self.broadcast]))
         return config
 
     def to_toml(self, app: dict[str, Any] | None = None) -> str:

@@ -25,6 +25,7 @@ from host_tools.toolchain.apps.app_folder import (
     RESERVED,
 )
 from host_tools.toolchain.errors import BuildError
+from host_tools.virtual import loopback
 from host_tools.virtual.hardware.modules import FOLDER, IMITATED, INPUTS, PINS
 
 CPYTHON = "cpython"
@@ -85,9 +86,8 @@ def become_node(
         config["desk"]["computer"] = True
     elif app:
         config["desk"]["chip"] = _chip(member, (hardware or cluster.path).parent)
-    address = _listens_at(member)
-    if address != LOOPBACK:
-        config.setdefault("desk", {})["address"] = address
+    # A client imitates a board's pins, so it must not take a real cluster's jobs.
+    address = config["listen"] = LOOPBACK if member.is_client else _listens_at(member)
     state = (state or state_folder(cluster, node)).resolve()
     try:
         state.mkdir(parents=True, exist_ok=True)
@@ -148,8 +148,7 @@ def _config(cluster: Cluster, member: Member, app: Path | None, hardware: Path) 
     if member.is_client:
         config = keys.client_board_config(cluster, member)
         config["wifi"] = {"ssid": "desk", "password": ""}
-        if any(node.mac for node in cluster.nodes.values()):
-            config["desk"] = {"broadcast": list(cluster.broadcast)}
+        config["broadcast"] = loopback.ADDRESSES
     else:
         config = cluster.desk_config(member.id, keys.of(cluster.path))
         # A computer without a clock chip starts with an old time, which must not reach boards.

@@ -10,7 +10,7 @@ wifi.points    the signal of each access point in dBm, in the order in which the
 import os
 import socket
 
-from host_tools.virtual import config, loopback
+from host_tools.virtual import loopback
 from host_tools.virtual.hardware.radio import AUTH_EXPIRED, NO_AP_FOUND, WRONG_PASSWORD, Radio
 
 EMPTIES = 5  # something else may come between any two, though hardly between all
@@ -44,17 +44,11 @@ def given_address():
     return read("wifi.address") or os.getenv("RAFT_DESK_ADDRESS") or loopback.ADDRESSES[0]
 
 
-def move_sockets(before):
-    """As a board's do, which are bound to all its addresses, those of its node go along."""
-    from raft import interpreter  # the board's own, wherever that lies
-
-    settings = config.read()
-    entry = settings["nodes"][str(settings["id"])]
-    interpreter.MAX_EMPTY = 1
+def force_reopen(host: str, port: int) -> None:
+    """Make the endpoint there reopen its socket, which only the task that reads it can do."""
     sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    for port in (entry["port"], entry["client_port"]):
-        # Then at an empty datagram it opens a socket anew (raft/wire/udp.py); not at one behind
-        # another datagram, which `readinto` takes for the end of that.
-        for _ in range(EMPTIES):
-            sender.sendto(b"", socket.getaddrinfo(before, port)[0][-1])
+    # An empty datagram does that (raft/wire/udp.py), but not one behind another datagram, which
+    # `readinto` takes for the end of that.
+    for _ in range(EMPTIES):
+        sender.sendto(b"", socket.getaddrinfo(host, port)[0][-1])
     sender.close()

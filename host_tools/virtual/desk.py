@@ -48,7 +48,7 @@ class DeskChip(ProcessChip):
         circuit.clock_s, circuit.outputs, self.wake_reason = kept
         self._host = ""
         if "wifi" not in settings:  # the firmware joins no network, so it is in one from the start
-            self._host = desk.get("address", loopback.ADDRESSES[0])
+            self._host = settings.get("listen", loopback.ADDRESSES[0])
             self.radio.is_active = self.radio.wants_link = self.radio.has_link = True
         self._thread = _thread.get_ident()
         self._ticks, self._now = _ticks_ms(), 0

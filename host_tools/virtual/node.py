@@ -3,10 +3,11 @@
 import asyncio
 
 import raft.node
-from host_tools.virtual import system
+from host_tools.virtual import access_point, loopback, process, system
 from raft.interpreter import SMALL_HEAP
 from raft.node import Node
 from raft.storage.sector import SECTOR_BYTES
+from raft.wire.udp import resolve
 
 # Of the newest entries: those of 64 writes in flight, and as many before, for who is a round behind
 LOG_RAM_BYTES = 24 * 1024
@@ -16,12 +17,31 @@ APPLY_BURST, APPLY_BYTES = 256, SECTOR_BYTES
 
 
 class DeskNode(Node):
-    """Once it takes part, SIGTERM and SIGINT are a KeyboardInterrupt no sooner than it has left."""
+    """Once it takes part, SIGTERM and SIGINT are a KeyboardInterrupt no sooner than it has left.
 
-    share_clock = ""  # or "always", or "synchronized"; see time_source.py
+    It stays on loopback, whatever its host is, unless its configuration has `listen`.
+    """
+
     _is_told = False
 
+    def __init__(self, config: dict, *args, **kwargs) -> None:
+        config.setdefault("listen", access_point.given_address())
+        config.setdefault("broadcast", loopback.ADDRESSES)
+        # "", "always" or "synchronized"; see time_source.py
+        self.share_clock = config.get("desk", {}).get("share_clock", "")
+        super().__init__(config, *args, **kwargs)
+
+    def _move(self, host: str) -> None:
+        """Follow the imitated Wi-Fi to a new address, as a board's sockets do."""
+        before = self.endpoint.host
+        if host != before:
+            self.clients[self.id] = resolve(host, self._clients._address)
+            for endpoint in (self.endpoint, self._clients):
+                endpoint.host, endpoint.max_empty = host, 1
+                access_point.force_reopen(before, endpoint._address)
+
     async def serve(self):
+        process.chip().on_address = self._move  # type: ignore[assignment, method-assign]
         if not SMALL_HEAP:
             self.core.log.ram_bytes = LOG_RAM_BYTES
             raft.node.APPLY_BURST, raft.node.APPLY_BYTES = APPLY_BURST, APPLY_BYTES

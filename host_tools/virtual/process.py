@@ -9,7 +9,7 @@ import os
 import sys
 import time
 
-from host_tools.virtual import access_point, config, habits, loopback, system
+from host_tools.virtual import access_point, config, habits, system
 from host_tools.virtual.flash import Flash
 from host_tools.virtual.hardware.chip import PWRON_RESET, WDT_RESET, Chip
 from host_tools.virtual.hardware.circuit import Circuit
@@ -54,7 +54,6 @@ class ProcessChip(Chip):
         self.nvs = NvsFile()
         self.rtc = self.load_rtc()
         self._began = time.time()
-        self._bound = ""  # the address of the sockets
         self._is_watched = False
         self._reserve = [bytearray(RESERVE_BYTES)]  # a board's reset takes no memory; this one does
         _chips.append(self)
@@ -126,13 +125,13 @@ class ProcessChip(Chip):
         return access_point.signals() or super().signals()
 
     def address(self) -> str:
-        before, self._bound = self._bound, access_point.given_address()
-        if self._bound != before:
-            loopback.take(self._bound)
-            if before:
-                access_point.move_sockets(before)
-        return self._bound
+        address = access_point.given_address()
+        self.on_address(address)
+        return address
+
+    def on_address(self, address: str) -> None:
+        """Called whenever the radio reads its address. The owner of the sockets replaces it."""
 
     def on_radio(self, event: str) -> None:
-        if event == "started" and not self._bound:
+        if event == "started":
             self.address()  # a board's sockets can be bound before it has joined

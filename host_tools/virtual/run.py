@@ -4,8 +4,7 @@
 
 STATE: the folder, with the configuration and `raft.flash`. LOCK_FD: the open file that keeps other
 processes out of it. What follows is how to start the interpreter again: `machine.reset()` does.
-In that, `desk` may name a folder of programs in the place of the shipped apps (`apps`), the
-address where the node listens (`address`), those where it looks for boards (`broadcast`), and
+In that, `desk` may name a folder of programs in the place of the shipped apps (`apps`), and
 habits of a real board (`habits.py`). With `main`, the app's file, the node gets a board's
 peripherals (`desk.py`); with `computer` too, the app keeps this machine's clock (`computer.py`).
 With `share_clock`, the node gives that clock to boards that ask for it (`time_source.py`).
@@ -37,7 +36,7 @@ def main():
 
         windows.apply()
 
-    from host_tools.virtual import config, habits, loopback, system, tracing
+    from host_tools.virtual import config, habits, system, tracing
 
     config.home = os.getcwd() + "/"
     habits.apply()
@@ -52,39 +51,17 @@ def main():
         from host_tools.virtual.desk import install
 
         install(settings)
-    loopback.take(loopback.ADDRESSES[0])
-    listen_at(desk.get("address"))
-    broadcast_to(desk.get("broadcast", ()))
     system.write_to_reader()
     system.stop_on_signals()
     import raft.node
     from host_tools.virtual.node import DeskNode
 
-    DeskNode.share_clock = desk.get("share_clock", "")
     raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
     path = firmware + "/main.py"
     with open(path) as f:
         code = compile(f.read(), path, "exec")
     exec(code, {"__name__": "__main__", "__file__": path})
-
-
-def listen_at(address):
-    """In place of loopback's first address; None: it stays so. 0.0.0.0: at each of the machine."""
-    if address:
-        from raft.wire import udp
-
-        udp.ANY = address
-        if address != "0.0.0.0":
-            udp.OWN = address
-
-
-def broadcast_to(addresses):
-    """Beside loopback: a computer among boards looks for them on its network."""
-    from raft.wire import udp
-
-    more = [one for one in addresses if one not in udp.BROADCAST]
-    udp.BROADCAST += tuple(more)  # type: ignore[assignment]
 
 
 def find_apps(folder):

@@ -103,8 +103,9 @@ class Socket(Endpoint):
     """The driver's UDP endpoint without a socket."""
 
     def __init__(
-        self, board: Board, address: tuple[int, int], buf: bytes = b"", heads: "tuple[()]" = ()
-    ) -> None:
+        self, board: Board, address: tuple[int, int], buf: bytes = b"", heads: "tuple[()]" = (),
+        host: str = "",
+    ) -> None:  # fmt: skip
         self._board = board
         self.joins = board.world.plan.joins_datagrams
         super().__init__(address, buf, heads)

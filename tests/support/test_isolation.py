@@ -10,12 +10,11 @@ import signal
 from pathlib import Path
 
 from host_tools import folders
-from host_tools.virtual import loopback
 from raft.wire import udp
 """
 CHANGES = """
 def test_changes():
-    loopback.take("127.0.0.2")
+    udp.ANY, udp.BROADCAST = "127.0.0.2", ()
     udp.resolve = udp.Endpoint = print
     folders.work = Path("elsewhere")
     signal.signal(signal.SIGTERM, print)

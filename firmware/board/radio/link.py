@@ -46,7 +46,9 @@ class Link(Endpoint):
 
     def __init__(self, node, port: int, wifi) -> None:
         node.endpoint.close()
-        super().__init__(port, node.codec.buf, heads_of(node.id, node.seal.keys))
+        super().__init__(
+            port, node.codec.buf, heads_of(node.id, node.seal.keys), node.endpoint.host
+        )
         node.endpoint = self
         self.roaming = None
         self.radio = EspNow()

@@ -13,7 +13,7 @@ from raft.requests import NotCommitted, Unknown, outage, read
 from raft.wire import messages, udp
 from raft.wire.access import EVERYBODY, Credential
 from raft.wire.client_codec import Caller
-from raft.wire.udp import AUTO, Endpoint, resolve
+from raft.wire.udp import ANY, AUTO, BROADCAST, Endpoint, resolve
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -104,8 +104,13 @@ class Connection:
         credential = Credential(own["key_number"], own["number"], own["role"], secret)
         self.buffer = messages.take_buffer()
         self._caller = Caller([credential], draw, config.get("secrecy", False), self.buffer)
-        places = {(node["host"], node["client_port"]) for node in config["nodes"].values()}
+        places = set()
+        for node in config["nodes"].values():
+            host = node["host"]
+            for name in config.get("broadcast", BROADCAST) if host == AUTO else (host,):
+                places.add((name, node["client_port"]))
         self._places = sorted(places)  # a set's order differs from run to run
+        self._listen = config.get("listen", ANY)
         self.pause = pause
         self.leader = 0
         self.addresses: dict = {}
@@ -116,7 +121,7 @@ class Connection:
 
     def open(self, port=None) -> None:
         """port: its own; None for any. Raises OSError."""
-        self.endpoint = Endpoint(port)
+        self.endpoint = Endpoint(port, b"", (), self._listen)
 
     def receive(self) -> None:
         """Take in one datagram."""
@@ -214,11 +219,10 @@ class Connection:
             self.leader = 0
         try:
             for host, port in self._places:
-                for name in udp.BROADCAST if host == AUTO else (host,):
-                    try:
-                        self._send(EVERYBODY, messages.STATUS, number, b"", resolve(name, port))
-                    except OSError:
-                        pass  # no network, or no such name now
+                try:
+                    self._send(EVERYBODY, messages.STATUS, number, b"", resolve(host, port))
+                except OSError:
+                    pass  # no network, or no such name now
             sent = ticks_ms()
             while ticks_diff(ticks_ms(), sent) < wait_ms:
                 await self.pause(POLL_MS)

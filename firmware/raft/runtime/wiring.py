@@ -17,12 +17,12 @@ from raft.storage.ring import Snapshot
 from raft.storage.sector import Reader
 from raft.storage.store import Store
 from raft.values.blobs import Blobs
-from raft.wire import messages, udp
+from raft.wire import messages
 from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
 from raft.wire.messages import Codec, Message
 from raft.wire.seal import Key, Seal
-from raft.wire.udp import Endpoint, resolve
+from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, resolve
 
 FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
 MAX_FLASH_KB = 120
@@ -155,17 +155,24 @@ class Wiring:
             peer: (entry["host"], entry["port"], entry["client_port"])
             for peer, entry in peers.items()
         }
-        _, port, client_port = places[self.id]
+        host, port, client_port = places[self.id]
+        if host == "localhost":
+            host = LOOPBACK
+        is_local = host[:4] == "127."
+        listen = config.get("listen", host if is_local else ANY)
+        broadcast = config.get("broadcast", (host,) if is_local else BROADCAST)
         heads = messages.heads_of(self.id, keys)
-        self.endpoint = Endpoint(port, self.codec.buf, heads)
-        self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"")
+        self.endpoint = Endpoint(port, self.codec.buf, heads, listen)
+        self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"", (), listen)
         self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
         self.core.admit = self.service.admit  # type: ignore[assignment]
         # Of other nodes, those that were members too; None: not known yet
         self.addresses = {peer: None for peer in places if peer != self.id}
         # Where nodes listen to clients, as far as that is known
-        self.clients = {self.id: resolve(udp.OWN, client_port)}
-        self.greeter = Greeter(self, self.seal, self._clients, places, self.addresses, self.clients)
+        self.clients = {self.id: resolve(LOOPBACK if listen == ANY else listen, client_port)}
+        self.greeter = Greeter(
+            self, self.seal, self._clients, places, self.addresses, self.clients, broadcast
+        )
         tell(self, stranger, interpreter.NAME, mended)
 
     def _use_blobs(self, partition, flash_bytes: int) -> None:

@@ -32,7 +32,7 @@ import struct
 from raft.wire import udp
 from raft.wire.messages import HEADER_BYTES, HELLO, MARK
 from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce
-from raft.wire.udp import AUTO, resolve, with_port
+from raft.wire.udp import AUTO, BROADCAST, resolve, with_port
 
 ALONE_MS = 1000  # without a leader: longer than an election takes
 FIRST_PAUSE_MS = 60  # between two questions; more than a round trip
@@ -52,10 +52,10 @@ class Greeter:
     configuration has them, itself included. addresses: of all others that it has heard of, id ->
     address of a node's port, None while it isn't known; clients: the same of its port for clients.
     asked: whoever hasn't answered yet -> the latest question to it. forged: hellos that were
-    refused.
+    refused. broadcast: the hosts at which it looks for "auto" nodes.
     """
 
-    def __init__(self, node, seal, endpoint, places, addresses, clients):
+    def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}
         self.forged = 0
         self._node = node
@@ -64,6 +64,7 @@ class Greeter:
         self._places = places
         self._addresses = addresses
         self._clients = clients
+        self._broadcast = broadcast
         self._names = None  # no host is one
         self._alone_ms = 0
         self._quiet_ms = 0  # without a question; at most LAST_PAUSE_MS
@@ -132,7 +133,7 @@ class Greeter:
             for address in self._hints(peer, ports):
                 self._send(key, peer, question, NOTHING, address)
         for port in ports:
-            for host in udp.BROADCAST:
+            for host in self._broadcast:
                 address = self._find(host, port)
                 if address:
                     self._send(key, EVERYBODY, question, NOTHING, address)

@@ -10,9 +10,8 @@ from raft.wire.messages import MAX_DATAGRAM, frame_bytes, next_frame
 
 AUTO = "auto"  # a host that is to be found (handshake.py)
 
-# A desk may have others (host_tools/virtual/loopback.py).
-ANY = "0.0.0.0"  # where a node listens: at all addresses of its board, whatever they become
-OWN = "127.0.0.1"  # where that reaches itself
+ANY = "0.0.0.0"  # to listen at all addresses of a board, whatever they become
+LOOPBACK = "127.0.0.1"
 BROADCAST = ("255.255.255.255",)
 
 
@@ -46,17 +45,20 @@ PEEK = getattr(socket, "MSG_PEEK", 0)  # an ESP32 has it from MicroPython 1.26 o
 class Endpoint:
     """A non-blocking UDP socket bound to `address`, from which broadcasts may be sent.
 
-    address: from `resolve`; an int is a port at ANY address; None: any free port.
+    address: from `resolve`; an int is a port at `host`; None: any free port.
 
     buf: a bytearray for `receive`; others may use it while `is_empty()`. heads: of the frames that
     are expected there (messages.heads_of). received, sent: datagrams. errors: failed calls.
     reopened: how often the socket was opened anew; `on_reopen` is called then. joins: whether a
-    read may give several datagrams in one piece.
+    read may give several datagrams in one piece. max_empty: after so many empty datagrams in a
+    row the socket is reopened, at the `host` that it has by then.
     """
 
     joins = interpreter.JOINS_DATAGRAMS
+    max_empty = interpreter.MAX_EMPTY
 
-    def __init__(self, address, buf=b"", heads=()):
+    def __init__(self, address, buf=b"", heads=(), host: str = ANY):
+        self.host = host
         self.received = 0
         self.sent = 0
         self.errors = 0
@@ -77,7 +79,7 @@ class Endpoint:
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         address = self._address
         if isinstance(address, int):
-            address = resolve(ANY, address)
+            address = resolve(self.host, address)
         # Without an address it gets a port when it first sends, on lwIP too (udp_sendto binds it).
         if address is not None:
             self.socket.bind(address)
@@ -118,7 +120,7 @@ class Endpoint:
 
     def _read(self):
         n = tries = 0
-        while n == 0 and tries < interpreter.MAX_EMPTY:
+        while n == 0 and tries < self.max_empty:
             tries += 1
             try:
                 n = interpreter.read_into(self.socket, self._buf)
@@ -137,7 +139,7 @@ class Endpoint:
 
         If there is a buffer, a long datagram is a memoryview of its end, and the others are bytes.
         """
-        for _ in range(interpreter.MAX_EMPTY):
+        for _ in range(self.max_empty):
             found = self._receive_from(most)
             if found is None or found[0]:
                 return found

@@ -35,7 +35,6 @@ def getaddrinfo(host, port):
 
 sockets.real_getaddrinfo = getaddrinfo
 access_point.given_address = lambda: look_up("own")
-access_point.move_sockets = lambda before: None  # they have gone along
 # No time passes in a thread, either
 sys.modules["_thread"] = Module(_thread, start_new_thread=lambda call, args: call(*args))  # type: ignore[assignment]
 

@@ -31,7 +31,7 @@ STAND_INS = PROJECT + "/host_tools/virtual/stubs"
 sys.path[:] = [PROJECT, ".frozen"]
 gc.threshold(16384)  # while loading: or what stays lies scattered, and cuts up the board's heap
 
-from host_tools.virtual import loopback, system  # noqa: E402
+from host_tools.virtual import system  # noqa: E402
 from host_tools.virtual.flash import Flash  # noqa: E402
 from host_tools.virtual.hardware.chip import SOFT_RESET  # noqa: E402
 from host_tools.virtual.hardware.clocks import Calendar  # noqa: E402
@@ -428,7 +428,6 @@ def have_memory(file):
 
 
 def take_address(address):
-    """In place of `loopback.take`."""
     sockets.address = address
 
 
@@ -439,7 +438,7 @@ plain_run = asyncio.run
 
 def main():
     asyncio.run = run_asyncio  # type: ignore[assignment]
-    loopback.take = take_address  # type: ignore[assignment]
+    chip.on_address = take_address  # type: ignore[method-assign]
     reason = os.getenv(REASON)
     os.putenv(REASON, SOFTWARE)
     if reason == INTERRUPTED:

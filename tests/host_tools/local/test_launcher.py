@@ -105,6 +105,7 @@ def test_a_node_with_slow_flash_keeps_what_it_has_acknowledged(
         assert client.get("k") == b"19"
     config = json.loads((launcher.state_folder(cluster, 1) / launcher.CONFIG_FILE).read_text())
     assert config["desk"] == {"habits": ["flash"], "share_clock": "always"}
+    assert config["listen"] == "127.0.0.1"
 
 
 @each_interpreter
