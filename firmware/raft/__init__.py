@@ -8,18 +8,8 @@ package imports `machine`, `network` or `esp32`; what it needs of a board is han
 gives a program its node (program.py; firmware/PROGRAMS.md).
 """
 
-# Import leaf modules first: deeply nested imports overflow MicroPython's stack.
-# isort: off
+# Every part needs these. Import them first: deeply nested imports overflow MicroPython's stack.
 from raft import interpreter, limits, members, refusals  # noqa: F401
-from raft.wire import messages  # noqa: F401
-
-try:
-    from raft.storage import ring  # noqa: F401
-    from raft.consensus import replication  # noqa: F401
-except ImportError:
-    pass  # only the client is installed (firmware/client.json)
-
-# isort: on
 
 
 def __getattr__(name):

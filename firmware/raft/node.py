@@ -16,7 +16,9 @@ import asyncio
 
 # These come first, because deeply nested imports overflow MicroPython's stack.
 # isort: off
+from raft.wire import seal, messages, udp  # noqa: F401
 from raft.consensus.core import Core  # noqa: F401
+from raft.storage import ring  # noqa: F401
 from raft.server.service import Service  # noqa: F401
 from raft.runtime import wiring, housekeeping  # noqa: F401
 
@@ -27,7 +29,6 @@ from raft.kv import TABLE
 from raft.limits import APPLY_BYTES
 from raft.runtime.lifecycle import Lifecycle
 from raft.runtime.pacing import AWAKE_MS, AWAKE_TURNS
-from raft.wire import messages
 from raft.wire.messages import APPEND, EMPTY_BYTES
 
 MAX_BURST = 16  # datagrams taken in before anything else has its turn

@@ -5,6 +5,10 @@ class StoreError(Exception):
     """The flash doesn't hold what it should: damage, a wrong device, another node's log."""
 
 
+class Compacted(StoreError):
+    """The entry has left the log: only a snapshot stands for it."""
+
+
 class Refused(Exception):
     """A proposal was not taken and has no effect."""
 

@@ -94,8 +94,8 @@ MUTANTS = {
         (
             (
                 "raft.consensus.leader",
-                "self.propose(COMMAND, restamped(data, now))",
-                "self.successor or self.append(COMMAND, restamped(data, now))",
+                "self.propose(COMMAND, log.restamped(data, now))",
+                "self.successor or self.append(COMMAND, log.restamped(data, now))",
             ),
         ),
         needs="fill",

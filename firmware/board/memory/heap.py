@@ -4,9 +4,9 @@ A collection stops everything. But it has to come long before the heap is full: 
 lies together, and leaves room for things of some size.
 """
 
+from raft.consensus.rpc import MAX_NUMBER
 from raft.interpreter import LEAST_GARBAGE, collect_early, free_heap, ticks_diff, ticks_ms
 from raft.limits import CHANNEL_BYTES, MAX_CHANNELS, MIN_CHANNELS, SHORT_BYTES, SPARE_BYTES
-from raft.wire.messages import MAX_NUMBER
 
 # Garbage is estimated, for MicroPython goes through all of its heap to count it.
 DATAGRAM_BYTES = 600  # to or from a peer: mostly for its tag

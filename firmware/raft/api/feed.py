@@ -2,9 +2,9 @@
 
 from binascii import crc32
 
+from raft.consensus.rpc import MAX_NUMBER
 from raft.fsm.changes import has_prefix
 from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.wire.messages import MAX_NUMBER
 
 LOOK_MS = 50  # between two looks for changes
 START_LOOKS = 60  # in which a starting node may catch up, before its stale copy is reported

@@ -1,9 +1,8 @@
 """Whether a configuration may follow on the present one. Loaded when a leader is to change it."""
 
+from raft.consensus.rpc import CONFIG
 from raft.members import Members
 from raft.refusals import Busy, Refused
-from raft.storage.store import RESERVE
-from raft.wire.messages import CONFIG
 
 
 def change(leading, data):
@@ -19,7 +18,7 @@ def change(leading, data):
         raise Refused("one voter at a time comes or goes, and the last one stays")
     if moved and not _is_heard(leading, new):
         raise Refused("of the voters that there would be, no majority is heard just now")
-    if not log.has_room(len(data), RESERVE):
+    if not log.has_room(len(data)):
         raise Busy("the flash log is being compacted: try again")
     leading.append(CONFIG, data)
     core.adopt(log.last, new)

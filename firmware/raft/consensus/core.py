@@ -2,29 +2,20 @@
 
 No clock, socket, file or randomness of its own: it is given messages (`step`), elapsed time
 (`pass_time`, `tick`), commands (`propose`) and reads (`read`), and says in one `Ready` what
-is to be done. The same inputs give the same outputs.
+is to be done. The same inputs give the same outputs. memory_log.py says what it needs of a log.
 
 Sections and figures are those of "In Search of an Understandable Consensus Algorithm"
 (Ongaro and Ousterhout, 2014, extended version), or of Ongaro's dissertation where named so.
 """
 
+# Import leaf modules first: deeply nested imports overflow MicroPython's stack.
+# isort: off
+from raft.consensus import state, replication  # noqa: F401
+
+# isort: on
 from raft.consensus.follower import Following
 from raft.consensus.leader import Leading
-from raft.consensus.state import (  # noqa: F401
-    CANDIDATE,
-    ELECTION_MS,
-    FOLLOWER,
-    HEARTBEAT_MS,
-    LEADER,
-    NOBODY,
-    PRE_CANDIDATE,
-    ROLES,
-    Ready,
-)
-from raft.fsm.sessions import STAMP_BYTES, head_of
-from raft.members import Members
-from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
-from raft.wire.messages import (
+from raft.consensus.rpc import (
     APPEND,
     APPEND_REJECT,
     APPEND_REPLY,
@@ -46,6 +37,19 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
+from raft.consensus.state import (  # noqa: F401
+    CANDIDATE,
+    ELECTION_MS,
+    FOLLOWER,
+    HEARTBEAT_MS,
+    LEADER,
+    NOBODY,
+    PRE_CANDIDATE,
+    ROLES,
+    Ready,
+)
+from raft.members import Members
+from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
 
 SPARE = 5  # messages, up to which those that have left are kept to be used again
 
@@ -136,11 +140,7 @@ class Core(Following):
 
     def has_command(self, data):
         """Whether one of the log's newest entries has this command of a client session."""
-        head = head_of(data)
-        for _, kind, other in self.log.newest(self.commit):
-            if kind == COMMAND and other.startswith(head, STAMP_BYTES):
-                return True
-        return False
+        return self.log.holds_copy(data, self.commit)
 
     def read(self, token):
         """Ask for a linearizable read: `Ready.reads` will name the index to wait for.

@@ -3,6 +3,7 @@
 Sections and figures as in core.py.
 """
 
+from raft.consensus.rpc import MAX_DATA, MAX_NUMBER, OUT, PRE_VOTE, PRE_VOTE_REPLY, VOTE, VOTE_REPLY
 from raft.consensus.state import (
     CANDIDATE,
     FOLLOWER,
@@ -12,8 +13,6 @@ from raft.consensus.state import (
     PRE_CANDIDATE,
     State,
 )
-from raft.storage.ring import RESERVE
-from raft.wire.messages import MAX_DATA, MAX_NUMBER, OUT, PRE_VOTE, PRE_VOTE_REPLY, VOTE, VOTE_REPLY
 
 
 class Voting(State):
@@ -128,7 +127,7 @@ class Voting(State):
     def _handle_transfer(self, m):
         """The leader wants this node to lead: stand, whomever others hear (dissertation 3.10)."""
         # With a full log, or overfull, it would serve nobody, and its leader may not know that.
-        can_serve = self.log.has_room(MAX_DATA, RESERVE) and not self.overfull_sectors
+        can_serve = self.log.has_room(MAX_DATA) and not self.overfull_sectors
         if m.src == self.leader and self._may_stand() and can_serve:
             self._stand(CANDIDATE, True)
             if self.role == CANDIDATE and m.src not in self.members.voters:

@@ -4,12 +4,7 @@ Sections and figures as in core.py.
 """
 
 from raft.consensus.election import Voting
-from raft.consensus.state import ENTRY_ROOM, FOLLOWER, LEADER, NOBODY
-from raft.fsm.sessions import is_distinct
-from raft.interpreter import SMALL_HEAP
-from raft.members import Members
-from raft.storage.sector import SECTOR_BYTES
-from raft.wire.messages import (
+from raft.consensus.rpc import (
     APPEND,
     APPEND_REJECT,
     APPEND_REPLY,
@@ -29,6 +24,9 @@ from raft.wire.messages import (
     VOTE,
     VOTE_REPLY,
 )
+from raft.consensus.state import ENTRY_ROOM, FOLLOWER, LEADER, NOBODY
+from raft.interpreter import SMALL_HEAP
+from raft.members import Members
 
 # Sectors of flash that a follower keeps for terms and votes: less than the leader does, which
 # may have used fewer for the same log.
@@ -193,11 +191,7 @@ class Following(Voting):
     def _can_take(self, m) -> bool:
         """Whether the next piece of a snapshot may be added now."""
         log = self.log
-        reserve = FOLLOWER_RESERVE - self.overfull_sectors
-        if log.spent and not m.offset:
-            # It breaks off the node's own snapshot, which may be the only way to free sectors.
-            reserve += log.spent + m.size // SECTOR_BYTES + 1
-        if not log.has_room(len(m.data), reserve):
+        if not log.has_room_for_chunk(m, FOLLOWER_RESERVE - self.overfull_sectors):
             return False
         # Entries that were acknowledged just now have to be durable before the last piece.
         return m.offset + len(m.data) < m.size or log.durable >= log.last
@@ -208,12 +202,12 @@ class Following(Voting):
         self._know_commit(max(m.index, self.commit))
         self._accept(m, m.index)
 
-    def lose_uncommitted(self) -> None:
+    def lose_uncommitted(self, doubt: int) -> None:
         """The store has dropped the entries behind the commit index, and is in doubt about them.
 
         As after damage to the flash, the node has no vote until it has caught up (write_out.py).
         """
-        self.doubt = self._saved_doubt = self.log.store.doubt
+        self.doubt = self._saved_doubt = doubt
         self._doubt_number = self._draw(1, MAX_NUMBER)
         self.log.restart_behind(self.log.snapshot())
         self.members_index = 0
@@ -258,7 +252,7 @@ class Following(Voting):
         while index <= last:
             entries = self.log.slice(index, ENTRIES_BYTES, ENTRY_ROOM)[: last + 1 - index]
             index += len(entries)
-            saved = [e for e in entries if e[1] == COMMAND and is_distinct(e[2])]
+            saved = [e for e in entries if e[1] == COMMAND and self.log.may_repeat(e[2])]
             if saved:
                 self._hand_on(saved)
 

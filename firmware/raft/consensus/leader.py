@@ -8,12 +8,7 @@ from raft.consensus.progress import REPLICATE
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reconfig import Reconfiguring
 from raft.consensus.replication import NEWS_MS
-from raft.fsm.sessions import is_distinct, restamped
-from raft.interpreter import MAY_LEASE, forget
-from raft.refusals import Busy, HandingOver, Refused, TooLong
-from raft.storage.store import RESERVE
-from raft.values.blobs import size_of
-from raft.wire.messages import (
+from raft.consensus.rpc import (
     APPEND_REJECT,
     APPEND_REPLY,
     COMMAND,
@@ -25,6 +20,8 @@ from raft.wire.messages import (
     NOOP,
     TRUST,
 )
+from raft.interpreter import MAY_LEASE, forget
+from raft.refusals import Busy, HandingOver, Refused, TooLong
 
 
 class Leading(Reconfiguring):
@@ -145,7 +142,7 @@ class Leading(Reconfiguring):
             core.admit(data)
         if self.uncommitted and self.uncommitted + len(data) > core.uncommitted_bytes:
             raise Busy("%d bytes wait for commit: try again" % self.uncommitted)
-        if not self.log.has_room(len(data), RESERVE):
+        if not self.log.has_room(len(data)):
             raise Busy("the flash log is being compacted: try again")
         self._follows_commit()
         self.append(kind, data)
@@ -274,12 +271,13 @@ class Leading(Reconfiguring):
 
     def rescue(self, entries):
         """Propose those commands of client sessions that aren't in the log yet."""
+        log = self.log
         for _, kind, data in entries:
-            if kind != COMMAND or not is_distinct(data) or self.core.has_command(data):
+            if kind != COMMAND or not log.may_repeat(data) or self.core.has_command(data):
                 continue
             try:
                 now = self.stamp()
-                self.propose(COMMAND, restamped(data, now))
+                self.propose(COMMAND, log.restamped(data, now))
             except Refused:
                 continue  # its client will ask again
             self._stream = 0  # who has sent it waits for the news
@@ -326,7 +324,7 @@ class Leading(Reconfiguring):
 
     def _count_committed(self, first, last):
         while first <= last:
-            self.uncommitted -= size_of(self.log.entry(first)[2])
+            self.uncommitted -= self.log.data_bytes(first)
             first += 1
 
     def _leave(self):

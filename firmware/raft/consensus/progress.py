@@ -9,9 +9,9 @@
 A rejection leads back to PROBE, an acceptance to REPLICATE.
 """
 
+from raft.consensus.rpc import MAX_NUMBER
 from raft.interpreter import HAS_PSRAM
 from raft.limits import WINDOW_BYTES
-from raft.wire.messages import MAX_NUMBER
 
 PROBE = 0
 REPLICATE = 1

@@ -3,8 +3,8 @@
 Sections and figures as in core.py.
 """
 
+from raft.consensus.rpc import MAX_NUMBER, READ_REPLY
 from raft.interpreter import MAY_LEASE
-from raft.wire.messages import MAX_NUMBER, READ_REPLY
 
 LEASE = 3, 4  # of the shortest election timeout: so long a majority's answers vouch for a leader
 

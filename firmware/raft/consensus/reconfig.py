@@ -5,9 +5,9 @@ Sections and figures as in core.py.
 
 from raft.consensus.progress import Progress
 from raft.consensus.replication import Sending
+from raft.consensus.rpc import TRANSFER
 from raft.interpreter import MAY_LEASE, SMALL_HEAP, unload
 from raft.refusals import Busy, Refused
-from raft.wire.messages import TRANSFER
 
 STEADY = 10  # checks of the quorum: as long a better leader must have been heard before it leads
 

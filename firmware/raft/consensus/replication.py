@@ -6,10 +6,10 @@ Sections and figures as in core.py.
 from raft.consensus.progress import REPLICATE
 from raft.consensus.progress import SNAPSHOT as SENDING_SNAPSHOT
 from raft.consensus.reads import Reads
+from raft.consensus.rpc import APPEND, COMMIT, ENTRIES_BYTES, SNAPSHOT
 from raft.consensus.state import ENTRY_ROOM
 from raft.interpreter import SMALL_HEAP
-from raft.storage.ring import Compacted
-from raft.wire.messages import APPEND, COMMIT, ENTRIES_BYTES, SNAPSHOT
+from raft.refusals import Compacted
 
 # Members without a vote get what is committed, a few at a time, so that thirty of them are no
 # burden for a leader, and their answers no flood; and heartbeats more seldom (upkeep.py).
@@ -185,9 +185,9 @@ class Sending(Reads):
             m.size = snapshot.size
             m.crc = snapshot.crc
             if SMALL_HEAP:  # it may have no room for a copy: the driver reads it as it leaves
-                peer.offset += len(self.log.store.see_snapshot(peer.offset))
+                peer.offset += len(self.log.snapshot_chunk(peer.offset))
             else:
-                m.data = self.log.store.read_snapshot(peer.offset)
+                m.data = self.log.snapshot_chunk(peer.offset)
                 peer.offset += len(m.data)
             sent = True
         return sent

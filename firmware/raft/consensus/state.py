@@ -4,10 +4,10 @@
 and leading (leader.py).
 """
 
+from raft.consensus.rpc import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
 from raft.interpreter import SMALL_HEAP
 from raft.limits import UNCOMMITTED_BYTES
 from raft.members import Members
-from raft.wire.messages import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
 
 FOLLOWER = 0
 PRE_CANDIDATE = 1
@@ -64,10 +64,10 @@ class State:
     """One node's part in the algorithm.
 
     node: its id (1..254). founders: the `Members` that it starts from as long as its log has no
-    configuration; without any it waits until a leader counts it in. log: a `Log`. term, vote: as
-    they are durable. draw(low, high): a random int, both ends included. doubt: an index up to
-    which the node may have acknowledged entries that its flash has lost, as it is durable. Until
-    it knows of a commit that reaches there, or all others vouch for it, it doesn't vote or
+    configuration; without any it waits until a leader counts it in. log: see memory_log.py. term,
+    vote: as they are durable. draw(low, high): a random int, both ends included. doubt: an index
+    up to which the node may have acknowledged entries that its flash has lost, as it is durable.
+    Until it knows of a commit that reaches there, or all others vouch for it, it doesn't vote or
     stand, and its answers don't count. lease: whether a leader may answer reads by it; the same
     on all nodes. remove_dead_ms: as a leader, take the vote from whom it hasn't heard for so
     long, but leave `least_voters`; 0: never.

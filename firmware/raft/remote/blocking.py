@@ -10,6 +10,10 @@ Keys and values are str or bytes, and values come back as bytes. Each call block
 import json
 import select
 
+# This comes first, because deeply nested imports overflow MicroPython's stack.
+from raft.wire import messages  # noqa: F401
+
+# isort: split
 from raft import requests
 from raft.remote.connection import Connection
 from raft.values.listing import keys_answer, keys_query

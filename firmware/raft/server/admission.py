@@ -3,6 +3,7 @@
 A node with a small heap does without this module: its own bounds are the lowest there are.
 """
 
+from raft.consensus.rpc import COMMAND, MAX_DATA
 from raft.fsm.expiry import growth
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, MANY_SESSIONS, STAMP_BYTES
@@ -18,7 +19,6 @@ from raft.limits import (
 from raft.refusals import Busy
 from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
 from raft.values.records import NO_NAME
-from raft.wire.messages import COMMAND, MAX_DATA
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES
 MOST_GROWTH = MAX_DATA + KEY_RAM_BYTES + NUMBERS_BYTES  # by one command

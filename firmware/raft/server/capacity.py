@@ -22,12 +22,12 @@ two zeros. Earlier versions keep those as the records of a node that is no membe
 The limit only decides what a leader proposes. What is committed is applied whatever the limit is.
 """
 
+from raft.consensus.rpc import COMMAND, RESCUE
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES, IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
 from raft.kv import SLACK_BYTES, TABLE
 from raft.storage.sector import SECTOR_BYTES
 from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH, WITH_EXPIRY
-from raft.wire.messages import COMMAND, RESCUE
 from raft.wire.seal import version_in
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that

@@ -10,6 +10,7 @@ highest bit is always set, so that no translated session id is a log index. The 
 the cluster may have had leaders of earlier versions, whose untranslated ids stay valid.
 """
 
+from raft.consensus.rpc import COMMAND, NOOP
 from raft.fsm.sessions import IS_LEGACY
 from raft.kv import TABLE
 from raft.refusals import Refused
@@ -29,7 +30,6 @@ from raft.server.capacity import (
     with_record,
 )
 from raft.version import WITH_EPOCH
-from raft.wire.messages import COMMAND, NOOP
 from raft.wire.seal import ON_TRIAL
 
 

@@ -6,13 +6,13 @@ checks the deadline again when it is applied: a renewal may have been logged bef
 
 import struct
 
+from raft.consensus.rpc import COMMAND
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S
 from raft.interpreter import SMALL_HEAP, unload
 from raft.kv import DELETE
 from raft.limits import EXPIRY_BATCH
 from raft.refusals import Refused
-from raft.wire.messages import COMMAND
 
 IDLE_TICKS = 300  # without a deadline; then a small heap gets its memory back
 

@@ -4,7 +4,7 @@ Check-quorum only notices a leader whose heartbeats fail. Its log may also be fu
 lose the long datagrams that carry entries.
 """
 
-from raft.wire.messages import MAX_DATA
+from raft.consensus.rpc import MAX_DATA
 
 
 def give_way(node) -> None:

@@ -1,5 +1,7 @@
 """The log as the core sees it: its newest entries in RAM, more of them in the store.
 
+consensus/memory_log.py describes the interface.
+
 An entry is a tuple (term: int, kind: int, data: bytes); indexes start at 1. If the store has
 `blobs`, the data of a long command are a blob instead (raft/values/blobs.py). What the store
 has made durable may leave the RAM, and is read back from flash when a follower needs it. What
@@ -8,12 +10,14 @@ has left the flash as well is in the snapshot, and raises Compacted here.
 
 import struct
 
+from raft.consensus.rpc import COMMAND
+from raft.fsm.sessions import STAMP_BYTES, head_of, is_distinct, restamped
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP
 from raft.limits import CACHED_BYTES, SMALL_ENTRIES_BYTES
-from raft.storage.ring import Compacted, Snapshot
-from raft.storage.sector import record_bytes
+from raft.refusals import Compacted
+from raft.storage.ring import RESERVE, Snapshot
+from raft.storage.sector import SECTOR_BYTES, record_bytes
 from raft.values.blobs import SHORT_COMMAND, size_of
-from raft.wire.messages import COMMAND
 
 FEW = 8  # entries that are read from flash where it isn't worth more
 ENTRY_RAM_BYTES = 64  # what an entry costs in RAM beside its data: tuple, bytes object, slot
@@ -77,6 +81,10 @@ class Log:
             size = 2 + int.from_bytes(data[:2], "little")
         return struct.unpack_from("<I", data, 2)[0], data[6:size]
 
+    def snapshot_chunk(self, offset: int):
+        """The bytes at that offset. In a small heap a view, valid until the flash is next read."""
+        return self.store.see_snapshot(offset) if SMALL_HEAP else self.store.read_snapshot(offset)
+
     def term(self, index):
         """The term of the entry at `index`; 0 for index 0."""
         if index == self.last:
@@ -97,17 +105,32 @@ class Log:
             return self._entries[index - self._first]
         return self.store.live(index, 0)[0]
 
+    def data_bytes(self, index: int) -> int:
+        return size_of(self.entry(index)[2])
+
     def has_in_ram(self, index):
         """Whether the entry there, or the next one to come, is no matter of the flash."""
         return index >= self._first
 
-    def newest(self, commit):
-        """All entries that are in RAM, and a few more of those behind the index `commit`.
+    def may_repeat(self, data) -> bool:
+        """Whether the command has a session, which applies it once however often it is logged."""
+        return is_distinct(data)
 
-        After a start that index isn't known yet, and all of the log is behind it.
+    def holds_copy(self, data, commit: int) -> bool:
+        """Whether this command of a session is in RAM, or in a few more entries after `commit`.
+
+        After a start the commit index isn't known yet, and the whole log is after it.
         """
+        head = head_of(data)
         first = max(min(commit + 1, self._first), self._first - FEW)
-        return [self.entry(index) for index in range(first, self.last + 1)]
+        for index in range(first, self.last + 1):
+            _, kind, other = self.entry(index)
+            if kind == COMMAND and other.startswith(head, STAMP_BYTES):
+                return True
+        return False
+
+    def restamped(self, data, now: int):
+        return restamped(data, now)
 
     def matches(self, index, term):
         """Whether the log holds an entry of `term` at `index` (paper, figure 2)."""
@@ -157,9 +180,16 @@ class Log:
                 return index
         return -1
 
-    def has_room(self, data_bytes, reserve):
+    def has_room(self, data_bytes, reserve=RESERVE):
         """Whether the flash has room for one more entry, and `reserve` sectors beside it."""
         return self.store.has_room(data_bytes, reserve, self._pending)
+
+    def has_room_for_chunk(self, m, reserve: int) -> bool:
+        """The same for the chunk in a SNAPSHOT message."""
+        if self.spent and not m.offset:
+            # It breaks off the node's own snapshot, which may be the only way to free sectors.
+            reserve += self.spent + m.size // SECTOR_BYTES + 1
+        return self.has_room(len(m.data), reserve)
 
     def append(self, entry):
         self.last += 1

@@ -18,6 +18,7 @@ that was being erased): a header may be torn although the record behind it is wh
 
 import struct
 
+from raft.consensus.rpc import CONFIG
 from raft.storage.ring import RESERVE, Snapshot, StoreError
 from raft.storage.sector import (
     BEGIN,
@@ -31,7 +32,6 @@ from raft.storage.sector import (
     STATE,
     VERSION,
 )
-from raft.wire.messages import CONFIG
 
 _OPEN = SECTOR_BYTES + 1  # the end of a sector that nothing tells
 _LOOK_BEHIND = 3  # sectors: the next one may have been left out

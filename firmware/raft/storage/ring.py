@@ -6,11 +6,11 @@
 from array import array
 from binascii import crc32
 
+from raft.consensus.rpc import COMMAND
 from raft.interpreter import SMALL_HEAP
-from raft.refusals import StoreError
+from raft.refusals import Compacted, StoreError
 from raft.storage.sector import DATA, DATA_AT, ENTRY, HEADER_BYTES, NONE, SNAPSHOT
 from raft.values.blobs import SHORT_COMMAND, Blobs, of_command, position_of
-from raft.wire.messages import COMMAND
 
 AROUND_BYTES = 64 if SMALL_HEAP else 0  # what an entry takes beside its data when it is read
 RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must go on
@@ -18,10 +18,6 @@ RESERVE = 4  # sectors that commands may not use: terms, votes and no-ops must g
 
 class StoreFull(StoreError):
     """No sector is left."""
-
-
-class Compacted(StoreError):
-    """The entry has left the flash: only a snapshot stands for it."""
 
 
 class Snapshot:

@@ -1,4 +1,4 @@
-"""The messages, and how each of them lies in a datagram.
+"""How each message lies in a datagram. Those between nodes are the core's (consensus/rpc.py).
 
 Every datagram is one frame, little endian, of at most 1,400 bytes:
 
@@ -87,8 +87,36 @@ MicroPython: no allocation, and 34 years of one entry a second.
 
 from struct import pack_into, unpack_from
 
+from raft.consensus.rpc import (  # noqa: F401
+    APPEND,
+    APPEND_REJECT,
+    APPEND_REPLY,
+    COMMAND,
+    COMMIT,
+    CONFIG,
+    DOUBT_REJECT,
+    DOUBT_REPLY,
+    ENTRIES_BYTES,
+    ENTRY_HEADER_BYTES,
+    MAX_DATA,
+    MAX_NUMBER,
+    NOOP,
+    OUT,
+    PRE_VOTE,
+    PRE_VOTE_REPLY,
+    READ_ASK,
+    READ_REPLY,
+    RESCUE,
+    SNAPSHOT,
+    SNAPSHOT_REPLY,
+    TRANSFER,
+    TRUST,
+    VOTE,
+    VOTE_REPLY,
+    Message,
+)
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
-from raft.limits import DATAGRAM_BUFFER_BYTES, SMALL_ENTRIES_BYTES
+from raft.limits import DATAGRAM_BUFFER_BYTES
 from raft.members import is_valid
 from raft.values.blobs import SHORT_COMMAND, Blobs, size_of
 from raft.wire.seal import SEAL_BYTES, TAG_BYTES, number
@@ -99,34 +127,12 @@ _first = [bytearray(BUFFER_BYTES)]  # made now: a small heap has no such piece o
 HEADER_BYTES = 8
 PEER_BYTES = 28  # header and body of a message between nodes
 EMPTY_BYTES = PEER_BYTES + SEAL_BYTES  # a heartbeat, a vote request
-ENTRY_HEADER_BYTES = 7
 HIDDEN = 0x80  # in the kind of a frame: see cipher.py
 ROOM = 32  # bytes by which that may make it longer
-# Of entries in one datagram; a longer one goes alone
-ENTRIES_BYTES = SMALL_ENTRIES_BYTES if SMALL_HEAP else MAX_DATAGRAM - EMPTY_BYTES - ROOM
-MAX_DATA = 1200  # bytes of one entry's data
 PIECE_HEADER_BYTES = 12
 MAX_PIECE = 512  # bytes of one piece of a snapshot
-MAX_NUMBER = (1 << 30) - 1
 
-PRE_VOTE = 1
-PRE_VOTE_REPLY = 2
-VOTE = 3
-VOTE_REPLY = 4
-APPEND = 5
-COMMIT = 6
-APPEND_REPLY = 7
-APPEND_REJECT = 8
-RESCUE = 9
-SNAPSHOT = 10
-SNAPSHOT_REPLY = 11
-TRUST = 12
-DOUBT_REPLY = 13
-DOUBT_REJECT = 14
-TRANSFER = 15
-READ_ASK = 16
-READ_REPLY = 17
-OUT = 18
+# Kinds of frames, beside the core's messages
 WRITE = 32
 READ = 33
 STATUS = 34
@@ -141,11 +147,6 @@ CHANNEL = 40  # between boards, by ESP-NOW (board/radio/roaming.py)
 ANY = 0
 LEADER = 1
 LOCAL = 2
-
-# Kinds of log entries
-NOOP = 0
-COMMAND = 1
-CONFIG = 2
 
 # Statuses of a REPLY
 OK = 0
@@ -164,31 +165,6 @@ REQUEST_BYTES = HEADER_BYTES + 4
 REPLY_BYTES = HEADER_BYTES + 6
 LEAST_BYTES = REPLY_BYTES + TAG_BYTES  # of any frame
 MAX_REPLY = MAX_DATAGRAM - REPLY_BYTES - TAG_BYTES - ROOM  # bytes of the result in a REPLY
-
-
-class Message:
-    """What one node says to another. Reused: whoever keeps one copies what it needs.
-
-    twin: another one that says the same, to another node, or None.
-    """
-
-    # SNAPSHOT; here, where they take no heap for each of all the others
-    offset = 0
-    size = 0
-    crc = 0
-    data = b""
-
-    def __init__(self):
-        self.kind = 0
-        self.src = 0
-        self.dst = 0
-        self.term = 0
-        self.index = 0
-        self.log_term = 0
-        self.commit = 0
-        self.ctx = 0
-        self.entries = ()  # of (term: int, kind: int, data: bytes)
-        self.twin = None
 
 
 def take_buffer() -> bytearray:

@@ -1,0 +1,63 @@
+"""The core works without the rest of the library, as firmware/RAFT.md shows."""
+
+import importlib
+import re
+import subprocess
+import sys
+
+from host_tools.folders import FIRMWARE
+from host_tools.local import launcher
+from raft.wire import messages
+from tests.support.node_process import each_interpreter
+
+MANUAL = (FIRMWARE / "RAFT.md").read_text(encoding="utf-8")
+CONSENSUS = "core election follower leader progress reads reconfig replication rpc state"
+LOADED = {
+    "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",
+    *(f"raft.consensus.{name}" for name in CONSENSUS.split()),
+}  # fmt: skip
+
+
+def output(*command: str) -> str:
+    done = subprocess.run(command, cwd=FIRMWARE, capture_output=True, text=True, timeout=60)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_the_core_loads_no_storage_sessions_or_authentication() -> None:
+    names = output(sys.executable, "-c", "import sys, raft.consensus.core; print(*sys.modules)")
+
+    assert {name for name in names.split() if name.partition(".")[0] == "raft"} == LOADED
+
+
+@each_interpreter
+def test_the_example_keeps_a_command_when_its_leader_crashes(interpreter: str) -> None:
+    lines = output(*launcher.interpreter_command(interpreter), "-m", "examples.three_cores")
+
+    committed = [line.partition("has committed ")[2] for line in lines.splitlines()]
+    first, both = "[b'open the valve']", "[b'open the valve', b'close the valve']"
+    assert committed == [first] * 3 + [both] * 2
+    assert lines.count(" leader ") == 2
+
+
+def test_the_manual_shows_the_example_as_it_is() -> None:
+    assert (FIRMWARE / "examples" / "three_cores.py").read_text(encoding="utf-8") in MANUAL
+
+
+def test_each_rule_of_figure_2_names_functions_that_exist() -> None:
+    section = MANUAL.partition("## Figure 2")[2].partition("\n## ")[0]
+    rules = [line for line in section.splitlines() if line.startswith("|")][2:]
+
+    assert rules
+    for rule in rules:
+        for place in rule.split("|")[3].split(","):
+            match = re.fullmatch(r" `(\w+)\.py: (\w+)\.(\w+)` ?", place)
+            assert match, rule
+            file, owner, function = match.groups()
+            module = "raft.node" if file == "node" else f"raft.consensus.{file}"
+            found = getattr(importlib.import_module(module), owner)
+            assert found.__module__ == module and function in vars(found), place
+
+
+def test_the_entries_of_one_message_fill_a_datagram() -> None:
+    assert messages.ENTRIES_BYTES == messages.MAX_DATAGRAM - messages.EMPTY_BYTES - messages.ROOM
