@@ -46,6 +46,8 @@ FIRST_LOG_ORDER = 10  # of board/logs.py
 class Board:
     """What is around a node.
 
+    It is the supervisor and the guard of the app's node (raft/program.py).
+
     settings: the configuration. wifi: None if there is none. gone_back: the mark of a version that
     has failed here, if this one runs again because of that (board/versions.py). has_node: whether
     a node was started. failure: what that has ended with.
@@ -54,7 +56,7 @@ class Board:
     resume = None  # runs the node on when the app has ended (board/app/hosted.py)
 
     def __init__(self, settings, lives, wifi, gone_back):
-        self._settings = settings
+        self.config = settings
         self._around = settings.get("board", {})
         self._events = wifi.events if wifi else Events(settings["id"])
         self._lives = lives
@@ -100,16 +102,16 @@ class Board:
             self._watchdog = Watchdog(self._around["watchdog_ms"])
         if self._lives.is_updating:
             self._events("updating")
-        elif "app" in self._settings:
-            self._run_program(folder, self._settings["app"]["name"])
+        elif "app" in self.config:
+            self._run_program(folder, self.config["app"]["name"])
         if not self.has_node:
             if IS_CLIENT:
                 from raft.remote.driver import Driver as Node
             else:
                 from raft.node import Node  # type: ignore[assignment]
 
-            node = Node(self._settings)
-            self.run_node(node, node.serve, None)
+            node = Node(self.config)
+            self.run_node(node, node.serve, False)
         if self.resume and not self.failure:
             self.resume()
         if self.failure:
@@ -117,7 +119,7 @@ class Board:
 
     def _run_program(self, folder, name):
         try:
-            __import__(prepared(self, folder, self._settings, self._events, self._tasks))
+            __import__(prepared(self, folder, self.config, self._events, self._tasks))
             if not self.has_node:
                 raise RuntimeError("apps/%s.py has to end with node.run()" % name)
         except (Exception, SystemExit) as e:
@@ -128,10 +130,10 @@ class Board:
 
             schedule(self._tasks, self._wifi, self._events)
 
-    def run_node(self, node, serve, begin):
+    def run_node(self, node, serve, has_app=True):
         self.has_node = True
         try:
-            asyncio.run(self.serve(node, serve, begin))
+            asyncio.run(self.serve(node, serve, has_app))
         except BaseException as e:
             self.failure = e
             raise
@@ -141,26 +143,25 @@ class Board:
 
         return start(self, self._lives, node, serve)
 
-    def guard_of(self, node):
-        """The guard.Guard of an app that has outputs."""
+    def make_output(self, *arguments):
+        """See `Guard.make_output`. From the first call on, the guard feeds the watchdog."""
         from board.app.guard import Guard
 
         if not isinstance(self._watchdog, Guard):
-            deployed = self._settings.get("deployed", "")
+            deployed = self.config.get("deployed", "")
             self._watchdog = Guard(self._tasks, deployed, self._around.get("watchdog_ms", 0))
-        return self._watchdog
+        return self._watchdog.make_output(*arguments)
 
-    async def serve(self, node, serve, begin):
+    async def serve(self, node, serve, has_app):
         """serve: the driver's method of that name, which an app's node overrides."""
         try:
-            await self._open(node, begin)
+            await self._open(node, has_app)
             await serve()
         finally:
             await self._tasks.stop()
 
-    async def _open(self, node, begin):
-        """begin: starts a program's tasks, as soon as the node is open."""
-        settings, events, tasks = self._settings, self._events, self._tasks
+    async def _open(self, node, has_app):
+        settings, events, tasks = self.config, self._events, self._tasks
         board, counts = self._around, self._lives.facts
         node.events = events
         node.facts.append(counts)
@@ -243,8 +244,8 @@ class Board:
             self._lives.checkpoint = save_commits(node)
             node.facts.append(wifi.facts)
             wifi.on_address = node.greeter.look
-        if begin:
-            begin(tasks)
+        if has_app:
+            node.begin(tasks)
         settings.clear()
         self._around = None
         forget_start([self, tasks, node] + parts + ([wifi] if wifi else []))
@@ -285,9 +286,9 @@ def prepared(board, folder, settings, events, tasks):
         watch_own_tasks(board, tasks)
     unload("board.app", "launch")
     gc.collect()
-    from raft.program import hosts
+    from raft.program import Node
 
-    hosts.append((board, settings))
+    Node.deployed_on = board
     gc.collect()
     return entry
 
@@ -296,7 +297,7 @@ def open_node(node):
     from board.storage import identity  # here, so that nothing keeps it when it is unloaded
     from board.storage.flash import raft_partition
 
-    node.open(raft_partition(), identity)
+    node.open(getattr(node, "log_device", None) or raft_partition(), identity)
     identity.restore_commit(node)
 
 

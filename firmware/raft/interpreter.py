@@ -4,7 +4,7 @@ ticks_ms() -> int: wraps at 2^30 on a board; only `ticks_diff(later, earlier)` i
 sleep_ms(ms): to be awaited. print_exception(e): the whole traceback to stdout.
 free_heap() -> int | None: bytes. aes_cbc(key, iv): has `encrypt` and `decrypt`, both (from, to).
 collect_early(), enlarge_heap(loan), forget(name), unload(name), uncancel(task),
-is_cancelled(task), serve(endpoint, handle): see there.
+is_cancelled(task), serve(endpoint, handle), sync(file), sync_folder(path): see there.
 HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that takes room there, and
 has a bound, has a lower one; what is linked for a kind of board without PSRAM takes it for granted.
 WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a task stays awake.
@@ -125,6 +125,18 @@ if sys.implementation.name == "micropython":
         """How many bytes were read into `buf`; None if none wait."""
         return sock.readinto(buf)
 
+    def sync(file):
+        """Make what was written durable. On the Unix port, `flush` calls fsync(2)."""
+        file.flush()
+
+    def sync_folder(path):
+        """The same for the names in a folder. A board's file systems do that at each change."""
+        try:
+            with open(path, "rb") as folder:
+                folder.flush()
+        except OSError:
+            pass
+
     def aes_cbc(key, iv):
         """AES in CBC mode, once in one direction."""
         from cryptolib import aes
@@ -210,6 +222,27 @@ else:
             return sock.recv_into(buf)
         except BlockingIOError:
             return None
+
+    def sync(file):
+        """Make what was written durable."""
+        file.flush()
+        os.fsync(file.fileno())
+        if sys.platform == "darwin":  # whose fsync leaves the data in the drive's cache
+            import fcntl
+
+            try:
+                fcntl.fcntl(file.fileno(), fcntl.F_FULLFSYNC)
+            except OSError:
+                pass  # a network share has no such call
+
+    def sync_folder(path):
+        """The same for the names in a folder. Windows has no call for that."""
+        if sys.platform != "win32":
+            folder = os.open(path, os.O_RDONLY)
+            try:
+                os.fsync(folder)
+            finally:
+                os.close(folder)
 
     class aes_cbc:
         """AES in CBC mode, once in one direction."""

@@ -7,7 +7,8 @@
     node.on_role(lambda role: led.value(role == "leader"))
     node.run()
 
-firmware/PROGRAMS.md tells more. Until `run`, nothing of this touches flash or network.
+PROGRAMS.md has the API, and LIBRARY.md shows it without raftctl. Until `run`, nothing of this
+touches flash or network.
 """
 
 from raft.interpreter import IS_CLIENT, forget, sleep_ms, ticks_diff, ticks_ms, unload
@@ -17,6 +18,10 @@ if IS_CLIENT:
 else:
     from raft.node import Node as Driver  # type: ignore[assignment]
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
 MAY_USE_CLOCK = True  # the linker knows whether the app does
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
@@ -24,62 +29,79 @@ LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether 
 HAND_OVER_AT = 10
 WELL_MS = 60000  # a run of that length ends the row
 
-# (the board.start.Board that runs the app, the configuration), once there is one; then its node
-hosts = []
-
 
 class Node(Driver):
     """A node, and what a program wants of it.
 
-    settings, nodes: the keys `app` and `nodes` of config.json (dicts). timeout_ms: how long the
-    cluster is asked at most, each time. supervisor: runs what runs beside it, from `begin` on.
+    config, machine, events: see runtime/wiring.py. The other arguments have defaults:
+
+    device: for the log; a block device, or the path of a folder (storage/files.py).
+    supervisor: its `run_node(node, serve)` opens the node, calls `begin` with a task runner, and
+        runs `serve()`. Its `host(node, serve)` returns a coroutine that does the same.
+    guard: its `make_output` gets the node and the arguments of `output`.
+
+    Under main.py those are the board's partition and the board itself (board/start.py). Otherwise
+    they are the folder `raft-log-ID` and api/standalone.py, which refuses outputs.
+
+    settings, nodes: the keys `app` and `nodes` of the configuration (dicts). timeout_ms: how long
+    the cluster is asked at most, each time. runner: of its tasks (api/runner.py), from `begin` on.
     """
 
+    # Apps call `from_config()` without arguments, so main.py leaves its board.start.Board here.
+    deployed_on: "Any" = None
     is_served = False  # whether the app has called `serve`
-    time_of_day = None  # jobs.clock.Clock, once the app uses it
     known_jobs = None  # jobs.job.Job by key, once the app has one
+    _shared: "Any" = None  # what `from_config` has returned
     _failures = 0  # of leader-only tasks, in a row
 
-    def __init__(self, config, machine=None, events=None):
+    def __init__(self, config, machine=None, events=None, device=None, supervisor=None, guard=None):
         super().__init__(config, machine, events)
         self.settings = config.get("app", {})
         self.nodes = config["nodes"]
         if MAY_USE_CLOCK:
             self.clock_config = config.get("clock", {})
+            self.time_of_day = None  # jobs.clock.Clock, once the app uses it
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.takings = []  # of locks, all that aren't over (jobs/locking.py)
-        self.supervisor = None
+        self.log_device = device
+        self.supervisor = supervisor or Node.deployed_on
+        self._guard = guard or Node.deployed_on
+        self.runner = None
         self._waiting = []  # (name, function, args): to be started then
 
     @classmethod
     def from_config(cls):
         """The node that `raft-node.json` in the working directory describes. Raises ConfigError.
 
-        A board has one node, so all modules of its app get the same.
+        All modules of an app get the same node.
         """
-        if hosts and not isinstance(hosts[-1], cls):  # none yet, or the app has a subclass
-            hosts[1:] = [cls(hosts[0][1])]
-        if IS_CLIENT:
-            return hosts[1]
-        if hosts:
-            return hosts[1]
-        from raft.config import load
+        if not Node.deployed_on:
+            return _standalone().from_config(cls)
+        if not isinstance(Node._shared, cls):  # none yet, or the app has a subclass
+            Node._shared = cls(Node.deployed_on.config)
+        return Node._shared
 
-        return cls(load())
+    @classmethod
+    def from_addresses(cls, id: int, addresses: dict, key: str, device=None, **options):
+        """The node with that id, in a cluster that runs without raftctl (LIBRARY.md).
+
+        addresses: "HOST:PORT" by id. key: 64 hexadecimal digits. options: more keys of the
+        configuration (config.py). Raises ConfigError.
+        """
+        if Node.deployed_on:
+            raise RuntimeError("raftctl has configured this node: use Node.from_config()")
+        return _standalone().from_addresses(cls, id, addresses, key, device, options)
 
     def run(self):
         """Run node and program, until the node is stopped, or fails: then it raises why."""
-        if not hosts:
-            raise RuntimeError(
-                "node.run() needs main.py: reset the board, or use `raftctl node --app`"
-            )
-        hosts[0][0].run_node(self, super().serve, self.begin)
+        (self.supervisor or _standalone()).run_node(self, super().serve)
 
     def serve(self):
         """The same as `run`, for an app with a main coroutine: await it, or make a task of it."""
+        serving = (self.supervisor or _standalone()).host(self, super().serve)
         self.is_served = True
-        return hosts[0][0].host(self, super().serve) if hosts else super().serve()
+        return serving
 
     # What nodes share
 
@@ -152,9 +174,9 @@ class Node(Driver):
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0
     ):
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
-        if self.supervisor or self.is_served or not hosts:
-            raise RuntimeError("node.output() must come before node.run(), under main.py")
-        guard, key = hosts[0][0].guard_of(self), _checked(lock).encode()
+        if self.runner or self.is_served:
+            raise RuntimeError("node.output() must come before node.run()")
+        guard, key = self._guard or _standalone(), _checked(lock).encode()
         return guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
 
     def machine(self, name, machine):
@@ -171,7 +193,7 @@ class Node(Driver):
     def client(self):
         """Asks the cluster: the one client of all that the program shares (client.Client)."""
         if self._client is None:
-            if not (self.supervisor or self.is_served):
+            if not (self.runner or self.is_served):
                 raise RuntimeError("the cluster can't be used before node.run()")
             from raft.client import Client
 
@@ -196,7 +218,7 @@ class Node(Driver):
 
     def local(self, query):
         """What its own copy of the state answers (bytes), perhaps an old one; None: malformed."""
-        if hosts and not (self.supervisor or self.is_served):
+        if not (self.core or self.is_served):
             raise RuntimeError("shared data isn't loaded before node.run(): read it in a task")
         if IS_CLIENT:
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
@@ -274,24 +296,24 @@ class Node(Driver):
             return self.on_sleep(ms)  # type: ignore[misc]
         raise RuntimeError("a node can't sleep: run this app on a [[client]]")
 
-    def begin(self, supervisor):
-        """The node is open: start what waits. supervisor: a board's `Tasks`."""
-        self.supervisor = supervisor
+    def begin(self, runner):
+        """The node is open: start the tasks that wait."""
+        self.runner = runner
         for name, function, args in self._waiting:
-            supervisor.start_app(name, function, args)
+            runner.start_app(name, function, args)
         self._waiting = []
 
     def beside(self, name, function, *args):
-        if self.supervisor:
-            self.supervisor.start_app(name, function, args)
+        if self.runner:
+            self.runner.start_app(name, function, args)
         else:
             self._waiting.append((name, function, args))
 
     def do(self, call, *args):
         began = ticks_ms()
         super().do(call, *args)  # type: ignore[misc]
-        if self.supervisor:  # the node's time in the flash doesn't count against the app's task
-            self.supervisor.excused_ms += ticks_diff(ticks_ms(), began)
+        if self.runner:  # the node's time in the flash doesn't count against the app's task
+            self.runner.excused_ms += ticks_diff(ticks_ms(), began)
 
     def _leading(self):
         """The term in which this node leads, and knows all of before; or 0."""
@@ -313,12 +335,12 @@ class Node(Driver):
         while True:
             term = self._leading()
             if term:
-                task = self.supervisor.start_app(_name(function), self._lead, (function,), True)
+                task = self.runner.start_app(_name(function), self._lead, (function,), True)
                 try:
                     while self._leading() == term:
                         await sleep_ms(LOOK_MS)
                 finally:
-                    self.supervisor.drop(task)
+                    self.runner.drop(task)
             await sleep_ms(LOOK_MS)
 
     async def _lead(self, function):
@@ -335,6 +357,14 @@ class Node(Driver):
                 hand_over(self, _name(function))
                 unload("raft.server", "handover")
             raise
+
+
+def _standalone():
+    """The module api/standalone.py. It is imported by a text, so that the linker leaves it out."""
+    try:
+        return __import__("raft.api.standalone", None, None, ("",))
+    except ImportError:
+        raise RuntimeError("this app needs main.py: reset the board")
 
 
 def _checked(name):

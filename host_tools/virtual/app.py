@@ -6,7 +6,7 @@ A board imports the compiled app instead (host_tools/toolchain/apps/app.py).
 import sys
 
 from host_tools.virtual import desk
-from raft.program import hosts
+from raft.program import Node
 
 
 class Namespace:
@@ -22,7 +22,7 @@ class Namespace:
 
 
 def main() -> None:
-    settings = hosts[0][1]
+    settings = Node.deployed_on.config
     folder, module = settings["desk"]["apps"], "apps." + settings["app"]["name"]
     path = folder + "/" + settings["desk"]["main"]
     hardware = settings["desk"]["hardware"]

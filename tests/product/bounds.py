@@ -3,6 +3,7 @@
 from host_tools.raftlib import kv, messages
 from raft.values.blobs import size_of
 from tests.product.model import BY_LEADER
+from tests.product.replicas import runner_of
 
 # Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
 OF_THE_HEAP = (
@@ -126,7 +127,7 @@ def watch(board, node, fail, count):
                 check("SMALL_SESSIONS", (len(times) + 1) / 2)
 
     def after_order(*_):
-        if lines := node.supervisor and node.supervisor.log:
+        if lines := (runner := runner_of(node)) and runner.log:
             check("LOG_BYTES", sum(24 + len(line) for line in lines._lines))
             check("LOG_ANSWER_BYTES", len(lines._lines_from(0)))
 

@@ -11,7 +11,7 @@ from host_tools.config import export_file
 from host_tools.ops.restore import Import, exported
 from host_tools.raftlib import capacity, kv
 from tests.product.plan import SPARE
-from tests.product.replicas import values_of
+from tests.product.replicas import runner_of, values_of
 
 TRIES = 4
 FILLER = b"filler/"
@@ -106,7 +106,7 @@ def upgrade(run):
 
     def is_decided():
         node = board.boot is not before and board.node
-        return node and node.supervisor and "trial" not in node.about
+        return runner_of(node) and "trial" not in node.about
 
     if not run.wait(25, is_decided):
         run.end_storm()

@@ -1,6 +1,7 @@
 """Faults that strike at random, while a run is stormy."""
 
 from tests.product.observers import RELAY
+from tests.product.replicas import runner_of
 from tests.product.runs import VALVE
 
 STOP_MS = 2800
@@ -102,7 +103,7 @@ class Faults:
         """Ctrl-C, and a reset when the board has come to its REPL."""
         board = self._any()
         boot = board.boot
-        if board.node and board.node.supervisor:
+        if runner_of(board.node):
             board.interrupt()
             back_at = boot.loop.now() + STOP_MS + self._begin("interrupts", [board])
             self._timeline.at(back_at, lambda: board.boot is boot and board.reset())

@@ -6,7 +6,7 @@ from host_tools.client import ClusterError
 from tests.product import age, calls, events, liveness
 from tests.product.observers import relay_overlap, relay_periods
 from tests.product.plan import SLEEPER
-from tests.product.replicas import values_of
+from tests.product.replicas import runner_of, values_of
 
 HEAL_S = 30  # a board that has lost its link tries again after up to ten seconds
 OVERFULL_S = 20  # two rounds of a leader that waits until a preferred node is steady
@@ -120,7 +120,7 @@ def _everything_progresses(run):
 
 def _all_run(run):
     for board in run.installed:
-        if board.id != SLEEPER and not (board.node and board.node.supervisor):
+        if board.id != SLEEPER and not runner_of(board.node):
             return f"board {board.id} doesn't run"
     if not all(probe.caller for probe in _probes(run, "calls")):
         return "an app doesn't start"

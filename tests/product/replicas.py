@@ -223,3 +223,8 @@ def value_of(node, record):
 
 def key_of(record):
     return bytes(record[1 : 1 + record[0]])
+
+
+def runner_of(node):
+    """The task runner of an app's node of any release; None until the node has started."""
+    return node and (node.runner if hasattr(node, "runner") else node.supervisor)

@@ -22,6 +22,7 @@ TELLING = (
     "raft.interpreter:",
     "board.supervision.safe_mode:",
     "board.supervision.tasks:",
+    "raft.api.runner:",
     "board.supervision.blame:",
 )
 # Failures of tasks that find no memory to be told: of each, and again after its pause, until the
@@ -37,6 +38,7 @@ QUICK = {
     "board.supervision.safe_mode:RESTART_S": 0,
     "board.supervision.safe_mode:WITHIN_MS": 0,
     "board.supervision.tasks:PAUSE_MS": 10,
+    "raft.api.runner:PAUSE_MS": 10,
     "board.radio.wifi:STABLE_MS": 1,
     "board.radio.wifi:RETRY_MS": 120,
     "board.radio.wifi:POLL_MS": 20,

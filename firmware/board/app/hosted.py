@@ -27,7 +27,7 @@ def start(board, lives, node, serve):
 
 async def _serve(board, node, serve) -> None:
     try:
-        await board.serve(node, serve, node.begin)
+        await board.serve(node, serve, True)
     except KeyboardInterrupt as e:
         board.failure = e  # in case the app catches it
         raise

@@ -9,7 +9,7 @@ class Machine:
     def __init__(self, node, name, machine=None):
         """machine: is added to the node by that name (bytes); None if the node has it already."""
         if machine is not None:
-            if node.supervisor:
+            if node.runner:
                 raise RuntimeError("add state machines before node.run()")
             node.sessions.machine.add_machine(name, machine)
         self._node = node

@@ -119,8 +119,8 @@ class Taking:
                     told = e.args
                 seconds = 0
                 await sleep_ms(RETRY_MS)
-            if node.supervisor:
-                node.supervisor.on_stop = _release
+            if node.runner:
+                node.runner.on_stop = _release
         if observer:
             observer.note_start(self)
         for helper in self._watch, self._keep:

@@ -22,7 +22,7 @@ from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
 from raft.wire.messages import Codec, Message
 from raft.wire.seal import Key, Seal
-from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, resolve
+from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, loopback_of, resolve
 
 FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
 MAX_FLASH_KB = 120
@@ -156,11 +156,9 @@ class Wiring:
             for peer, entry in peers.items()
         }
         host, port, client_port = places[self.id]
-        if host == "localhost":
-            host = LOOPBACK
-        is_local = host[:4] == "127."
-        listen = config.get("listen", host if is_local else ANY)
-        broadcast = config.get("broadcast", (host,) if is_local else BROADCAST)
+        host = loopback_of(host)
+        listen = config.get("listen", host or ANY)
+        broadcast = config.get("broadcast", (host,) if host else BROADCAST)
         heads = messages.heads_of(self.id, keys)
         self.endpoint = Endpoint(port, self.codec.buf, heads, listen)
         self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"", (), listen)

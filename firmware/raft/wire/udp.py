@@ -24,6 +24,13 @@ def resolve(host, port):
     return socket.getaddrinfo(host, port, socket.AF_INET, socket.SOCK_DGRAM)[0][-1]
 
 
+def loopback_of(host: str) -> str:
+    """The address of that host if it is on loopback; otherwise empty."""
+    if host == "localhost":
+        return LOOPBACK
+    return host if host[:4] == "127." else ""
+
+
 def with_port(address, port):
     """The same host's address with another port."""
     if isinstance(address, tuple):

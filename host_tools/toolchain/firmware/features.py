@@ -69,6 +69,11 @@ LIMITING = {"max_on_s", "min_off_s"}
 LOCKING = {"lock", "exclusive", "schedule"}
 TIMING = {"at", "every_s", "resume"}  # the arguments of `schedule` that decide what is linked
 CLOCK = {"utc", "local_time", "set_time"}
+COSTLY = {"schedule", "from_addresses"}  # like CLOCK, kept only if the app names them
+# Attributes by which the firmware's parts reach each other; they are no API.
+PLUMBING = {
+    "deployed_on", "known_jobs", "log_device", "runner", "takings", "time_of_day",
+}  # fmt: skip
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
 
@@ -125,7 +130,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     if "health" in parts and "health" not in usage.awaited:
         parts.remove("health")  # probably the app's own; if not, the first call loads it
     if everything:
-        named |= _api() - CLOCK - {"schedule"}  # these would cost such an app too much heap
+        named |= _api() - CLOCK - COSTLY
 
     attributes, keywords = named & _of_node(), set[str]()
     for name in named & PARTS.keys():
@@ -234,7 +239,7 @@ def _arguments(imported: Mapping[str, set[str]], goes_inside: bool) -> set[str]:
 def _api() -> set[str]:
     of_parts = [f"{part.attributes} {part.asking}" for part in PARTS.values()]
     of_node = _attributes("raft/program.py") | {"id", "events", "stop", "leave"}
-    return {*of_node, *EVENTS, *" ".join(of_parts).split()} - INSIDE
+    return {*of_node, *EVENTS, *" ".join(of_parts).split()} - INSIDE - PLUMBING
 
 
 def _of_node() -> set[str]:

@@ -17,6 +17,7 @@ stand_in("network")
 from board.serial import usb  # noqa: E402
 from board.supervision import failure, safe_mode, tasks, watchdog  # noqa: E402
 from raft import program  # noqa: E402
+from raft.api import runner  # noqa: E402
 
 PATIENCE_MS = 10000
 
@@ -53,7 +54,7 @@ async def while_runs(task, check):  # type: ignore[no-untyped-def]
 
 def test_a_task_that_fails_is_told_counted_and_started_again() -> None:
     told, starts = Told(), []
-    tasks.PAUSE_MS = 1
+    runner.PAUSE_MS = 1
 
     async def fail(whom):  # type: ignore[no-untyped-def]
         starts.append(whom)
@@ -78,7 +79,7 @@ def test_a_task_that_fails_is_told_counted_and_started_again() -> None:
 
 def test_what_fails_because_leadership_is_over_is_told_and_not_started_again() -> None:
     told, starts = Told(), []
-    tasks.PAUSE_MS = 1
+    runner.PAUSE_MS = 1
     place = {"host": "127.0.0.1", "port": 0, "client_port": 0}
     config = {"id": 1, "cluster": "demo", "keys": [SECRET], "nodes": {"1": place}, "state_kb": 1}
     node = program.Node(config, events=Told())
@@ -103,7 +104,7 @@ def test_what_fails_because_leadership_is_over_is_told_and_not_started_again() -
         node._drive()
         await until(lambda: told.events)
         await sleep_ms(20)
-        await node.supervisor.stop()  # else its tasks would go on writing the RTC's memory
+        await node.runner.stop()  # else its tasks would go on writing the RTC's memory
 
     asyncio.run(main())
     node.endpoint.close()
@@ -143,7 +144,7 @@ def test_a_task_goes_on_though_there_is_no_memory_to_report_that_it_has_blocked(
 def lives_of_a_task(function, told, is_enough):  # type: ignore[no-untyped-def]
     """What is known of the board's lives once that is enough, and the task is stopped."""
     machine.RTC().memory(b"")
-    tasks.PAUSE_MS = 1
+    runner.PAUSE_MS = 1
 
     async def main():  # type: ignore[no-untyped-def]
         lives = safe_mode.Lives()
@@ -286,7 +287,7 @@ def test_lines_that_nobody_reads_hold_up_a_node_once_a_minute() -> None:
 
 def test_what_fails_of_a_boards_duties_keeps_none_of_the_others_waiting() -> None:
     told, steps = Told(), []
-    tasks.PAUSE_MS = tasks.STEP_MS = 1
+    runner.PAUSE_MS = tasks.PAUSE_MS = tasks.STEP_MS = 1
 
     class Part:
         EVERY = 2

@@ -1,0 +1,94 @@
+"""Runs tasks beside a node. One that fails is started again, where asyncio would drop it."""
+
+import asyncio
+
+from raft.interpreter import is_cancelled, print_exception, sleep_ms
+
+PAUSE_MS = 1000  # before a task that has failed is started again
+LET_GO_MS = 10
+
+
+class Runner:
+    """events: gets the failures. node: None until it is open.
+
+    on_stop: None, or a coroutine function that gives the node's locks back (release.py).
+    excused_ms: the node adds the time that it works inside a call of the app.
+    """
+
+    node = on_stop = None
+    is_stopped = False
+    excused_ms = 0
+
+    def __init__(self, events) -> None:
+        self._events = events
+        self._running: list = []  # asyncio keeps no hold of a task that waits
+
+    def start(self, name: str, function, *args) -> "Task":
+        """Run a coroutine function until it returns."""
+        return Task(self, name, function, args, None)
+
+    def start_app(self, name: str, function, args: tuple, is_leader_only: bool = False) -> "Task":
+        """The same for one of the app."""
+        return self.start(name, function, *args)
+
+    def add(self, task: "Task") -> None:
+        self._running.append(task)
+
+    def drop(self, task: "Task") -> None:
+        """Stop one of them for good."""
+        self.discard(task)
+        task.stop()
+
+    def discard(self, task: "Task") -> None:
+        """Forget one that has ended, or each that an app starts would take heap for good."""
+        if task in self._running:
+            self._running.remove(task)
+
+    async def stop(self) -> None:
+        """Stop all of them, and let them put away what they have."""
+        if not self.is_stopped:
+            self.is_stopped = True
+            for task in self._running:
+                task.stop()
+            if self.on_stop:
+                try:
+                    await self.on_stop(self.node)
+                except Exception:  # such as no memory: it must not hide why the node stops
+                    pass
+        await sleep_ms(LET_GO_MS)
+
+    def failed(self, name: str, error) -> None:
+        """Report what a task has raised."""
+        print_exception(error)
+        self._events("failure", task=name, error=repr(error))
+
+
+class Task:
+    """Whatever it fails with, it is started again until it is told to stop.
+
+    wrap: None, or a function that gets its coroutine, and returns the one to run.
+    """
+
+    def __init__(self, runner: Runner, name: str, function, args: tuple, wrap) -> None:
+        self._is_stopped = False
+        run = self._run(runner, name, function, args)
+        self._task = asyncio.create_task(wrap(run) if wrap else run)
+        runner.add(self)
+
+    def stop(self) -> None:
+        self._is_stopped = True
+        self._task.cancel()
+
+    async def _run(self, runner: Runner, name: str, function, args: tuple) -> None:
+        while not self._is_stopped:
+            try:
+                await function(*args)
+                return runner.discard(self)
+            except asyncio.CancelledError as e:
+                # Of another task that it has waited for, or of somebody's making: not its end.
+                if self._is_stopped or is_cancelled(self._task):
+                    raise
+                runner.failed(name, e)
+            except (Exception, SystemExit) as e:
+                runner.failed(name, e)
+            await sleep_ms(PAUSE_MS)
