@@ -19,6 +19,7 @@ GUIDES = {
     "updates": "boards/UPDATES.md",
     "replacing": "boards/REPLACING.md",
     "backup": "host_tools/BACKUP.md",
+    "library": "firmware/LIBRARY.md",
     "computers": "host_tools/COMPUTERS.md",
     "upgrading": "host_tools/UPGRADING.md",
     "troubleshooting": "boards/TROUBLESHOOTING.md",

@@ -18,7 +18,9 @@ def __getattr__(name):
     if name[:2] == "__":
         raise AttributeError(name)
     if name == "Node":
-        from raft.program import Node
-
+        try:
+            from raft.program import Node
+        except MemoryError:
+            raise MemoryError("the library's source needs PSRAM: or install it with `raftctl up`")
         return Node
     return __import__("raft." + name, None, None, (name,))

@@ -58,6 +58,9 @@ class Client:
     copies of it are sent; after Unknown one may go on: once the next command is done, a late
     copy does nothing. Commands of several tasks wait for each other.
 
+    With `wait`, a call outlasts any outage. It then raises NotCommitted only if it is refused, and
+    Unknown only if the cluster has dropped the session while a copy of the command was under way.
+
     session: the one for its commands, 0: not opened yet. number: of its last command. used: when it
     last was, in ticks. in_doubt: whether that command may have an effect yet.
     """
@@ -66,6 +69,7 @@ class Client:
         self.timeout_ms = timeout_ms
         self.node = node
         self._line = []  # of the tasks that have a command, the first of which is sent
+        self._is_patient = False  # whether the first of them has `wait`
         self.session = self.number = 0
         self.used = ticks_ms()
         self.in_doubt = False
@@ -74,24 +78,24 @@ class Client:
         """The value (bytes) of `key` at some time during the call, or None."""
         return requests.get_answer(await self.query(requests.get_query(key)))
 
-    async def put(self, key, value, ttl_s=None):
+    async def put(self, key, value, ttl_s=None, wait=False):
         """Store `value` under `key`. ttl_s: delete it after so many seconds of cluster time."""
-        await self.command(requests.put(key, value, ttl_s))
+        await self.command(requests.put(key, value, ttl_s), wait)
 
-    async def delete(self, key):
+    async def delete(self, key, wait=False):
         """Remove `key`; whether it was there."""
-        return await self.command(requests.delete(key)) == b"\1"
+        return await self.command(requests.delete(key), wait) == b"\1"
 
-    async def cas(self, key, expected, new):
+    async def cas(self, key, expected, new, wait=False):
         """Store `new` if the value of `key` is `expected` (None: there is none); whether it was."""
-        return await self.command(requests.cas(key, expected, new)) == b"\1"
+        return await self.command(requests.cas(key, expected, new), wait) == b"\1"
 
-    async def add(self, key, delta=1):
+    async def add(self, key, delta=1, wait=False):
         """Add `delta` to the number at `key`, 0 if there is none; the sum.
 
         The value is decimal text. Raises ValueError if it is none, or the sum beyond 64 bits.
         """
-        return requests.add_result(await self.command(requests.add(key, delta)))
+        return requests.add_result(await self.command(requests.add(key, delta), wait))
 
     async def lock(self, key, owner, ttl_s):
         """Take the lock `key` for `ttl_s` seconds of the cluster's time, or keep it for longer.
@@ -123,15 +127,15 @@ class Client:
 
     # What any state machine is asked (machines.py)
 
-    async def query(self, payload):
+    async def query(self, payload, wait=False):
         """The answer (bytes) to a query."""
         if IS_CLIENT:
-            return await self.node.ask_leader(payload, self.timeout_ms, False)
+            return await self.node.ask_leader(payload, self.timeout_ms, False, wait)
         await self.opened()
         node, began = self.node, ticks_ms()
         answers = []
         is_asked = False
-        while ticks_diff(ticks_ms(), began) < self.timeout_ms:
+        while wait or ticks_diff(ticks_ms(), began) < self.timeout_ms:
             if not is_asked and node.core.leader:
                 is_asked = True
                 client = (answers, id(answers), None)  # see Service
@@ -146,10 +150,10 @@ class Client:
                 is_asked = False
         raise requests.outage(NO_LEADER)
 
-    async def command(self, payload):
+    async def command(self, payload, wait=False):
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
         if IS_CLIENT:
-            return await self.node.ask_leader(payload, self.timeout_ms, True)
+            return await self.node.ask_leader(payload, self.timeout_ms, True, wait)
         is_valid = self.node.sessions.machine.is_valid
         if payload[: len(EXPIRING)] == EXPIRING:
             await self.opened()
@@ -157,12 +161,17 @@ class Client:
         if len(payload) > MAX_PAYLOAD or not is_valid(payload):
             raise ValueError("malformed, or too long: %r" % payload[:20])
         await self.opened()
-        line, task = self._line, asyncio.current_task()
+        line, task, began = self._line, asyncio.current_task(), ticks_ms()
         line.append(task)
         try:
             while line[0] is not task:
+                # The calls share one session, so that a late copy can't overtake a later write.
+                is_blocked = self._is_patient and not wait
+                if is_blocked and ticks_diff(ticks_ms(), began) >= self.timeout_ms:
+                    raise requests.outage(NO_LEADER)
                 await sleep_ms(LISTEN_MS)
-            return await self._send(payload)
+            self._is_patient = wait
+            return await self._send(payload, wait)
         finally:
             line.remove(task)
 
@@ -172,10 +181,10 @@ class Client:
         while not self.node.core or self.node.is_offline:
             await sleep_ms(RESEND_MS)
 
-    async def _send(self, payload):
+    async def _send(self, payload, wait: bool):
         node = self.node
         sessions = node.sessions
-        began = ticks_ms()
+        began = first_began = ticks_ms()
         passed_ms = due_ms = 0
         data = None  # of its log entry; not sent yet
         refusal, goal = "", messages.MAX_NUMBER
@@ -205,12 +214,15 @@ class Client:
                     node.do(node.core.submit, data)
                 except Refused as e:  # see expiry.py: members that have just started need a moment
                     refusal = str(e)
+                except NotCommitted as e:
+                    if not (wait and e.is_outage):
+                        raise
                 due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
             if is_whole and data:
                 result = sessions.known_result(head_of(data))
                 if result:
                     self.in_doubt = False
-                    self.used = began
+                    self.used = first_began
                     if result[1:] == BROKEN and data[STAMP_BYTES + HEADER_BYTES :] == NO_EFFECT:
                         raise NotCommitted(FULL)
                     return result[1:]
@@ -218,6 +230,8 @@ class Client:
                     break
             await sleep_ms(LISTEN_MS)
             passed_ms = ticks_diff(ticks_ms(), began)
+            if wait and passed_ms >= self.timeout_ms and (data or not refusal):
+                began, passed_ms, due_ms = ticks_ms(), 0, 0  # in rounds, because the ticks wrap
         if data:
             raise Unknown("the write may have happened, or still may: read the key")
         raise NotCommitted(refusal) if refusal else requests.outage(NO_LEADER)

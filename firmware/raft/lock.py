@@ -9,7 +9,7 @@ should refuse a number below one that it has seen, because that comes from a boa
 
 import asyncio
 
-from raft.jobs.job import GiveWay, hold  # noqa: F401
+from raft.jobs.job import REASON_CHARACTERS, GiveWay, hold, job_of  # noqa: F401
 from raft.jobs.locking import (  # noqa: F401
     ASKING,
     CANCEL_MS,

@@ -12,6 +12,7 @@ touches flash or network.
 """
 
 from raft.interpreter import IS_CLIENT, forget, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.wire.messages import MAX_NUMBER
 
 if IS_CLIENT:
     from raft.remote.driver import Driver
@@ -186,7 +187,7 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("machine")
-        from raft.api.custom import Machine
+        from raft.custom import Machine
 
         return Machine(self, name.encode(), machine)
 
@@ -223,6 +224,14 @@ class Node(Driver):
         if IS_CLIENT:
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
         return self.sessions.machine.query(query)  # type: ignore[attr-defined]
+
+    def local_age_s(self) -> float:
+        """The seconds since the local copy was last known to be current; infinite if it never was.
+
+        It is about two election timeouts while all is well, and grows while the board is cut off.
+        """
+        stale_ms = self.stale_ms()
+        return stale_ms / 1000 if stale_ms < MAX_NUMBER else float("inf")
 
     def members(self):
         """Who belongs to the cluster, by rising id, as this node knows it (list of dicts).

@@ -3,12 +3,13 @@
 What isn't awaited is read from the node's own copy: at once, and perhaps old, for a node that is
 cut off doesn't know what it misses; while a snapshot is read back, keys may be missing there. What
 is awaited asks the leader, and may raise what `client.Client` does: NotCommitted, Unknown, OSError.
+A write with `wait=True` outlasts an outage, and takes effect once.
 """
 
 import json
 
 from raft import requests
-from raft.api.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
+from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
 from raft.interpreter import IS_CLIENT
 
 JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
@@ -81,46 +82,46 @@ class Dict:
 
     async def get(self, key, default=None):
         """The value of `key` at some time during the call, or `default` if there was none."""
-        value = await self._get(key)
+        value = await self._get(key, False)
         return default if value is None else decoded(value)
 
-    async def set(self, key, value, ttl_s=None):
+    async def set(self, key, value, ttl_s=None, wait=False):
         """Store what JSON can say under `key`. ttl_s: delete it after so many seconds."""
-        await self._node.client().command(requests.put(self._key(key), encoded(value), ttl_s))
+        await self._node.client().command(requests.put(self._key(key), encoded(value), ttl_s), wait)
 
-    async def delete(self, key):
+    async def delete(self, key, wait=False):
         """Remove `key`; whether it was there."""
-        return await self._node.client().command(requests.delete(self._key(key))) == b"\1"
+        return await self._node.client().command(requests.delete(self._key(key)), wait) == b"\1"
 
-    async def cas(self, key, expected, new):
+    async def cas(self, key, expected, new, wait=False):
         """Store `new` if the value of `key` is `expected` (None: there is none); whether it was."""
         if IS_CLIENT:
-            value = await self._get(key)  # it may have no copy
+            value = await self._get(key, wait)  # it may have no copy
         else:
             value = requests.own_value(self._node, self._key(key))
         # Of all texts that say the same, the one that is there, as far as this node has heard.
         if (None if value is None else decoded(value)) != expected:
             value = None if expected is None else encoded(expected)
-        return await self._cas(key, value, new)
+        return await self._cas(key, value, new, wait)
 
-    async def update(self, key, function, default=None):
+    async def update(self, key, function, default=None, wait=False):
         """Store `function(value)`, of `default` if there is no value; what was stored.
 
         When others change the value meanwhile, `function` is called again.
         """
         while True:
-            value = await self._get(key)
+            value = await self._get(key, wait)
             new = function(default if value is None else decoded(value))
-            if await self._cas(key, value, new):
+            if await self._cas(key, value, new, wait):
                 return new
 
-    async def _get(self, key):
+    async def _get(self, key, wait: bool):
         query = requests.get_query(self._key(key))
-        return requests.get_answer(await self._node.client().query(query))
+        return requests.get_answer(await self._node.client().query(query, wait))
 
-    async def _cas(self, key, value, new):
+    async def _cas(self, key, value, new, wait):
         command = requests.cas(self._key(key), value, encoded(new))
-        return await self._node.client().command(command) == b"\1"
+        return await self._node.client().command(command, wait) == b"\1"
 
     def _key(self, key):
         return (self._prefix + key).encode()
@@ -148,10 +149,10 @@ class Counter:
         answer = await self._node.client().query(requests.get_query(self._key))
         return int(requests.get_answer(answer) or 0)
 
-    async def add(self, delta=1):
+    async def add(self, delta=1, wait=False):
         """Add `delta`; the sum."""
         command = requests.add(self._key, delta)
-        return requests.add_result(await self._node.client().command(command))
+        return requests.add_result(await self._node.client().command(command, wait))
 
 
 def encoded(value):

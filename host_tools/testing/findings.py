@@ -56,7 +56,7 @@ def is_missed_renewal(error: BaseException) -> bool:
     if not (name == "Unknown" or name == "NotCommitted" and "in time" in str(error)):
         return False
     ours = {one.f_code.co_qualname: one for one in frames if _is_ours(one.f_code.co_filename)}
-    is_plain_task = "Task._run" in ours and not ours.keys() & {"hold", "Node._lead"}
+    is_plain_task = "Task.repeat" in ours and not ours.keys() & {"hold", "Node._lead"}
     writes = [ours[name] for name in ("Dict.set", "Client.put") if name in ours]
     return is_plain_task and any(write.f_locals.get("ttl_s") for write in writes)
 

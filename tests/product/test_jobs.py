@@ -308,3 +308,25 @@ def test_the_relay_stays_closed_through_100_outages_of_two_seconds(tmp_path):
             pump.simulation.run(random.uniform(5, 7))
 
         assert len(periods(pump)) == 1 and pump.holder()
+
+
+def test_a_lock_tells_its_time_and_can_be_disarmed(tmp_path):
+    program = """
+    @node.task
+    async def by_hand():
+        lock = node.lock("pump")
+        print("before", lock.left_ms())
+        async with lock:
+            relay.on()
+            print("inside", 4000 < lock.left_ms() <= 4800)
+            lock.disarm()
+            print("disarmed", relay.value())
+            await asyncio.sleep(6)
+            print("unrenewed", lock.left_ms())
+            await asyncio.sleep(3600)
+    """
+    with running(tmp_path, program, 1) as pump:
+        until(pump, lambda: said(pump, "unrenewed"))
+
+        for line in "before 0", "inside True", "disarmed 0", "unrenewed 0":
+            assert said(pump, line)

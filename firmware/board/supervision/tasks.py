@@ -33,7 +33,8 @@ class Tasks(Runner):
         mark = SUPERVISED + name
         if self.probation:
             function = self.probation.guard(mark, function, is_leader_only)
-        return Task(self, name, function, args, lambda run: Watched(self, mark, run))
+        task = Task()
+        return self.launch(task, Watched(self, mark, task.repeat(self, name, function, args)))
 
     def failed(self, name, error):
         """Count a failure, and tell it with its traceback, if there is the memory for that."""

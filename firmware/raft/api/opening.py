@@ -36,9 +36,15 @@ async def open_session(client, began):
         client.number = 0
 
 
-async def check(node, payload):
+async def check(node, payload, wait: bool):
     """Raises NotCommitted if the leader doesn't know such a command, or there is none."""
-    await _ask(node, command(NO_SESSION, 1, payload), ticks_ms(), node.timeout_ms, True)
+    request = command(NO_SESSION, 1, payload)
+    while True:
+        try:
+            return await _ask(node, request, ticks_ms(), node.timeout_ms, True)
+        except NotCommitted as e:
+            if not (wait and e.is_outage):
+                raise
 
 
 async def _ask(node, request, began, timeout_ms, is_check=False):

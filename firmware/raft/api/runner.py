@@ -25,14 +25,18 @@ class Runner:
 
     def start(self, name: str, function, *args) -> "Task":
         """Run a coroutine function until it returns."""
-        return Task(self, name, function, args, None)
+        task = Task()
+        return self.launch(task, task.repeat(self, name, function, args))
 
     def start_app(self, name: str, function, args: tuple, is_leader_only: bool = False) -> "Task":
         """The same for one of the app."""
         return self.start(name, function, *args)
 
-    def add(self, task: "Task") -> None:
+    def launch(self, task: "Task", coroutine) -> "Task":
+        """coroutine: that of `task.repeat`, or one that wraps it."""
+        task.handle = asyncio.create_task(coroutine)
         self._running.append(task)
+        return task
 
     def drop(self, task: "Task") -> None:
         """Stop one of them for good."""
@@ -64,29 +68,23 @@ class Runner:
 
 
 class Task:
-    """Whatever it fails with, it is started again until it is told to stop.
+    """Whatever it fails with, it is started again until it is told to stop."""
 
-    wrap: None, or a function that gets its coroutine, and returns the one to run.
-    """
-
-    def __init__(self, runner: Runner, name: str, function, args: tuple, wrap) -> None:
-        self._is_stopped = False
-        run = self._run(runner, name, function, args)
-        self._task = asyncio.create_task(wrap(run) if wrap else run)
-        runner.add(self)
+    handle: "asyncio.Task"
+    _is_stopped = False
 
     def stop(self) -> None:
         self._is_stopped = True
-        self._task.cancel()
+        self.handle.cancel()
 
-    async def _run(self, runner: Runner, name: str, function, args: tuple) -> None:
+    async def repeat(self, runner: Runner, name: str, function, args: tuple) -> None:
         while not self._is_stopped:
             try:
                 await function(*args)
                 return runner.discard(self)
             except asyncio.CancelledError as e:
                 # Of another task that it has waited for, or of somebody's making: not its end.
-                if self._is_stopped or is_cancelled(self._task):
+                if self._is_stopped or is_cancelled(self.handle):
                     raise
                 runner.failed(name, e)
             except (Exception, SystemExit) as e:

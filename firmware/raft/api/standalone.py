@@ -49,7 +49,8 @@ def from_addresses(node_class, node_id: int, addresses: dict, key: str, device, 
         raise ConfigError("ids are whole numbers, such as int(sys.argv[1])")
     if node_id not in addresses:
         raise ConfigError("the id %d has no address: use one of %s" % (node_id, sorted(addresses)))
-    if not _is_key(key):
+    key = key.strip() if isinstance(key, str) else ""
+    if len(key) != 2 * KEY_BYTES or key.lower().strip("0123456789abcdef"):
         raise ConfigError("the key is 64 hexadecimal digits, such as os.urandom(32).hex()")
     config: dict = {"id": node_id, "keys": [key], "nodes": _nodes(addresses)}
     config.update(DEFAULTS)
@@ -57,11 +58,6 @@ def from_addresses(node_class, node_id: int, addresses: dict, key: str, device, 
     node = node_class(config)
     node.log_device, node.events = device, Events(node_id, _print_unless_routine)
     return node
-
-
-def _is_key(key) -> bool:
-    is_text = isinstance(key, str) and len(key) == 2 * KEY_BYTES
-    return is_text and not key.lower().strip("0123456789abcdef")
 
 
 def _nodes(addresses: dict) -> dict:

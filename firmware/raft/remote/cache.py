@@ -17,6 +17,7 @@ from raft.wire import messages
 
 TIMEOUT_MS = 5000
 ANSWER_MS = 1500  # a node holds a watch for a second
+NODE_LAG_MS = 2000  # a node that has heard no leader for so long refuses watches
 POLL_MS = 20
 FIND_MS = 300
 RETRY_MS = 1000
@@ -29,13 +30,16 @@ class Cache:
 
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
     logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
+    current_at: by `uptime()`, when the keys were last known to be current; None: never.
     """
 
-    def __init__(self, connection, max_bytes: int, turn: int) -> None:
+    def __init__(self, connection, max_bytes: int, turn: int, uptime) -> None:
         self.store = KeyValue(max_bytes)
         self.changes = Changes(HISTORY_BYTES)
         self.index = self.logs = 0
         self.is_current = False  # whether it has all prefixes, and has missed no change
+        self.current_at = None
+        self._uptime = uptime
         self._connection = connection
         self._prefixes: list = []
         self._common = b""
@@ -57,20 +61,26 @@ class Cache:
     def has(self, key: bytes) -> bool:
         return any([key.startswith(prefix) for prefix in self._prefixes])
 
-    async def catch_up(self) -> None:
+    async def catch_up(self, wait: bool) -> None:
         """Wait until the cache has a write that was just acknowledged. Raises Unknown."""
+        while True:
+            try:
+                return await self._catch_up()
+            except ClusterError:
+                if not wait:
+                    raise Unknown("the write has happened, but this board's copy may still lack it")
+                await sleep_ms(RETRY_MS)
+
+    async def _catch_up(self) -> None:
         began = ticks_ms()
-        try:
-            index, epoch = await self._leaders_position()
-            while not self._has_failed:
-                is_same_log = epoch == self._epoch or not (any(epoch) and any(self._epoch))
-                if self.is_current and is_same_log and self.index >= index:
-                    return
-                if ticks_diff(ticks_ms(), began) >= TIMEOUT_MS:
-                    raise ClusterError
-                await sleep_ms(POLL_MS)
-        except ClusterError:
-            raise Unknown("the write has happened, but this board's copy may still lack it")
+        index, epoch = await self._leaders_position()
+        while not self._has_failed:
+            is_same_log = epoch == self._epoch or not (any(epoch) and any(self._epoch))
+            if self.is_current and is_same_log and self.index >= index:
+                return
+            if ticks_diff(ticks_ms(), began) >= TIMEOUT_MS:
+                raise ClusterError
+            await sleep_ms(POLL_MS)
 
     async def run(self) -> None:
         """Raises RuntimeError if the keys don't fit."""
@@ -91,6 +101,7 @@ class Cache:
         try:
             await self._load()
             while self.is_current:
+                self.current_at = self._uptime() - NODE_LAG_MS
                 self.index = await self._watch(self.store, self.index)
         except ClusterError:
             self.is_current = False

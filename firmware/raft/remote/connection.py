@@ -19,6 +19,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+NO_LEADER = "no leader has answered in time: check the network, the nodes and the credential"
 IN_DOUBT = "the write may have happened, or still may: read the key"
 TIMEOUT_MS = 5000
 POLL_MS = 5  # between two checks for a reply
@@ -41,25 +42,31 @@ class Session:
     def __init__(self, connection) -> None:
         self._connection = connection
         self._queue: list = []  # a session has one command under way: the first of these
+        self._is_patient = False  # whether that command has `wait`
         self.id = self.number = self.usable_ms = self.renewals = 0
         self.used = ticks_ms()
         self.in_doubt = False  # whether the last command may still take effect
 
-    async def command(self, payload: bytes, timeout_ms: int = TIMEOUT_MS) -> bytes:
-        """Apply a command once, and return its result. Raises NotCommitted or Unknown."""
-        ticket = object()
+    async def command(self, payload: bytes, timeout_ms: int = TIMEOUT_MS, wait=False) -> bytes:
+        """Apply a command once, and return its result. Raises NotCommitted or Unknown.
+
+        wait: an outage doesn't end the call. See `client.Client`.
+        """
+        ticket, began = object(), ticks_ms()
         self._queue.append(ticket)
         try:
             while self._queue[0] is not ticket:
+                if self._is_patient and not wait and ticks_diff(ticks_ms(), began) >= timeout_ms:
+                    raise outage(NO_LEADER)
                 await self._connection.pause(POLL_MS)
-            began, result = ticks_ms(), None
+            began, result, self._is_patient = ticks_ms(), None, wait
             while result is None:
-                result = await self._try_command(payload, began, timeout_ms)
+                result = await self._try_command(payload, began, None if wait else timeout_ms)
             return result
         finally:
             self._queue.remove(ticket)
 
-    async def _try_command(self, payload: bytes, began, timeout_ms: int):
+    async def _try_command(self, payload: bytes, began, timeout_ms: "int | None"):
         """The result; None if the session has expired, and the command has had no effect."""
         is_old = not 0 <= ticks_diff(began, self.used) < self.usable_ms
         # A command in doubt can take effect until a later one of the same session is done.
@@ -139,22 +146,25 @@ class Connection:
             if not self.leader or node == self.leader:
                 self.leader = reply[3]
 
-    async def query(self, payload: bytes, timeout_ms: int) -> bytes:
+    async def query(self, payload: bytes, timeout_ms: int, wait=False) -> bytes:
         """A linearizable read. Raises NotCommitted."""
-        return await self.call(messages.READ, read(payload), ticks_ms(), timeout_ms)
+        return await self.call(
+            messages.READ, read(payload), ticks_ms(), None if wait else timeout_ms
+        )
 
-    def command(self, payload: bytes, timeout_ms: int):
+    def command(self, payload: bytes, timeout_ms: int, wait=False):
         """Await it: see `Session.command`."""
-        return self.session.command(payload, timeout_ms)
+        return self.session.command(payload, timeout_ms, wait)
 
-    async def call(self, kind: int, payload: bytes, began, timeout_ms: int, doubts=None):
+    async def call(self, kind: int, payload: bytes, began, timeout_ms: "int | None", doubts=None):
         """The leader's result (bytes). Raises NotCommitted.
 
+        timeout_ms: None waits for as long as an outage lasts.
         doubts: a list that gets an item if a copy was sent whose outcome isn't known.
         """
-        why = "no leader has answered in time: check the network, the nodes and the credential"
+        why = NO_LEADER
         wait_ms, unanswered, number, error = FIRST_WAIT_MS, 0, 0, outage
-        while ticks_diff(ticks_ms(), began) < timeout_ms:
+        while timeout_ms is None or ticks_diff(ticks_ms(), began) < timeout_ms:
             leader = self.leader
             if leader not in self.addresses:
                 await self.find(wait_ms)
@@ -180,6 +190,8 @@ class Connection:
                 # The members of a new cluster need a moment to announce their features (expiry.py).
                 if "announced" not in why:
                     raise NotCommitted(why)
+                if timeout_ms is None:  # a refusal is no outage
+                    began, timeout_ms = ticks_ms(), TIMEOUT_MS
                 await self.pause(wait_ms)
             if status == messages.STATE_FULL:
                 raise NotCommitted("the store is full: delete some keys")

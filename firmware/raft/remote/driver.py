@@ -108,6 +108,11 @@ class Driver:
     def applied(self) -> int:
         return self.cache.index if self.cache else 0
 
+    def stale_ms(self) -> int:
+        """See `Node.local_age_s`; MAX_NUMBER if that isn't known."""
+        current_at = self.cached().current_at
+        return MAX_NUMBER if current_at is None else self.events.uptime() - current_at
+
     def follow(self, prefix: bytes) -> None:
         """Cache the keys that begin with that, unless the board sleeps."""
         if self.sleeps:
@@ -115,7 +120,7 @@ class Driver:
         if self.cache is None:
             from raft.remote.cache import Cache
 
-            self.cache = Cache(self.connection, self._cache_bytes, self.id)
+            self.cache = Cache(self.connection, self._cache_bytes, self.id, self.events.uptime)
             self.beside("cache", self.cache.run)  # type: ignore[attr-defined]
         self.cache.follow(prefix)
 
@@ -125,15 +130,15 @@ class Driver:
             raise RuntimeError("a client that sleeps has no local copy: use the awaited calls")
         return self.cache
 
-    async def ask_leader(self, payload: bytes, timeout_ms: int, is_command: bool) -> bytes:
-        """A command's result, or a query's."""
+    async def ask_leader(self, payload: bytes, timeout_ms: int, is_command: bool, wait: bool):
+        """A command's result, or a query's (bytes). wait: see `client.Client`."""
         if len(payload) > MAX_COMMAND:
             raise ValueError("too long: %r" % payload[:20])
         while not self.core or self.is_offline:
             await sleep_ms(TICK_MS // 5)
         if not is_command:
-            return await self.connection.query(payload, timeout_ms)
-        result = await self.connection.command(payload, timeout_ms)
+            return await self.connection.query(payload, timeout_ms, wait)
+        result = await self.connection.command(payload, timeout_ms, wait)
         # As on a node, the local copy has a write when that returns (see kv.py for the bytes).
         if payload.startswith(EXPIRING):
             payload = b"\0" + payload[len(EXPIRING) + SECONDS_BYTES :]
@@ -141,14 +146,14 @@ class Driver:
         if cache and len(payload) > 3 and not payload[0] and cache.has(payload[3 : 3 + payload[2]]):
             # A deletion may find nothing, because an earlier one of unknown outcome has worked.
             if result != b"\0" or payload[1] == DELETE and cache.store.record(payload[2:]):
-                await cache.catch_up()
+                await cache.catch_up(wait)
         return result
 
     async def read_when_current(self, key: bytes):
         """A key's value, as soon as the leader replies and the cache is complete."""
         while True:
             try:
-                reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False)
+                reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False, False)
                 if not self.cache or self.cache.is_current:
                     return requests.get_answer(reply)
             except ClusterError:

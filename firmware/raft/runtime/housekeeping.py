@@ -2,7 +2,7 @@
 
 from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
-from raft.interpreter import SMALL_HEAP, forget, ticks_diff
+from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms
 from raft.runtime.pacing import Pacing
 from raft.server.on_demand import review_capacity, unload_snapshot_code
 from raft.wire import messages
@@ -96,9 +96,19 @@ class Housekeeping(Pacing):
                 self.core.put_off_campaign(0)
 
     def greet(self):
-        """Ask other nodes who and where they are, if it is time to."""
-        self.greeter.step(ticks_diff(self.now, self._greeted))
+        """Ask other nodes who and where they are, if it is time to. Keeps `stale_ms` up to date."""
+        passed_ms = ticks_diff(self.now, self._greeted)
+        self.greeter.step(passed_ms)
         self._greeted = self.now
+        # In this order, so that the sum stays a small integer
+        self._stale_ms = min(self._stale_ms, self.age_ms() - passed_ms) + passed_ms
+
+    def stale_ms(self) -> int:
+        """Since its copy was last known to be current. MAX_NUMBER or more: never, or 12 days ago.
+
+        Unlike `age_ms`, this remembers that time through elections and while the node catches up.
+        """
+        return self._stale_ms + (ticks_diff(ticks_ms(), self._greeted) if self.core else 0)
 
     def meet(self):
         """The configuration is another one: look for members that aren't known yet."""

@@ -81,6 +81,7 @@ class Wiring:
         self.app_watches = False  # then `changes` stay, however short the heap is
         self.recovered_in = 0  # the term in which `raftctl recover` has made it the leader
         self.relief = None
+        self._stale_ms = messages.MAX_NUMBER  # at the last tick: see `stale_ms`
         self.applied = self.stuck = self._checked_commit = 0
         self.changes = None  # the latest, once they are wanted
         self._watch_kb = config.get("watch_kb", WATCH_KB)

@@ -4,7 +4,6 @@ Each sector is a file, named by its number, and whatever lies beyond its end rea
 large file wouldn't do: littlefs copies all of a file that follows the place of a write.
 """
 
-import errno
 import os
 
 from raft.interpreter import sync, sync_folder
@@ -56,11 +55,11 @@ class FileDevice:
 
 def _count_sectors(path: str) -> int:
     """0 if there is no such folder. Files with other names, as a file manager's, don't count."""
+    if not _exists(path):
+        return 0
     try:
         names = os.listdir(path)
     except OSError as e:
-        if e.errno == errno.ENOENT:
-            return 0
         raise StoreError("the log %s must be a folder that can be read: %r" % (path, e))
     numbers = [int(name) for name in names if name.isdigit()]
     if names and sorted(numbers) != list(range(max(1, len(numbers)))):
@@ -74,13 +73,23 @@ def _create(path: str, sectors: int) -> int:
     """The folder appears with all its files at once, because their count is the ring's size."""
     unfinished = path + UNFINISHED
     try:
-        os.mkdir(unfinished)
+        if not _exists(unfinished):
+            os.mkdir(unfinished)
     except OSError as e:
-        if e.errno != errno.EEXIST:
-            raise StoreError("the log %s can't be made: does its parent exist? %r" % (path, e))
+        raise StoreError(
+            "the log %s can't be made: is its parent a folder that you can write to? %r" % (path, e)
+        )
     for sector in range(sectors):
         open("%s/%d" % (unfinished, sector), "ab").close()
     sync_folder(unfinished)
     os.rename(unfinished, path)
     sync_folder(path + "/..")
     return sectors
+
+
+def _exists(path: str) -> bool:
+    try:
+        os.stat(path)
+    except OSError:
+        return False
+    return True

@@ -36,20 +36,20 @@ class Part:
 PARTS = {
     "dict": Part(
         "raft.shared", "keys values items local changes on_change", "get set delete cas update",
-        "key value ttl_s default expected new function call",
+        "key value ttl_s default expected new function call wait",
     ),
-    "counter": Part("raft.shared", "value", "get add", "delta"),
+    "counter": Part("raft.shared", "value", "get add", "delta wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.jobs.job", "", "", ""),
     "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds"),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
-    "machine": Part("raft.api.custom", "local", "command query", "payload"),
+    "machine": Part("raft.custom", "local", "command query", "payload wait"),
     "members": Part("raft.api.roster", "", "", ""),
     "health": Part("raft.survey", "", "", ""),
     "client": Part(
         "raft.client", "watch after timeout_ms session number in_doubt",
         "get put delete cas add lock unlock query command",
-        "key value expected new delta owner ttl_s prefix after payload",
+        "key value expected new delta owner ttl_s prefix after payload wait",
     ),
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`

@@ -39,7 +39,7 @@ CLIENT_ROOTS = (f"{START}:main", "board.versions:enter", "board.versions:now")
 ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:text")
 # Only a program ever asks anything of objects of these.
 FOR_PROGRAMS = (
-    "raft.shared", "raft.api.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
+    "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
     "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
     "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME,
     TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
@@ -157,7 +157,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circles[TIME_OF_DAY] = (*circle, PROGRAM)
     if "client" not in used.attributes:  # then only the other parts ask by it
         circles["raft.client"] = FOR_PROGRAMS
-    for name in PARTS.keys() - {"client"} | {NODES}:
+    for name in PARTS.keys() - {"client"} | {NODES, "serve"}:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     circles[f"{PROGRAM}:takings"] = circle

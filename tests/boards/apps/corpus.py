@@ -478,6 +478,25 @@ API = {
         """,
         "1 1",
     ),
+    "calls that wait, the copy's age, and names of 0.2.0": (
+        """
+        from raft.custom import Machine
+        cars, lane, lock = node.counter("cars"), node.dict("lane"), node.lock("gate")
+        @node.task
+        async def work():
+            print(await cars.add(wait=True), await lane.update("n", abs, -2, wait=True))
+            async with lock:
+                print(lock.left_ms() > 0, lock.disarm(), Machine.__name__)
+            print(node.local_age_s() < 10)
+            print("done")
+        node.run()
+        """,
+        """
+        1 2
+        True None Machine
+        True
+        """,
+    ),
     "schedules": (
         """
         from raft.lock import GiveWay

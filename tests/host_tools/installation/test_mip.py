@@ -1,12 +1,8 @@
 """The library alone, as MicroPython's own tools install it."""
 
-import functools
-import http.server
 import json
 import os
-import shutil
 import subprocess
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,6 +17,7 @@ from host_tools.local.supervisor import Processes
 from tests.boards.board import several
 from tests.boards.tools import mpremote
 from tests.support.clusters import free_cluster
+from tests.support.packages import served
 
 pytestmark = pytest.mark.slow
 
@@ -45,27 +42,10 @@ while sys.stdin.readline():
 """
 
 
-class Quiet(http.server.SimpleHTTPRequestHandler):
-    def log_message(self, *args: object) -> None:
-        pass
-
-
 @pytest.fixture
 def address(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[str]:
-    """Of the package, for a `mip` that is older than relative addresses in it are."""
-    folder = tmp_path / "served"
-    shutil.copytree(FIRMWARE / "raft", folder / "raft")
-    handler = functools.partial(Quiet, directory=str(folder))
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as served:
-        base = f"http://127.0.0.1:{served.server_port}"
-        package = json.loads(getattr(request, "param", PACKAGE).read_text("utf-8"))
-        package["urls"] = [(to, f"{base}/{file}") for to, file in package["urls"]]
-        (folder / "package.json").write_text(json.dumps(package), encoding="utf-8")
-        thread = threading.Thread(target=served.serve_forever)
-        thread.start()
-        yield f"{base}/package.json"
-        served.shutdown()
-        thread.join()
+    with served(tmp_path, getattr(request, "param", PACKAGE)) as url:
+        yield url
 
 
 def test_the_package_has_all_of_the_library() -> None:

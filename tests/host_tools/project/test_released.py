@@ -4,6 +4,7 @@
 Add to these lists with a release; take nothing away.
 """
 
+import ast
 import importlib
 import inspect
 import json
@@ -85,9 +86,10 @@ ERRORS = ("ClusterError", "NotCommitted", "Refused", "Unknown", "Gone")
 FOR_APPS = {
     "raft": "Node",
     "raft.client": "Client ClusterError Gone NotCommitted Unknown",
+    "raft.custom": "Machine",
     "raft.interpreter": "NAME draw free_heap print_exception sleep_ms ticks_diff ticks_ms",
     "raft.kv": "KeyValue MAX_KEY MAX_VALUE",
-    "raft.lock": "Lock LockLost",
+    "raft.lock": "GiveWay Lock LockLost Taking hold",
     "raft.program": "Node",
     "raft.requests": "ClusterError Gone NotCommitted Unknown",
     "raft.shared": "Counter Dict Machine decoded encoded",
@@ -95,6 +97,7 @@ FOR_APPS = {
 }
 METHODS_FOR_APPS = {
     "raft.program.Node": "client counter deep_sleep dict exclusive from_config in_thread is_stopped leader_only local lock machine members on_role output run serve status task",
+    "raft.lock.Lock": "disarm left_ms",
     "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
     "raft.shared.Counter": "add get value",
     "raft.shared.Machine": "command local query",
@@ -163,6 +166,37 @@ def test_the_classes_for_apps_have_their_released_methods(path):
     found = getattr(importlib.import_module(module), name)
 
     assert [word for word in METHODS_FOR_APPS[path].split() if not hasattr(found, word)] == []
+
+
+# Through these globals and methods the parts of 0.3.0 found each other.
+PLUMBING = {
+    "hosts", "takings", "make_taking", "MAY_RESUME",
+    "rest_outputs", "has_resting_output", "end_replay", "on_ms", "has_overrun",
+}  # fmt: skip
+
+
+def public_names(body):
+    """Of a module or a class, each with its statement."""
+    for node in body:
+        targets = getattr(node, "targets", [getattr(node, "target", None)])
+        names = [n.id for t in targets if t for n in ast.walk(t) if isinstance(n, ast.Name)]
+        for name in [node.name] if hasattr(node, "name") else names:
+            if name[0] != "_" and name not in PLUMBING:
+                yield name, node
+
+
+def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path):
+    lost = []
+    for file in (checked_out(tmp_path, "f0dcf43c") / "firmware" / "raft").glob("[a-z]*.py"):
+        module = importlib.import_module(f"raft.{file.stem}")
+        for name, node in public_names(ast.parse(file.read_bytes()).body):
+            if not hasattr(module, name):
+                lost.append(f"{file.stem}.{name}")
+            elif isinstance(node, ast.ClassDef):
+                members = [member for member, _ in public_names(node.body)]
+                lost += [f"{name}.{m}" for m in members if not hasattr(getattr(module, name), m)]
+
+    assert lost == []
 
 
 def test_the_released_events_are_still_printed():

@@ -105,7 +105,7 @@ class _Reached:
         for part in (*method.decorator_list, *method.args.defaults):
             self._look_through(part, module)
         name = method.name[1:]
-        if name.startswith("__") or name in inherited:
+        if name.startswith("__") or name in inherited and f"{module}:{name}" not in self._circles:
             self._take_method(method, module)
         else:
             self._take_or_keep(method, module)

@@ -16,10 +16,10 @@ class Machine:
         self._head = bytes((len(name),)) + name
         self._is_known = False  # to the leader, and so to all: see `command`
 
-    async def command(self, payload):
+    async def command(self, payload, wait=False):
         """Apply a command on all nodes, once; its result (bytes).
 
-        Raises ValueError if the machine takes it for malformed.
+        Raises ValueError if the machine takes it for malformed. wait: see `client.Client`.
         """
         command = self._head + payload
         if not self._is_known:
@@ -29,9 +29,9 @@ class Machine:
 
             forget("raft.api", "opening")
             await self._node.client().opened()
-            await check(self._node, command)
+            await check(self._node, command, wait)
             self._is_known = True
-        return await self._node.client().command(command)
+        return await self._node.client().command(command, wait)
 
     async def query(self, payload):
         """The answer (bytes) at some time during the call. Raises NotCommitted if there is none."""

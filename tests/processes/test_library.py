@@ -1,0 +1,221 @@
+"""The library by itself, as firmware/LIBRARY.md shows it: no raftctl, and no board/."""
+
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import textwrap
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools import micropython
+from host_tools.cli import main
+from host_tools.folders import FIRMWARE
+from tests.support.clusters import give_key
+from tests.support.keys import SECRET
+from tests.support.node_process import PATIENCE_S, Process
+from tests.support.packages import served
+from tests.support.waiting import until
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+
+GUIDE = (FIRMWARE / "LIBRARY.md").read_text(encoding="utf-8")
+SCRIPT = (FIRMWARE / "examples" / "three_nodes.py").read_text(encoding="utf-8")
+HOST = "127.71.0.1"  # no other test binds it, so the guide's ports are free
+MICROPYTHONS = micropython.interpreters()[:1]
+CPYTHON = [sys.executable, "-S", "-u"]  # without site-packages: the library needs none
+HEAD = f"""
+import asyncio, sys
+from raft import Node
+ADDRESSES, KEY = {{1: "{HOST}:7101"}}, "{SECRET}"
+"""
+
+
+def command_in(folder, interpreter):
+    """Install the library there, and return the command that runs a script."""
+    if interpreter is None:
+        shutil.copytree(FIRMWARE / "raft", folder / "raft")
+        return CPYTHON
+    with served(folder, FIRMWARE / "package.json") as address:
+        install = f"import mip; mip.install('{address}', target='.')"
+        subprocess.run([*interpreter.argv, "-c", install], cwd=folder, check=True)
+    return list(interpreter.argv)
+
+
+def output_of(folder, program, interpreter=None):
+    command = command_in(folder, interpreter)
+    (folder / "app.py").write_text(HEAD + textwrap.dedent(program), encoding="utf-8")
+    done = subprocess.run(
+        [*command, "app.py"], cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S
+    )
+    return done.stdout + done.stderr
+
+
+class Nodes:
+    """The guide's three processes. lines: of all of them."""
+
+    def __init__(self, folder, command):
+        self.lines = []
+        self.running = {}
+        self._folder, self._command = folder, command
+        (folder / "three_nodes.py").write_text(SCRIPT.replace("127.0.0.1", HOST), "utf-8")
+        (folder / "raft.key").write_text(SECRET + "\n", encoding="utf-8")
+        described = re.search(r"```toml\n(.*?)```", GUIDE, re.S)[1]
+        (folder / "cluster.toml").write_text(described.replace("127.0.0.1", HOST), "utf-8")
+        give_key(folder)
+
+    def start(self, *ids):
+        for id in ids:
+            command = [*self._command, "three_nodes.py", str(id)]
+            self.running[id] = Process(command, self._folder, self.lines)
+
+    def kill(self, *ids):
+        for id in ids:
+            self.running.pop(id).end(signal.SIGKILL)
+
+    def numbers(self, pattern):
+        return [int(match[1]) for line in self.lines if (match := re.search(pattern, line))]
+
+    def wait_for_more(self, *patterns):
+        before = [len(self.numbers(pattern)) for pattern in patterns]
+        until(lambda: all(len(self.numbers(p)) > count for p, count in zip(patterns, before)))
+
+    def raftctl(self, *words):
+        options = ["--cluster", str(self._folder / "cluster.toml"), "--timeout", "30"]
+        return CliRunner().invoke(main, [*words, *options])
+
+
+VISIT, GATEWAY, REPORT = r"^visit (\d+)", r"fencing number (\d+)", r"^report (\d+)"
+LEADER = r"n(\d) \d+ leader "
+
+
+def test_the_guide_shows_the_example():
+    assert SCRIPT.split("\n", 2)[2] in GUIDE
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_the_guides_nodes_elect_run_their_jobs_and_lose_nothing(tmp_path, interpreter):
+    nodes = Nodes(tmp_path, command_in(tmp_path, interpreter))
+    try:
+        nodes.start(1, 2, 3)
+        until(lambda: all(map(nodes.numbers, (LEADER, VISIT, GATEWAY, REPORT))))
+        until(lambda: "Healthy" in nodes.raftctl("status").output)
+
+        leader = nodes.numbers(LEADER)[-1]
+        nodes.kill(leader)
+        nodes.wait_for_more(VISIT, REPORT)
+        nodes.kill(*nodes.running)
+        nodes.start(1, 2, 3)
+        nodes.wait_for_more(VISIT, GATEWAY, REPORT)
+
+        acknowledged = max(nodes.numbers(VISIT))
+        assert int(nodes.raftctl("get", "visits").output) >= acknowledged
+    finally:
+        nodes.kill(*nodes.running)
+    # A lost write would repeat a number. Each kill may hide one visit that was counted.
+    visits = nodes.numbers(VISIT)
+    assert len(set(visits)) == len(visits) >= max(visits) - 6
+    for pattern in GATEWAY, REPORT:
+        assert nodes.numbers(pattern) == sorted(set(nodes.numbers(pattern)))
+    assert not [line for line in nodes.lines if "Traceback" in line]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_every_callback_runs_and_a_failing_task_is_restarted(tmp_path, interpreter):
+    program = """
+    node = Node.from_addresses(1, ADDRESSES, KEY)
+    settings, ran = node.dict("settings"), set()
+    node.on_role(ran.add)
+    settings.on_change(lambda key, value: ran.add(key))
+
+    @node.leader_only
+    async def lead():
+        async with node.lock("door"):
+            await settings.set("lamp", True, wait=True)
+
+    @node.task
+    async def fail_once():
+        if "failed" not in ran:
+            ran.add("failed")
+            raise OSError("no sensor")
+        while not {"leader", "lamp"} <= ran:
+            await asyncio.sleep(0.05)
+        print("healthy", (await node.health())["healthy"])
+        node.stop()
+
+    node.run()
+    print("returned")
+    """
+    output = output_of(tmp_path, program, interpreter)
+
+    assert "no sensor" in output and "healthy True" in output and output.endswith("returned\n")
+
+
+def test_a_node_that_is_served_in_a_programs_own_loop_ends_with_its_task(tmp_path):
+    program = """
+    import json
+
+    nodes = {"1": {"host": ADDRESSES[1][:-5], "port": 7101, "client_port": 7201}}
+    with open("raft-node.json", "w") as file:
+        json.dump({"id": 1, "cluster": "c", "keys": [KEY], "nodes": nodes}, file)
+
+    async def main():
+        node = Node.from_config()
+        assert node is Node.from_config()
+
+        @node.task
+        async def wait():
+            try:
+                await asyncio.Event().wait()
+            finally:
+                print("task ended")
+
+        serving = asyncio.create_task(node.serve())
+        print("sum", await node.counter("starts").add(wait=True))
+        serving.cancel()
+        await asyncio.wait([serving])
+
+    asyncio.run(main())
+    asyncio.run(main())
+    """
+    printed = [line for line in output_of(tmp_path, program).splitlines() if line[0] != "["]
+
+    assert printed == ["sum 1", "task ended", "sum 2", "task ended"]
+
+
+MISTAKES = {
+    "Node.from_addresses(1, ADDRESSES, KEY).output(4, 'pump')": "needs board/",
+    "Node.from_addresses('1', ADDRESSES, KEY)": "ids are whole numbers",
+    "Node.from_addresses(2, ADDRESSES, KEY)": "use one of [1]",
+    "Node.from_addresses(1, ADDRESSES, 'secret')": "64 hexadecimal digits",
+    "Node.from_addresses(1, {1: 'pi.local'}, KEY)": "HOST:PORT",
+    "Node.from_addresses(1, {1: 'pi:7000', 2: 'pi:7100'}, KEY)": "two nodes need port 7100",
+    "Node.from_addresses(1, ADDRESSES, KEY, wifi={})": "there is no option wifi",
+    "Node(dict(config, wifi={})).run()": "'wifi' of the configuration needs board/",
+    "Node(config).dict('d').local('k')": "isn't loaded before node.run()",
+    "Node(config, device='app.py').run()": "must be a folder",
+    "open('flash.bin', 'w').close(), Node(config).run()": "run it with `raftctl node`",
+    "(first := Node(config)).open(FileDevice('log', 64)), Node(config).run()": "run already?",
+}
+
+
+def test_a_mistake_gets_an_error_that_says_what_to_do(tmp_path):
+    program = f"""
+    from raft.storage.files import FileDevice
+
+    nodes = {{"1": {{"host": "{HOST}", "port": 7101, "client_port": 7201}}}}
+    config = {{"id": 1, "cluster": "c", "keys": [KEY], "nodes": nodes}}
+    for mistake in {list(MISTAKES)!r}:
+        try:
+            eval(mistake)
+        except Exception as e:
+            print("error:", e)
+    """
+    errors = re.findall("^error: (.*)", output_of(tmp_path, program), re.M)
+
+    assert len(errors) == len(MISTAKES)
+    assert [text for text, error in zip(MISTAKES.values(), errors) if text not in error] == []
