@@ -17,7 +17,14 @@ from host_tools.local.supervisor import Processes
 from host_tools.virtual.habits import HABITS
 from host_tools.virtual.lwip import MOST_BYTES
 from tests.support.clusters import INTERPRETERS, free_cluster, write
-from tests.support.killing import SETTLE_S, Writer, kill_at_random, lacks_or_repeats, settled_commit
+from tests.support.killing import (
+    SETTLE_S,
+    Writer,
+    kill_at_random,
+    lacks_or_repeats,
+    settled_commit,
+    writing,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -70,19 +77,17 @@ def test_a_cluster_with_all_habits_keeps_what_it_acknowledged(
     with Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes:
         for node in cluster.nodes:
             processes.start(node)
-        for thread in (*writers, outsider):
-            thread.start()
 
         # when its nodes lose their power, and outsiders send what boards can't stand
-        def is_enough() -> bool:
-            return sum(len(writer.acknowledged) for writer in writers) > ENOUGH_WRITES
-
-        kill_at_random(processes, KILLS, LIFE_S, is_enough, random.Random(KILLS))
+        with writing(writers):
+            outsider.start()
+            try:
+                dice = random.Random(KILLS)
+                kill_at_random(processes, KILLS, LIFE_S, writers, ENOUGH_WRITES, dice)
+            finally:
+                outsider.stop()
 
         # then it has gone on, and nothing is lost or doubled
-        outsider.stop()
-        for writer in writers:
-            writer.stop()
         commit = settled_commit(cluster)
         with Client(cluster.path, SETTLE_S) as client:
             assert [client.get(writer.key) for writer in writers] == [w.value for w in writers]

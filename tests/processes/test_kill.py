@@ -18,6 +18,7 @@ from tests.support.killing import (
     kill_at_random,
     lacks_or_repeats,
     settled_commit,
+    writing,
 )
 
 pytestmark = pytest.mark.slow
@@ -52,16 +53,10 @@ def test_no_acknowledged_write_is_lost_or_applied_twice(
     with Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes:
         for node in cluster.nodes:
             processes.start(node)
-        for writer in writers:
-            writer.start()
 
-        def is_enough() -> bool:
-            return sum(len(writer.acknowledged) for writer in writers) > enough
+        with writing(writers):
+            kill_at_random(processes, kills, life_s, writers, enough, random.Random(kills))
 
-        kill_at_random(processes, kills, life_s, is_enough, random.Random(kills))
-
-        for writer in writers:
-            writer.stop()
         commit = settled_commit(cluster)
         with Client(cluster.path, SETTLE_S) as client:
             assert [client.get(writer.key) for writer in writers] == [w.value for w in writers]

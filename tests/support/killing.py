@@ -2,7 +2,8 @@
 
 import random
 import time
-from collections.abc import Callable
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 from host_tools.client import Client, Unknown
 from host_tools.config.cluster import Cluster
@@ -10,13 +11,13 @@ from host_tools.local.load import Load
 from host_tools.local.replay import Replay
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import requests
+from tests.support.waiting import until
 
 WRITE_PAUSE_S = 0.01
 WRITE_TIMEOUT_S = 20.0
 ALIVE = 3  # at least, at any time: a majority
-RESPITE = 1.1  # by so much it is longer for each kill beyond those wanted
+SHARES = 10  # of the wanted writes; a kill beyond the wanted ones waits for one share
 SETTLE_S = 120.0
-PATIENCE_S = 120.0
 VALUE_BYTES = 600  # so that a small flash is soon compacted
 
 
@@ -33,12 +34,18 @@ class Writer(Load):
         self.acknowledged: dict[int, bytes] = {}  # step: its command
         self.value: bytes | None = None
         self._doubtful: bytes | None = None  # what may have become the value
+        self._is_abandoned = False
 
     def step(self, client: Client) -> None:
         self._resolve(client) if self._doubtful else self._count_up(client)
 
     def is_unfinished(self) -> bool:
-        return self._doubtful is not None
+        return self._doubtful is not None and not self._is_abandoned
+
+    def abandon(self) -> None:
+        """Let the thread end after this step, even if an outcome stays unknown."""
+        self._is_abandoned = True
+        self.end()
 
     def _count_up(self, client: Client) -> None:
         new = (b"%d" % (int(self.value or b"0") + 1)).ljust(VALUE_BYTES)
@@ -58,25 +65,49 @@ class Writer(Load):
         self.value, self._doubtful = found, None
 
 
+@contextmanager
+def writing(writers: Sequence[Writer]) -> Iterator[None]:
+    """Run the writers. At the end they resolve unknown outcomes, unless the test has failed."""
+    for writer in writers:
+        writer.start()
+    try:
+        yield
+        for writer in writers:
+            writer.stop()
+    finally:
+        for writer in writers:
+            writer.abandon()
+        for writer in writers:
+            writer.join()
+
+
 def kill_at_random(
     processes: Processes,
     kills: int,
     life_s: float,
-    is_enough: Callable[[], bool],
+    writers: Sequence[Writer],
+    writes: int,
     dice: random.Random,
 ) -> None:
     """`kill -9` on any node at any moment; the dead come back after a while.
 
-    So many kills, and more until it is enough: ever later ones, for a busy machine starts nodes
-    more slowly than these kill them.
+    After so many kills it goes on until more than `writes` are acknowledged. Each further kill
+    waits for some writes, because a busy machine starts nodes more slowly than they are killed.
     """
+
+    def written() -> int:
+        return sum(len(writer.acknowledged) for writer in writers)
+
+    def wait_for_a_write() -> None:
+        before = written()
+        until(lambda: written() > before, lambda: "no write is acknowledged")
+
     dead: list[int] = []
-    deadline = time.monotonic() + PATIENCE_S
-    while kills > 0 or not is_enough():
+    while kills > 0 or written() <= writes:
         kills -= 1
-        if kills < 0:
-            life_s *= RESPITE
-        assert time.monotonic() < deadline, "too little was written"
+        wanted = written() + writes // SHARES
+        while kills < 0 and written() <= wanted:
+            wait_for_a_write()
         time.sleep(dice.uniform(0, life_s))
         while dead and (len(processes.nodes) <= ALIVE or dice.random() < 0.6):
             processes.start(dead.pop(dice.randrange(len(dead))))

@@ -26,6 +26,7 @@ from tests.support.fake import (
     silent,
     without_names,
 )
+from tests.support.waiting import until
 
 SHORT_S = 0.5  # for what isn't to succeed
 LONG_S = 20.0  # for what is, on the slowest machine
@@ -217,14 +218,18 @@ def test_a_command_that_nobody_answers_has_an_open_outcome(file: Path) -> None:
 
 def test_a_command_whose_every_copy_was_refused_has_no_effect(file: Path) -> None:
     refusal = Reply(messages.NOT_LEADER, 0)
-    leader = leads(1, only_commands(lambda request, reply: [refusal]))
-    with asking(file, SHORT_S, leader) as (client, cluster):
-        with pytest.raises(NotCommitted):
-            client.put("k", b"v")
 
-        numbers = [request.number for request in cluster.commands()]
-        assert len(numbers) > 1
+    def has_no_effect_after_several_copies() -> bool:
+        leader = leads(1, only_commands(lambda request, reply: [refusal]))
+        with asking(file, SHORT_S, leader) as (client, cluster):
+            with pytest.raises((NotCommitted, Unknown)) as raised:
+                client.put("k", b"v")
+            numbers = [request.number for request in cluster.commands()]
         assert len(set(numbers)) == len(numbers)  # so that a doubled refusal settles but one
+        return raised.type is NotCommitted and len(numbers) > 1
+
+    # If the timeout comes between a copy and its refusal, the outcome is rightly unknown.
+    until(has_no_effect_after_several_copies)
 
 
 def test_a_refusal_does_not_settle_a_copy_that_went_before(file: Path) -> None:
