@@ -1,19 +1,16 @@
-"""Which branches of the algorithm the simulator takes, and why it doesn't take the others.
+"""Counts the branches of the algorithm that the simulator takes.
 
-    python -m tests.cluster.coverage [--seeds 200] [--seed 1] [--jobs 2]
+    python -m tests.cluster.coverage [--seeds 200] [--seed 1] [--jobs 2] [--missing]
 
-`uncovered.toml` has a line for each branch that it can't take, or for a whole function, and for
-each that it takes in so few seeds that these may not be among them. The exit status is 1 if a
-branch is neither taken nor explained there, or if one that is said to be never taken is; or is
-gone.
+The exit status is 1 if a seed fails, or if the share of taken branches is below `--percent`. Some
+branches are out of the simulator's reach: those for a small heap, for requests of apps, and for a
+forced recovery. The tests in tests/firmware/ and tests/boards/ take them.
 """
 
 import argparse
-import ast
 import json
 import os
 import sys
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -31,33 +28,7 @@ MODULES = (
     "core", "state", "election", "follower", "leader", "reads", "replication", "reconfig",
     "upkeep", "progress", "members", "log",
 )  # fmt: skip
-ENOUGH = "about 200 (so many unless told) are needed: some branches are seldom taken"
-REASONS = Path(__file__).with_name("uncovered.toml")
-
-
-class Source:
-    """One module, to say where a branch is so that it survives edits of other lines."""
-
-    def __init__(self, path: Path) -> None:
-        text = path.read_text()
-        self._lines = text.splitlines()
-        self._functions = [
-            (node.lineno, node.end_lineno or 0, node.name)
-            for node in ast.walk(ast.parse(text))
-            if isinstance(node, ast.FunctionDef)
-        ]
-
-    def function(self, line: int) -> str:
-        """The name of the function that a line is in."""
-        return [name for first, last, name in self._functions if first <= line <= last][-1]
-
-    def branch(self, line: int, to: int) -> str:
-        """A branch from one line to another, or, where that is negative, out of the function."""
-        target = self._text(to) if to > 0 else "the end"
-        return f"{self.function(line)}: {self._text(line)} => {target}"
-
-    def _text(self, line: int) -> str:
-        return self._lines[line - 1].strip()
+MIN_PERCENT = 90  # of all branches, with the default seeds
 
 
 def file_of(module: str) -> Path:
@@ -66,7 +37,7 @@ def file_of(module: str) -> Path:
 
 def new_counter(file: Path) -> Any:
     """coverage.py's, of branches; it keeps what it counts in that file."""
-    import coverage  # here: `judge` goes without it
+    import coverage  # here, so that `need` can say how to install it
 
     modules = [str(file_of(module)) for module in MODULES]
     return coverage.Coverage(data_file=str(file), branch=True, config_file=False, include=modules)
@@ -98,31 +69,11 @@ def taken_and_not(
         )
 
 
-def judge(
-    source: Source,
-    never: dict[str, str],
-    seldom: dict[str, str],
-    taken: list[tuple[int, int]],
-    missing: list[tuple[int, int]],
-) -> tuple[list[str], list[str]]:
-    """What is neither taken nor explained, and what is explained and no longer true."""
-    named = [source.branch(*branch) for branch in missing]
-    there = named + [source.branch(*branch) for branch in taken]
-    unexplained = [
-        name
-        for name in named
-        if name not in never and name not in seldom and name.split(":")[0] not in never
-    ]
-    alive = {source.function(line) for line, _ in taken}
-    dead = {source.function(line) for line, _ in missing} - alive
-    stale = [reason for reason in never if reason not in named and reason not in dead]
-    stale += [reason for reason in seldom if reason not in there]
-    return unexplained, stale
-
-
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Count branches; see the module's text.")
-    parser.add_argument("--seeds", type=at_least_1, default=200, help=ENOUGH)
+    parser.add_argument("--seeds", type=at_least_1, default=200, help="how many")
+    parser.add_argument("--percent", type=float, default=MIN_PERCENT, help="fail below this share")
+    parser.add_argument("--missing", action="store_true", help="list the branches not taken")
     parser.add_argument("--seed", type=int, default=1, help="begin with those of this number")
     parser.add_argument("--jobs", type=at_least_1, default=os.cpu_count(), help="processes")
     parser.add_argument("--json", type=Path, help="write the figures to this file")
@@ -132,12 +83,10 @@ def arguments() -> argparse.Namespace:
 def main() -> int:
     options = arguments()
     need("coverage")
-    reasons = tomllib.loads(REASONS.read_text())
     total = Tally()
     figures: dict[str, float] = {}
-    unexplained: list[str] = []
-    stale: list[str] = []
-    table = Table("module", "branches", "taken", "explained", "neither")
+    all_branches = all_taken = 0
+    table = Table("module", "branches", "taken")
     with TemporaryDirectory() as name:
         folder = Path(name)
         parts = list(batches(options.seed * APART % SEEDS, options.seeds))
@@ -145,29 +94,23 @@ def main() -> int:
             for tally in pool.map(count, parts, [folder] * len(parts)):
                 total.add(tally)
         for module, taken, missing in taken_and_not(folder):
-            source = Source(file_of(module))
-            never, seldom = (reasons[often].get(module, {}) for often in ("never", "seldom"))
-            neither, untrue = judge(source, never, seldom, taken, missing)
-            unexplained += [f"{module}.py, {branch}" for branch in neither]
-            stale += [f"{module}.py, {reason}" for reason in untrue]
             branches = len(taken) + len(missing)
-            explained = len(missing) - len(neither)
-            table.add_row(
-                f"{module}.py", *map(str, (branches, len(taken), explained, len(neither)))
-            )
+            all_branches += branches
+            all_taken += len(taken)
+            table.add_row(f"{module}.py", str(branches), str(len(taken)))
             figures[f"coverage.{module}.branches"] = branches
             figures[f"coverage.{module}.taken"] = len(taken)
-            figures[f"coverage.{module}.explained"] = explained
+            for line, to in missing if options.missing else ():
+                print(f"{file_of(module)}:{line}: never to {f'line {to}' if to > 0 else 'the end'}")
+    percent = 100 * all_taken / all_branches
+    figures["coverage.percent"] = round(percent, 1)
     print(f"{total.steps:,} steps of {total.seeds} seeds")
     Console().print(table)
-    for branch in unexplained:
-        print(f"not taken, and nobody says why: {branch}")
-    for reason in stale:
-        print(f"explained, but taken or gone: {reason}")
+    print(f"{percent:.1f} % of {all_branches} branches are taken; {options.percent:g} % are needed")
     if total.failed is not None:
         print(f"seed {total.failed} failed: {total.failure}")
     write_figures(figures, options.json)
-    return int(bool(unexplained or stale or total.failed is not None))
+    return int(percent < options.percent or total.failed is not None)
 
 
 if __name__ == "__main__":

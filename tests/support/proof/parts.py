@@ -5,11 +5,19 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Part:
-    """command: a module and its options. It uses all cores, and takes --json FILE."""
+    """A module that uses all cores, and takes --json FILE.
+
+    options: those that show the claim. short: those that only show that the part works.
+    """
 
     name: str
     claim: str
-    command: str
+    module: str
+    options: str
+    short: str
+
+    def command(self, is_short: bool) -> str:
+        return f"{self.module} {self.short if is_short else self.options}".strip()
 
 
 PARTS = (
@@ -17,52 +25,98 @@ PARTS = (
         "lab",
         "all scenarios of MIT 6.5840's lab 3, alike under all interpreters",
         "tests.cluster.mit_lab",
+        options="",
+        short="--seeds 1",
     ),
-    Part("model", "no state that three nodes can reach breaks a property", "tests.cluster.model"),
-    Part("mutants", "the ten classic mistakes are found", "tests.cluster.mutants --seconds 200"),
+    Part(
+        "model",
+        "no state that three nodes can reach breaks a property",
+        "tests.cluster.model",
+        options="",
+        short="--terms 1 --elections 1 --commands 1 --letters 1",
+    ),
+    Part(
+        "mutants",
+        "the ten classic mistakes are found",
+        "tests.cluster.mutants",
+        options="--seconds 200",
+        short="--seconds 1",
+    ),
     Part(
         "specification",
         "what nodes do, simulated or real, are steps of Ongaro's TLA+ specification",
         "tests.cluster.specification",
+        options="",
+        short="--seeds 1-2 --real 5",
     ),
     Part(
         "simulator",
         "ten million steps under faults break nothing, and all heals",
-        "tests.cluster.endless --steps 10000000 --seed 1",
+        "tests.cluster.endless",
+        options="--steps 10000000 --seed 1",
+        short="--steps 10000 --seed 1",
     ),
     Part(
         "product",
         "apps, clients, capacity, expiry and restores keep their promises together",
-        "tests.product --seeds 1-500",
+        "tests.product",
+        options="--seeds 1-500",
+        short="--seeds 1-2",
     ),
     Part(
-        "pump", "no two boards drive a guarded output at once", "tests.product --pump --seeds 1-200"
+        "pump",
+        "no two boards drive a guarded output at once",
+        "tests.product",
+        options="--pump --seeds 1-200",
+        short="--pump --seeds 1-2",
     ),
-    Part("coverage", "each branch of the core is taken, or explained", "tests.cluster.coverage"),
+    Part(
+        "coverage",
+        "the simulator takes nine in ten branches of the core",
+        "tests.cluster.coverage",
+        options="",
+        short="--seeds 4 --percent 70",
+    ),
     Part(
         "histories",
         "what clients see of killed, paused and parted processes is linearizable",
-        "tests.processes.histories --minutes 2 --seed 1",
+        "tests.processes.histories",
+        options="--minutes 2 --seed 1",
+        short="--minutes 0.2 --seed 1",
     ),
     Part(
         "leases",
         "so it is when leaders answer reads by their lease",
-        "tests.processes.histories --lease --minutes 1 --seed 2",
+        "tests.processes.histories",
+        options="--lease --minutes 1 --seed 2",
+        short="--lease --minutes 0.2 --seed 2",
     ),
     Part(
         "boards",
         "deployed boards have the memory for crowds of clients, and lose nothing",
-        "tests.boards.hour --minutes 20 --seed 1",
+        "tests.boards.hour",
+        options="--minutes 20 --seed 1",
+        short="--minutes 1 --seed 1 --nodes 3",
     ),
     Part(
         "elections",
         "a leader is replaced as fast as in the paper",
-        "tests.benchmarks.elections --trials 1000",
+        "tests.benchmarks.elections",
+        options="--trials 1000",
+        short="--trials 30",
     ),
     Part(
         "memory",
         "every shipped app lives for hours in a heap that can't grow, with a full store",
         "tests.boards.hours",
+        options="",
+        short="shared_settings --seeds 1 --minutes 1 --nodes 3",
     ),
-    Part("ageing", "nothing on a board grows with what it repeats", "tests.boards.ageing"),
+    Part(
+        "ageing",
+        "nothing on a board grows with what it repeats",
+        "tests.boards.ageing",
+        options="",
+        short="--cycles 9 --link wifi",
+    ),
 )
