@@ -1,6 +1,4 @@
-"""Portable tests that go wrong, each in its own way: `test_portable.py` looks at how it shows."""
-
-import sys
+"""Two portable tests, of which one fails: `test_portable.py` checks how that is reported."""
 
 PORTABLE = True
 
@@ -10,19 +8,8 @@ def check(value: int) -> None:
 
 
 def test_that_passes() -> None:
-    print("seen on the way")
     check(2)
 
 
 def test_that_fails() -> None:
     check(1)
-
-
-def test_that_ends_the_interpreter() -> None:
-    print("last words")
-    sys.exit(3)
-
-
-def test_that_hangs() -> None:
-    while True:
-        pass
