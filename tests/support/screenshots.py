@@ -18,8 +18,8 @@ from rich.text import Text
 from host_tools.raftlib import FIRMWARE
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk
-from tests.host_tools.web import test_desk
 from tests.host_tools.web.browser import opened
+from tests.host_tools.web.greenhouse import move_the_relay
 from tests.host_tools.web.viewed import viewed
 from tests.support import worked_example
 from tests.support.terminals import COLUMNS, PATIENCE_S, Shown, on_terminal
@@ -137,7 +137,7 @@ def greenhouse() -> None:
     with tempfile.TemporaryDirectory() as name, opened(1280, 1040) as browser:
         worked_example.save_for_boards(Path(name), every_s=600)
         with viewed(Path(name), "--desk") as address:
-            test_desk.move_the_relay(browser, address, Path(name))
+            move_the_relay(browser, address, Path(name))
             browser.driver.save_screenshot(str(FOLDER / "desk.png"))
 
 

@@ -14,7 +14,6 @@ from host_tools.local.launcher import MICROPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.testing import Project
 from tests.boards.apps.broker import HOST, free_port
-from tests.boards.apps.test_troubles import build  # noqa: F401
 from tests.support import projects
 from tests.support.clusters import free_cluster
 from tests.support.waiting import PATIENCE_S, until
@@ -180,7 +179,7 @@ def test_the_webhook_is_called_once_per_lasting_change(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment(build):  # noqa: F811
+def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment(build):
     port, posts = free_port(), []
     house = build("", "health_webhook", url=f"http://{SERVER}:{port}/", settle_s=60)
     house.change(app=house.described.app | {"note": "new"})

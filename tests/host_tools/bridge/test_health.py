@@ -7,23 +7,11 @@ import pytest
 from host_tools.config import bridge_settings
 from host_tools.config.cluster import ClusterFileError
 from host_tools.ops import schedules
-from tests.host_tools.cli.test_group import LONG, run
+from tests.host_tools.bridge.garden import APP, BUTTON, CLOCK, START
+from tests.host_tools.cli.running import LONG, run
 from tests.support.bridged import need_mosquitto, rigged
 from tests.support.clusters import free_cluster
 from tests.support.projects import HEAD
-
-APP = """
-settings = node.dict("settings")
-
-@node.schedule("pump #1", at=lambda: settings.local("start"))
-async def water(run):
-    pass
-
-node.run()
-"""
-BUTTON = '[[entity]]\ntype = "button"\njob = "pump #1"\n'
-CLOCK = '[clock]\ntimezone = "UTC"\n'
-START = '[[entity]]\ntype = "text"\nkey = "settings/start"\nname = "Start"\n'
 
 
 @pytest.mark.slow

@@ -3,20 +3,18 @@
 import json
 import re
 from pathlib import Path
-from typing import Any
 
 import pytest
-from click.testing import CliRunner, Result
 
-from host_tools.cli.group import COMMANDS, main
+from host_tools.cli.group import COMMANDS
 from host_tools.config.cluster import Cluster, Member, load
-from host_tools.raftlib import FIRMWARE, Store, messages
+from host_tools.raftlib import FIRMWARE, Store
 from raft.version import VERSION
-from tests.support.fake import Behaviour, Reply, Request, fake_cluster, follows, leads, silent
+from tests.host_tools.cli.running import LONG, answers_status, run
+from tests.support.fake import Behaviour, fake_cluster, follows, leads, silent
 
 OK, NEGATIVE, NOT_POSSIBLE, NOT_COMMITTED, UNKNOWN = range(5)
 SHORT = ("--timeout", "0.3")
-LONG = ("--timeout", "20")
 
 
 @pytest.fixture
@@ -24,38 +22,8 @@ def file(tmp_path: Path) -> Path:
     return tmp_path / "cluster.toml"
 
 
-def run(file: Path | None, *arguments: str, stdin: bytes = b"") -> Result:
-    options = ["--cluster", str(file)] if file else []
-    return CliRunner().invoke(main, [*arguments[:1], *options, *arguments[1:]], input=stdin)
-
-
 def is_one_line(text: str) -> bool:
     return text.startswith("Error: ") and text.count("\n") == 1
-
-
-def answers_status(
-    role: str, term: int, leader: int, doubt: int = 0, silent: dict[int, int] | None = None,
-    members: dict[str, object] | None = None, facts: dict[str, Any] | None = None,
-) -> Behaviour:  # fmt: skip
-    usual = {"index": 1, "voters": [1, 2, 3], "standby": [], "learners": [], "dead": []}
-
-    def answer(request: Request) -> list[Reply | bytes]:
-        status = {
-            "node": request.node, "role": role, "term": term, "leader": leader, "commit": 5,
-            "applied": 5, "last": 6, "uptime_ms": 65_000, "interpreter": "CPython 3.11.7",
-            "doubt": doubt, "members": members or usual, "silent": silent or {}, "out": False,
-            "keys": [1],
-            "flash": {
-                "sectors": 40, "used": 10, "left_out": 2, "snapshot": 4, "snapshot_bytes": 3072,
-                "written": 400, "entries": 500, "erases": 20, "bytes": 65536,
-            },
-            **(facts or {}),
-        }  # fmt: skip
-        if request.kind == messages.MEMBERS:
-            return []
-        return [Reply(messages.OK, leader, json.dumps(status).encode())]
-
-    return answer
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ import pytest
 from host_tools.client.membership import Known, Membership
 from host_tools.ops import health, jobs
 from host_tools.raftlib import limits
-from tests.host_tools.cli.test_group import LONG, answers_status, run
+from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
 

@@ -10,7 +10,7 @@ from host_tools.cli.commands import up
 from host_tools.config.secrets_file import Wifi
 from host_tools.device import known_faults
 from host_tools.ops.deploy.job import Job
-from tests.host_tools.ops.test_doctor import described, healthy, write_cluster
+from tests.host_tools.ops.probed import described, healthy, write_cluster
 from tests.support.clusters import give_key
 
 

@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
-from tests.host_tools.bridge.test_health import APP, BUTTON, CLOCK, START
+from tests.host_tools.bridge.garden import APP, BUTTON, CLOCK, START
 from tests.host_tools.home_assistant.home import running
 from tests.support.projects import HEAD
 

@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main
 from host_tools.cli.commands import doctor as command
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
-from host_tools.config.cluster import Cluster, Member, on_desk
+from host_tools.config.cluster import Cluster, on_desk
 from host_tools.config.secrets_file import Wifi
 from host_tools.device import app_failures, detect, ports
 from host_tools.device.crash_record import NO_ENDS, Ends
@@ -21,38 +21,20 @@ from host_tools.device.probe import Clock, Link, Probed
 from host_tools.ops import capacity, client_boards
 from host_tools.ops.deploy import plan
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair, findings, pairs, timing
+from tests.host_tools.ops.probed import (
+    MARK,
+    NODES,
+    described,
+    healthy,
+    link,
+    links,
+    mac,
+    write_cluster,
+)
 from tests.support.clusters import give_key
 from tests.support.projects import CLIENT
 
-VERSION, MARK = "1.26.1", "0123abcd"
-NODES = (1, 2, 3)
-ALL_CAME = {"sent": 20, "lost": 0, "median": 6, "max": 31}
 ALL_LOST = {"sent": 20, "lost": 20}
-
-
-def mac(node: int) -> str:
-    return f"24:0a:c4:00:00:{node:02x}"
-
-
-def host(node: int) -> str:
-    return f"192.168.1.{node}"
-
-
-def link(node: int, peer: int, **facts: Any) -> Link:
-    return Link(node, peer, **{**ALL_CAME, **facts})
-
-
-def links(node: int, **facts: Any) -> tuple[Link, ...]:
-    """To all others."""
-    return tuple(link(node, peer, **facts) for peer in NODES if peer != node)
-
-
-def healthy(node: int) -> Probed:
-    asked = Asked(f"/dev/ttyUSB{node}", "esp32", mac(node), VERSION, node, "follower", f"{MARK}.ff")
-    return Probed(
-        asked, "leader" if node == 1 else "follower", host(node), pm=0, rssi=-60, heap=40_000,
-        term=4, leader=1, has_raft=True, clock=Clock(4000, 4001, 3900, 4200), links=links(node),
-    )  # fmt: skip
 
 
 def changed(board: Probed, **changes: Any) -> Probed:
@@ -68,12 +50,6 @@ def stopped(node: int, runs: str, ends: Ends = NO_ENDS, **changes: Any) -> Probe
     """A board with no node that runs."""
     asked = dataclasses.replace(healthy(node).asked, runs=runs, ends=ends)
     return Probed(asked, runs, **changes)
-
-
-def described(**changes: Any) -> Cluster:
-    members = {i: Member(i, host(i), 7100 + i, 7200 + i, mac(i), "esp32_generic") for i in NODES}
-    made = Cluster(Path("cluster.toml"), "demo", members, 100, (300, 600))
-    return dataclasses.replace(made, **changes)
 
 
 MARKS = dict.fromkeys(NODES, MARK)
@@ -394,10 +370,6 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(capacity, "statuses", lambda described, nodes: {})
     monkeypatch.setattr(plan, "mark", lambda config, version: MARK)
     return tmp_path
-
-
-def write_cluster(folder: Path) -> None:
-    (folder / "cluster.toml").write_text(described().to_toml())
 
 
 def run(*options: str) -> Result:

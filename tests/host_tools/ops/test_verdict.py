@@ -7,7 +7,7 @@ import pytest
 from host_tools.ops import schedules, verdict
 from host_tools.raftlib import limits
 from raft.jobs import ledger
-from tests.host_tools.cli.test_group import LONG, answers_status, run
+from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
 HOLDS, WAITS = ["running", 0, "", 5], ["waiting", 0, "", None]

@@ -1,28 +1,17 @@
 """An app on a computer that is a member gets that computer's clock and modules."""
 
 import time
-from contextlib import ExitStack
 from dataclasses import replace
 
 import pytest
 
 from host_tools.config import cluster
 from host_tools.local import launcher
-from tests.host_tools.virtual.test_hardware import local
+from tests.host_tools.virtual.local_node import lines_of
 from tests.support import projects
 from tests.support.clusters import INTERPRETERS
 
 pytestmark = pytest.mark.slow
-
-
-def lines_of(folder, app, interpreter, *options, **environment):
-    """What the app prints before its node runs, three hours east of Greenwich."""
-    projects.make(folder, app, 1, apps__dht="OWN = True")
-    options = "--app", folder / "apps" / "mine.py", *options
-    with ExitStack() as stack:
-        node = local(stack, folder, 1, interpreter, *options, TZ="EAST-3", **environment)
-        node.until(lambda: node.events("leader"))
-        return projects.printed(node.lines)
 
 
 @pytest.mark.parametrize("interpreter", INTERPRETERS)

@@ -8,7 +8,7 @@ import pytest
 from host_tools.device.repl import Repl
 from host_tools.testing import Project
 from tests.boards.board import several
-from tests.host_tools.virtual.test_hardware import local
+from tests.host_tools.virtual.local_node import local
 from tests.support import projects
 from tests.support.clusters import INTERPRETERS
 

@@ -3,7 +3,6 @@
 import ast
 import inspect
 import json
-import sys
 from contextlib import ExitStack
 
 import pytest
@@ -13,9 +12,10 @@ from host_tools.virtual.hardware import modules
 from host_tools.virtual.hardware.chip import Chip
 from host_tools.virtual.hardware.circuit import Circuit
 from host_tools.virtual.hardware.specs import Spec
+from tests.host_tools.virtual.local_node import local
 from tests.support import projects
 from tests.support.clusters import INTERPRETERS
-from tests.support.node_process import PROJECT, Process
+from tests.support.node_process import PROJECT
 from tests.support.projects import CLIENT, printed
 
 STUBS = PROJECT / ".venv" / "typings" / "1.29"
@@ -106,14 +106,6 @@ LINES = [
 ]
 INPUTS = {"27.temperature": -3.5, "34.volts": 1.6502, "4": 0}
 OUTPUTS = {"5.freq": 50, "5.duty": 0.25, "13.colours": [[0, 0, 0], [1, 2, 3]], "display": "hi"}
-
-
-def local(stack, folder, id, interpreter, *options, **environment):
-    command = [sys.executable, "-m", "host_tools.cli", "node", "--id", str(id), *options]
-    command += ["--cluster", folder / "cluster.toml", "--interpreter", interpreter]
-    node = Process(command, environment=environment)
-    stack.callback(node.end)
-    return node
 
 
 def test_in_the_simulator(tmp_path):

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.testing import Project
-from tests.host_tools.virtual.test_computer import lines_of
+from tests.host_tools.virtual.local_node import lines_of
 from tests.support import projects
 
 SERVER = """

@@ -1,41 +1,18 @@
 """`raftctl view --desk` in a real browser: a project's boards as local processes."""
 
 import json
-from contextlib import suppress
 
 import pytest
 from selenium.webdriver import Keys
 
-from host_tools.client import Client
-from host_tools.ops import schedules
 from tests.host_tools.web.browser import opened
+from tests.host_tools.web.greenhouse import CLOSED, move_the_relay
 from tests.host_tools.web.viewed import heard, refusal, speaking, viewed
 from tests.support import projects, worked_example
 
 pytestmark = pytest.mark.slow
 
-CLOSED = ".card:has(.output.high[data-name='26'])"
 MARKUP = "<img src=x onerror=alert(1)>"
-
-
-def request_a_run(client):
-    """Returns whether it could, as `raftctl jobs --run pump` does."""
-    record = client.get("_jobs/pump")
-    with suppress(ValueError):
-        return client.cas("_jobs/pump", record, schedules.requesting(record))
-
-
-def move_the_relay(browser, address, folder):
-    """In the greenhouse. Returns the boards whose relays have closed."""
-    browser.driver.get(address)
-    with Client(next(folder.glob("raft-view-*/cluster.toml")), timeout=60) as client:
-        client.put("schedule/enabled", "true")
-        client.put("schedule/every_min", "720")
-        browser.wait(lambda: browser.all(CLOSED) or request_a_run(client))
-        first = browser.one(CLOSED).get_attribute("data-board")
-        browser.one(f".card[data-board='{first}'] .plug").click()
-        browser.one(f".card.off[data-board='{first}']")
-    return first, browser.one(f"{CLOSED}:not(.off)").get_attribute("data-board")
 
 
 def test_the_greenhouses_relay_moves_to_another_board(tmp_path):

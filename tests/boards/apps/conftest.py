@@ -1,0 +1,1 @@
+from tests.boards.apps.house import build  # noqa: F401

@@ -1,0 +1,28 @@
+"""Moves the greenhouse's relay to another board, on the page of `raftctl view --desk`."""
+
+from contextlib import suppress
+
+from host_tools.client import Client
+from host_tools.ops import schedules
+
+CLOSED = ".card:has(.output.high[data-name='26'])"
+
+
+def request_a_run(client):
+    """Returns whether it could, as `raftctl jobs --run pump` does."""
+    record = client.get("_jobs/pump")
+    with suppress(ValueError):
+        return client.cas("_jobs/pump", record, schedules.requesting(record))
+
+
+def move_the_relay(browser, address, folder):
+    """In the greenhouse. Returns the boards whose relays have closed."""
+    browser.driver.get(address)
+    with Client(next(folder.glob("raft-view-*/cluster.toml")), timeout=60) as client:
+        client.put("schedule/enabled", "true")
+        client.put("schedule/every_min", "720")
+        browser.wait(lambda: browser.all(CLOSED) or request_a_run(client))
+        first = browser.one(CLOSED).get_attribute("data-board")
+        browser.one(f".card[data-board='{first}'] .plug").click()
+        browser.one(f".card.off[data-board='{first}']")
+    return first, browser.one(f"{CLOSED}:not(.off)").get_attribute("data-board")
