@@ -22,7 +22,7 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 
 .DEFAULT_GOAL := help
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
-.PHONY: test-home-assistant
+.PHONY: test-sample test-home-assistant
 .PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
 .PHONY: selftest
 
@@ -46,6 +46,10 @@ test: TIER := quick
 test: $(VENV)/dev  ## run the quick tests of every package, or the tests named (ARGS="-k election")
 	$(run_tests)
 
+test-sample: TIER := slow --sample
+test-sample: $(VENV)/dev  ## run the slow tests that CI runs (tests/support/sample.toml)
+	$(run_tests)
+
 test-all: TIER := all
 test-all: $(VENV)/dev  ## run all tests, under CPython and every MicroPython (slow)
 	$(run_tests)
@@ -55,13 +59,13 @@ test-oldest: $(VENV)/oldest  ## test what uses other packages with the oldest th
 
 test-windows: $(VENV)/dev micropython  ## test raftctl for Windows, under Wine
 	@$(BIN)/python -m tests.host_tools.windows.downloads
-	@$(BIN)/python -m pytest tests/host_tools/windows $(ARGS)
+	@$(BIN)/python -m pytest tests/host_tools/windows --record=build/durations/$@.tsv $(ARGS)
 
 test-home-assistant: $(VENV)/dev micropython  ## test the bridge with the real Home Assistant
 	@$(BIN)/python -m tests.host_tools.home_assistant.downloads
 	@$(BIN)/python -m pytest tests/host_tools/home_assistant $(ARGS)
 
-proof: $(VENV)/proof  ## show all that is claimed, in some hours (ARGS="model lab", --list)
+proof: $(VENV)/proof  ## show all that is claimed, in some hours (ARGS="model lab", --list, --short)
 	@$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
 	@$(BIN)/python -m tests.support.proof $(ARGS)
 
@@ -210,7 +214,7 @@ define run_tests
 @$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
 @$(BIN)/python -m tests.support.interpreter.claimed
 @$(BIN)/python -m tests.boards.apps.umqtt
-@$(BIN)/python -m pytest -n auto --tier $(TIER) $(ARGS)
+@$(BIN)/python -m pytest -n auto --tier $(TIER) --record=build/durations/$@.tsv $(ARGS)
 endef
 
 no_install = echo "pip could not install it (see above): is the network there, and a package index?" >&2; exit 1

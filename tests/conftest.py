@@ -14,7 +14,7 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import cluster
 from host_tools.micropython import Interpreter
-from tests.support import isolation, own_network, sample, tiers
+from tests.support import durations, isolation, linking, own_network, sample, tiers
 from tests.support.interpreter import portable
 
 CPYTHON = "cpython"
@@ -41,7 +41,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--tier", choices=choices, default=tiers.ALL, help="see tests/support/tiers.py"
     )
-    parser.addoption("--sample", action="store_true", help="fewer interpreters and seeds")
+    parser.addoption("--sample", action="store_true", help="only the tests that CI runs")
+    parser.addoption("--record", type=Path, help="write each test's duration to this file")
 
 
 @pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the portable modules' marker
@@ -64,9 +65,13 @@ def pytest_configure(config: pytest.Config) -> None:
     sample.is_on = config.getoption("sample")
     # Linked firmware is cached for all tests, and not in the user's own cache.
     os.environ["XDG_CACHE_HOME"] = str(config.rootpath / ".tools" / "cache")
+    config.pluginmanager.register(durations.Meter())
     if not hasattr(config, "workerinput"):  # workers of xdist are started in the same network
         config.pluginmanager.register(own_network.Guard())
+        if file := config.getoption("record"):
+            config.pluginmanager.register(durations.Recorder(file))
         return
+    linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
     # What one of them has found free is taken by another before a node uses it, or while it is down
     worker = int(config.workerinput["workerid"].removeprefix("gw"))
     cluster.FREE_PORTS = cluster.FREE_PORTS[worker :: config.workerinput["workercount"]]

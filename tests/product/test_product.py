@@ -22,6 +22,12 @@ def test_a_few_seeds_pass(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", range(7, 15))
+def test_more_seeds_pass(seed):
+    assert not simulate(seed).failure, f"python -m tests.product --seed {seed} --trace"
+
+
+@pytest.mark.slow
 def test_a_hundred_seeds_pass_and_reach_every_situation():
     command = [sys.executable, "-m", "tests.product", "--seeds", f"1-{reach.SEEDS}"]
 

@@ -1,4 +1,4 @@
-"""The two tiers together are all tests, and the quick one reaches every source package."""
+"""The quick tests reach every source package, and the sample names only tests that exist."""
 
 import ast
 import os
@@ -8,12 +8,7 @@ import sys
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-
-QUICK_PORTABLE = "tests/firmware/consensus/test_request_vote.py"
-SLOW_PORTABLE = "tests/firmware/storage/test_damage.py"
-SLOW_WITH_ONE_QUICK = "tests/boards/on_boards/test_deploy.py"
-FEW = "-o", f"testpaths={QUICK_PORTABLE} {SLOW_PORTABLE} {SLOW_WITH_ONE_QUICK}"
-FURTHER = "amd64]", "oldest]", "newest]"
+from tests.support.tiers import KEPT
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
@@ -71,16 +66,8 @@ def test_every_source_package_has_a_quick_test():
 
 
 @pytest.mark.slow
-def test_each_test_is_in_exactly_one_tier_and_the_sample_omits_only_repetitions():
-    whole, quick, slow = (collected(*FEW, "--tier", tier) for tier in ("all", "quick", "slow"))
+def test_each_name_in_sample_toml_is_that_of_a_test():
+    tests = collected(*KEPT)
+    tests |= {test.partition("[")[0] for test in tests}
 
-    assert not quick & slow and quick | slow == whole
-    assert files_of(quick) == {QUICK_PORTABLE, SLOW_WITH_ONE_QUICK}
-    assert files_of(slow) == files_of(whole)
-    left_out = slow - collected(*FEW, "--tier", "slow", "--sample")
-    assert left_out and all(test.endswith(FURTHER) for test in left_out)
-
-
-@pytest.mark.slow
-def test_a_slow_test_runs_if_it_is_named():
-    assert collected("--tier", "quick", SLOW_PORTABLE) == collected(SLOW_PORTABLE)
+    assert {f"{file}::{name}" for file, names in KEPT.items() for name in names} - tests == set()

@@ -4,10 +4,12 @@ A test is quick unless it is marked `slow`; the marker `quick` exempts one test 
 Repetitions under any MicroPython but the first are slow. `--tier` selects one of the two tiers, but
 a slow test still runs if the command line names it by a path or by `-k`.
 
-`--sample`, which `.ci/run` uses, leaves out most repetitions under further interpreters, and some
-random seeds (sample.py).
+`--sample`, which `.ci/run` uses, shortens the slow tier. It keeps the tests that sample.toml
+selects, a part of the repetitions under further interpreters, and some random seeds (sample.py).
 """
 
+import tomllib
+from pathlib import Path
 from zlib import crc32
 
 import pytest
@@ -19,6 +21,13 @@ QUICK, SLOW, ALL = "quick", "slow", "all"
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
+SELECTION = Path(__file__).with_name("sample.toml")
+# For each file that sample.toml lists, the names of the slow tests that the sample keeps
+KEPT = {
+    f"tests/{folder}/{file}": names
+    for folder, files in tomllib.loads(SELECTION.read_text(encoding="utf-8")).items()
+    for file, names in files.items()
+}
 
 
 def is_marked_slow(item: pytest.Item) -> bool:
@@ -31,7 +40,9 @@ def tier_of(item: pytest.Item, others: tuple[str, ...]) -> str:
 
 
 def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
-    file = item.nodeid.partition("::")[0]
+    file, _, test = item.nodeid.partition("::")
+    if file in KEPT and is_marked_slow(item):
+        return test in KEPT[file] or test.partition("[")[0] in KEPT[file]
     if isinstance(item.parent, PortableFile) and not file.startswith(ALWAYS):
         for turn, name in enumerate(others):
             if name != LINKED and item.nodeid.endswith(f"[{name}]"):

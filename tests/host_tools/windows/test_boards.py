@@ -4,6 +4,8 @@ import json
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
+
 from host_tools.config.boards import FIRMWARE_OFFSETS
 from host_tools.config.cluster import LOOPBACK
 from tests.boards.board import PROMPT, flashed, several
@@ -20,6 +22,9 @@ from tests.host_tools.windows.wine import (
     until_ended,
     until_shown,
 )
+
+pytestmark = pytest.mark.slow
+
 
 LEAVE = b"\x1d"  # Ctrl-]
 APP = """\

@@ -10,6 +10,8 @@ from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.version import version
 from tests.host_tools.windows.wine import PROGRAMS, PYTHON_EXE, RAFTCTL, run
 
+pytestmark = pytest.mark.slow
+
 
 def test_every_command_loads() -> None:
     assert run(RAFTCTL, "--version") == f"raftctl {version()}\n"

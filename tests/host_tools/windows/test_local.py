@@ -31,6 +31,9 @@ from tests.host_tools.windows.wine import (
     until_shown,
 )
 
+pytestmark = pytest.mark.slow
+
+
 KEY, VALUE = "światło", "* ~ %PATH% 日本"
 HOLDING = "import time; print('holds'); time.sleep(3600)"
 
