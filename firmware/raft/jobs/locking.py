@@ -130,7 +130,7 @@ class Taking:
         """From any state to its end. error: what the task has raised, or None."""
         self.disarm()
         state, self.state = self.state, LEAVING
-        task, self.holder = self.holder, None  # type: ignore[assignment]
+        task, self.holder = self.holder, None
         if state == WAITING or self.is_abandoned:
             self.node.takings.remove(self)
         elif error or state == LOST:  # in the background, so that no `finally` waits for it

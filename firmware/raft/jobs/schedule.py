@@ -30,7 +30,6 @@ from raft.jobs.ledger import (
     unpack,
 )
 from raft.jobs.locking import LockLost
-from raft.jobs.run import Run
 from raft.requests import ClusterError
 
 POLL_MS = 1000
@@ -43,7 +42,7 @@ FOREIGN = 1  # no cluster has this epoch
 class Schedule:
     """See `Node.schedule`. daily.py overrides the last three methods.
 
-    job: the job.Job that has its name. when: the interval. run_type: Run, or a subclass.
+    job: the job.Job that has its name. when: the interval. run_type: run.Run, or a subclass.
     """
 
     def __init__(self, job, when, run_type, late_s: int, ttl_s: int) -> None:
@@ -54,7 +53,7 @@ class Schedule:
         self.late_s = late_s
         self._ttl_s = ttl_s
         self._run_type = run_type
-        self._run: Run | None = None
+        self._run = None
         self._seen = None
         self._started_ms = 0
 
@@ -148,7 +147,7 @@ class Schedule:
                 if await self._save(value, record):
                     run.booked_s = record[DONE_S]
 
-    def _is_own(self, record: list, run: Run) -> bool:
+    def _is_own(self, record: list, run) -> bool:
         return record[NUMBER : BOARD + 1] == [run.number, "running", self.node.id]
 
     def _check(self, record: list):

@@ -162,8 +162,8 @@ class Connection:
         timeout_ms: None waits for as long as an outage lasts.
         doubts: a list that gets an item if a copy was sent whose outcome isn't known.
         """
-        why = NO_LEADER
-        wait_ms, unanswered, number, error = FIRST_WAIT_MS, 0, 0, outage
+        why, is_refused = NO_LEADER, False
+        wait_ms, unanswered, number = FIRST_WAIT_MS, 0, 0
         while timeout_ms is None or ticks_diff(ticks_ms(), began) < timeout_ms:
             leader = self.leader
             if leader not in self.addresses:
@@ -186,7 +186,7 @@ class Connection:
             if status == messages.OK:
                 return result
             if status == messages.REFUSED:
-                why, error = result.decode(), NotCommitted
+                why, is_refused = result.decode(), True
                 # The members of a new cluster need a moment to announce their features (expiry.py).
                 if "announced" not in why:
                     raise NotCommitted(why)
@@ -202,7 +202,7 @@ class Connection:
                 why = "the leader has too many requests, or too many clients"
             if status != messages.STALE and self.leader in (leader, 0):
                 await self.pause(draw(POLL_MS, REFUSED_MS))
-        raise error(why)
+        raise NotCommitted(why) if is_refused else outage(why)
 
     async def ask(self, node: int, kind: int, payload: bytes, wait_ms: int, poll_ms: int, number=0):
         """Send one copy to a node that has an address; (status, result), or None after wait_ms."""
