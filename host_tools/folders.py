@@ -11,10 +11,6 @@ IS_CHECKOUT = not SHIPPED.is_dir()
 FIRMWARE = (PACKAGE.parent if IS_CHECKOUT else SHIPPED) / "firmware"
 BOARDS = FIRMWARE.parent / "boards"
 
-# Where the cluster's file is (options.py): its user's own `apps/` and `boards/` lie there, and are
-# looked into before those above.
-work = Path()
-
 
 def own(in_checkout: str) -> Path:
     """Where to keep what was downloaded: that folder of the checkout, or one of the user's."""

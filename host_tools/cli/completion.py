@@ -17,7 +17,7 @@ from host_tools.device import ports
 
 def kinds(ctx: Context, param: Parameter, typed: str) -> list[str]:
     """The folders in boards/."""
-    return _fitting(boards.names(), typed)
+    return _fitting(boards.names(cluster_file(ctx).parent), typed)
 
 
 def found_ports(ctx: Context, param: Parameter, typed: str) -> list[str]:

@@ -9,7 +9,6 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from host_tools import folders
 from host_tools.cli import completion, targets
 from host_tools.config import secrets_file
 from host_tools.config.cluster import DEFAULT_FILE
@@ -64,11 +63,6 @@ class Failure(click.ClickException):
         self.exit_code = exit_code  # type: ignore[misc]
 
 
-def _work_beside(ctx: click.Context, param: click.Parameter, cluster_file: Path) -> Path:
-    folders.work = cluster_file.parent
-    return cluster_file
-
-
 cluster_option = click.option(
     "--cluster",
     "cluster_file",
@@ -78,7 +72,6 @@ cluster_option = click.option(
     default=DEFAULT_FILE,
     show_default=True,
     metavar="FILE",
-    callback=_work_beside,
     help="The cluster's configuration file.",
 )
 

@@ -134,11 +134,11 @@ def save(port: str, mac: str, folder: Path) -> None:
     )
 
 
-def kind_of(board: Asked, wanted: str | None) -> Board:
+def kind_of(board: Asked, wanted: str | None, project: Path) -> Board:
     """What is known of its kind. Raises Failure, BoardFileError."""
     if wanted:
-        return boards.load(wanted)
-    fitting = boards.with_psram(boards.with_chip(board.chip), board.psram)
+        return boards.load(wanted, project=project)
+    fitting = boards.with_psram(boards.with_chip(board.chip, project), board.psram)
     if not fitting:
         raise Failure(
             f"{board.port} has an {board.chip}, which no folder in boards/ describes: add one "
@@ -157,7 +157,7 @@ def kind_of(board: Asked, wanted: str | None) -> Board:
             f"{board.port} is taken for an {default}; if it has PSRAM, pass --board {others}",
             err=True,
         )
-        return boards.load(default)
+        return boards.load(default, project=project)
     if not is_somebody_there():
         raise Failure(
             f"{board.port} may be one of {', '.join(choices)}: choose one with --board",
@@ -166,4 +166,4 @@ def kind_of(board: Asked, wanted: str | None) -> Board:
     for kind in fitting:
         click.echo(f"  {kind.name}: {kind.title}")
     chosen = click.prompt(f"{board.port} ({board.mac}) is a", default, type=click.Choice(choices))
-    return boards.load(chosen)
+    return boards.load(chosen, project=project)

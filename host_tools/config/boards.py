@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from host_tools import folders
 from host_tools.config import board_settings, tomlfile
 from host_tools.config.board_settings import MAX_PIN, BoardSettings
 from host_tools.config.partitions import BoardFileError as BoardFileError
@@ -180,20 +179,31 @@ def heap_bytes(keys: Collection[str]) -> int:
     return max(sizes, default=USUAL_HEAP_BYTES)
 
 
-def names(*places: Path) -> list[str]:
+def _folders(project: Path | None) -> list[Path]:
+    return [project / "boards", BOARDS] if project else [BOARDS]
+
+
+def names(project: Path | None = None) -> list[str]:
     """All that `load` knows."""
-    places = places or (folders.work / "boards", BOARDS)
+    return _names_in(_folders(project))
+
+
+def _names_in(places: Sequence[Path]) -> list[str]:
     return sorted({file.parent.name for place in places for file in place.glob(f"*/{BOARD_FILE}")})
 
 
-def with_chip(chip: str) -> list[Board]:
+def _all(project: Path | None) -> list[Board]:
+    return [load(name, project=project) for name in names(project)]
+
+
+def with_chip(chip: str, project: Path | None = None) -> list[Board]:
     """The kinds that a board with it may be taken for. Raises BoardFileError."""
-    return [board for board in map(load, names()) if board.chip == chip and not board.by_name]
+    return [board for board in _all(project) if board.chip == chip and not board.by_name]
 
 
-def named_like(kind: Board) -> list[Board]:
+def named_like(kind: Board, project: Path | None = None) -> list[Board]:
     """The kinds that must be named, and have that one's chip and PSRAM. Raises BoardFileError."""
-    named = [board for board in map(load, names()) if board.by_name]
+    named = [board for board in _all(project) if board.by_name]
     return [board for board in named if (board.chip, board.psram) == (kind.chip, kind.psram)]
 
 
@@ -205,9 +215,9 @@ def with_psram(kinds: Sequence[Board], types: Collection[str]) -> list[Board]:
 def load(name: str, folder: Path | None = None, project: Path | None = None) -> Board:
     """The board of that name, of that folder alone if one is given. Raises BoardFileError.
 
-    project: the folder of cluster.toml, if it isn't the one that the command works in.
+    project: the folder of cluster.toml, whose `boards/` goes before the shipped one.
     """
-    places = [folder] if folder else [(project or folders.work) / "boards", BOARDS]
+    places = [folder] if folder else _folders(project)
     root, files = _read(name, places)
     root.known(
         "like", "by_name", "title", "chip", "flash_mb", "firmware_offset", *board_settings.KEYS,
@@ -264,14 +274,14 @@ def _read(
     """
     files = [file for place in places if (file := place / name / BOARD_FILE) not in heirs]
     file = next(filter(Path.exists, files), files[-1])
-    absent = f"choose one of {', '.join(names(*places))}, or add it (`raftctl manual boards`)"
+    absent = f"choose one of {', '.join(_names_in(places))}, or add it (`raftctl manual boards`)"
     root = tomlfile.read(file, absent, BoardFileError)
     if "like" not in root.values:
         return root, [file]
     like, heirs = root.text("like"), [*heirs, file]
     places = list(dict.fromkeys([*places, BOARDS]))
-    if like not in names(*places):
-        root.fail("like", f"is {like}: set it to one of {_listed(names(*places))}")
+    if like not in _names_in(places):
+        root.fail("like", f"is {like}: set it to one of {_listed(_names_in(places))}")
     if all(base in heirs or not base.exists() for base in (p / like / BOARD_FILE for p in places)):
         root.fail("like", f"is {like}, which leads back to this kind: name another one")
     base, base_files = _read(like, places, heirs)

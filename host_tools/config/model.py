@@ -202,6 +202,11 @@ class Cluster:
     clock: Clock = Clock()
 
     @property
+    def folder(self) -> Path:
+        """The project: the folder of its file, with the user's own `apps/` and `boards/`."""
+        return self.path.parent
+
+    @property
     def everyone(self) -> dict[int, Member]:
         """Nodes, then client boards; no two have the same id."""
         return self.nodes | self.clients

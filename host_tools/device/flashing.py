@@ -295,7 +295,7 @@ def _candidates(firmware: Path, board: Board | None) -> tuple[bytes, list[Board]
 
 
 def _kinds_with(chip: str, firmware: Path) -> list[Board]:
-    if kinds := boards.with_chip(chip):
+    if kinds := boards.with_chip(chip, Path()):  # `raftctl flash` has no --cluster
         return kinds
     raise FlashError(f"{firmware} is for an {chip}: add its kind (`raftctl manual boards`)")
 

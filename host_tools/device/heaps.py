@@ -110,7 +110,7 @@ def kind_of(described: Cluster, member: Member, kind: Board | None = None) -> Bo
     The partitions stay those of the kind, so the log stays where it is. A kind whose
     `is_released` is set keeps that: it is the form which the board is about to get.
     """
-    kind = kind or boards.load(member.board)
+    kind = kind or boards.load(member.board, project=described.folder)
     measured = load(described, member)
     if kind.has_psram:
         return kind

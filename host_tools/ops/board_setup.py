@@ -36,7 +36,8 @@ def wants_release(described: Cluster, member: Member, kind: Board) -> bool:
         return False
     try:
         with _compiling:
-            return not (app and building.uses_bluetooth(app["name"], MACHINE_CODES[kind.chip]))
+            code = MACHINE_CODES[kind.chip]
+            return not (app and building.uses_bluetooth(app["name"], code, described.folder))
     except BuildError:  # the build itself reports that
         return False
 
@@ -50,7 +51,7 @@ def chip_notes(described: Cluster, member: Member, kind: Board) -> list[str]:
     """A warning for each pin, timer and bus that its chip would refuse. Raises BuildError."""
     kind, app, spec = fitted(described, member, kind), described.app_of(member), kind.spec
     with _compiling:
-        found = building.chip_warnings(app, spec) if app else []
+        found = building.chip_warnings(app, spec, described.folder) if app else []
     own = (
         ("led.pin", kind.led.pin if kind.led else None, "output"),
         ("button", kind.button, "input"),
@@ -91,6 +92,6 @@ def _uses(described: Cluster, member: Member, kind: Board) -> frozenset[Use]:
     app = described.app_of(member)
     try:
         with _compiling:
-            return building.pins_of(app, kind.chip) if app else frozenset()
+            return building.pins_of(app, kind.chip, described.folder) if app else frozenset()
     except BuildError:  # the build itself reports that
         return frozenset()

@@ -88,7 +88,7 @@ def planned(described: Cluster, member: Member) -> Room:
     room_kb = described.room_kb or USUAL_ROOM_KB
     with suppress(BuildError):  # `deploy` will say what is wrong with the app
         if app := described.app_of(member):
-            room_kb = building.build(app["name"], board).budget.room_kb
+            room_kb = building.build(app["name"], board, described.folder).budget.room_kb
     return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
 
 

@@ -143,7 +143,7 @@ def notes(boards: Sequence[Probed], described: Cluster | None) -> list[Finding]:
 def as_told(member: Member, status: Mapping[str, Any], folder: Path) -> Probed:
     """A board without a cable, by its status. folder: where cluster.toml is."""
     role, version = status["role"], str(status["interpreter"]).rpartition(" ")[2]
-    chip = load_kind(member.board).chip if member.board else ""
+    chip = load_kind(member.board, project=folder).chip if member.board else ""
     asked = Asked(NETWORK, chip, member.mac, version, member.id, role, status.get("deployed", ""))
     asked = replace(asked, is_released="released" in status)
     return Probed(

@@ -30,7 +30,8 @@ def boards_and_links(examined: Sequence[Probed], described: Cluster | None) -> I
     yield from HEAD
     for board in examined:
         asked, member = board.asked, member_of(board, described)
-        kind = boards.load(member.board) if member and member.board else None
+        project = described.folder if described else None
+        kind = boards.load(member.board, project=project) if member and member.board else None
         cells = (
             kind.name if kind else UNTOLD,
             asked.chip,

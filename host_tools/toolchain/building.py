@@ -1,4 +1,8 @@
-"""What goes onto a board: the app as it is written, and the firmware, linked for what that uses."""
+"""What goes onto a board: the app as it is written, and the firmware, linked for what that uses.
+
+`project` is the folder of cluster.toml, whose `apps/` goes before the shipped one. With None, only
+shipped apps are found.
+"""
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
@@ -6,7 +10,6 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from host_tools import folders
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain import budget
@@ -25,7 +28,6 @@ from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
 
 MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its own
-PLACES: tuple[Path, ...] = (FIRMWARE,)  # that have `apps/`, behind that of the user
 
 
 @dataclass(frozen=True)
@@ -46,27 +48,24 @@ class Built:
 
 
 def main_file(app: str, project: Path | None = None) -> Path:
-    """That of the app of that name: the user's own, or else a shipped one. Raises BuildError.
-
-    project: the folder of cluster.toml, if it isn't the one that the command works in.
-    """
-    for place in (project or folders.work, *PLACES):
+    """That of the app of that name: the user's own, or else a shipped one. Raises BuildError."""
+    for place in (project or FIRMWARE, FIRMWARE):
         if (file := place / APPS / f"{app}.py").is_file():
             return file
     raise BuildError(f"there is no {APPS}/{app}.py")
 
 
-def build(app: str, board: frozenset[str]) -> Built:
+def build(app: str, board: frozenset[str], project: Path | None = None) -> Built:
     """app: its name; empty for none. board: the keys of its configuration. Raises BuildError.
 
     The result is kept until `forget`, so that all boards of a deployment get the same.
     """
-    return _build(app, board, folders.work, PLACES)
+    return _build(app, board, project)
 
 
-def uses_tls(app: str, machine_code: str) -> bool:
+def uses_tls(app: str, machine_code: str, project: Path | None = None) -> bool:
     """Whether the app's code shows signs of it. Links nothing. Raises BuildError."""
-    return _uses_tls(main_file(app), machine_code)
+    return _uses_tls(main_file(app, project), machine_code)
 
 
 @lru_cache(maxsize=8)
@@ -74,9 +73,9 @@ def _uses_tls(main: Path, machine_code: str) -> bool:
     return any(any(tls.in_module(module)) for module in _loaded(main, machine_code))
 
 
-def uses_bluetooth(app: str, machine_code: str) -> bool:
+def uses_bluetooth(app: str, machine_code: str, project: Path | None = None) -> bool:
     """Whether any of its modules names a Bluetooth module. Links nothing. Raises BuildError."""
-    return _uses_bluetooth(main_file(app), machine_code)
+    return _uses_bluetooth(main_file(app, project), machine_code)
 
 
 @lru_cache(maxsize=8)
@@ -85,14 +84,18 @@ def _uses_bluetooth(main: Path, machine_code: str) -> bool:
     return any(name.partition(".")[0] in conflicts.BLUETOOTH_MODULES for name in names)
 
 
-def pins_of(settings: Mapping[str, Any], chip: str) -> frozenset[pins.Use]:
+def pins_of(
+    settings: Mapping[str, Any], chip: str, project: Path | None = None
+) -> frozenset[pins.Use]:
     """Of the app with that name and those settings. Links nothing. Raises BuildError."""
-    return _pins(main_file(settings["name"]), frozenset(pins.numbers_in(settings)), chip)
+    return _pins(main_file(settings["name"], project), frozenset(pins.numbers_in(settings)), chip)
 
 
-def chip_warnings(settings: Mapping[str, Any], spec: Spec) -> list[str]:
+def chip_warnings(
+    settings: Mapping[str, Any], spec: Spec, project: Path | None = None
+) -> list[str]:
     """What that chip would refuse of the app. Links nothing. Raises BuildError."""
-    modules = _loaded(main_file(settings["name"]), MACHINE_CODES[spec.name])
+    modules = _loaded(main_file(settings["name"], project), MACHINE_CODES[spec.name])
     return chip_check.warnings(modules, pins.numbers_in(settings), spec)
 
 
@@ -108,9 +111,9 @@ def declared(
     return outputs.Declared(main_file(settings["name"], project), settings, board)
 
 
-def jobs_of(app: str, machine_code: str) -> jobs.Jobs:
+def jobs_of(app: str, machine_code: str, project: Path | None = None) -> jobs.Jobs:
     """Links nothing. Raises BuildError."""
-    return jobs.find(_loaded(main_file(app), machine_code))
+    return jobs.find(_loaded(main_file(app, project), machine_code))
 
 
 def _loaded(main: Path, machine_code: str) -> list[Module]:
@@ -127,13 +130,12 @@ def forget() -> None:
 
 
 @lru_cache(maxsize=8)
-def _build(name: str, board: frozenset[str], *places: object) -> Built:
-    """places: where the app may be."""
+def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     if not name:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
         return Built(node.files, node.symbols, budget.estimate(loaded, False, [], board))
-    main = main_file(name)
+    main = main_file(name, project)
     machine_code = min(board & set(MACHINE_CODES.values()), default="")
     app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
     computes_names = features.computes_names(app.usage)

@@ -2,20 +2,21 @@
 
 import ast
 from contextlib import suppress
+from pathlib import Path
 
 from host_tools.toolchain import building
 from host_tools.toolchain.apps import app_folder
 from host_tools.toolchain.apps.app_folder import APPS
 
 
-def of_app(app: str, board: frozenset[str]) -> set[str]:
+def of_app(app: str, board: frozenset[str], project: Path) -> set[str]:
     """Their names. One that is computed counts as that app's alone. Raises BuildError.
 
     app: its name; empty for none. board: the keys of its configuration.
     """
     names: set[str] = set()
-    for path in building.build(app, board).budget.modules if app else ():
-        file = building.main_file(app).parent / path.removeprefix(f"{APPS}/")
+    for path in building.build(app, board, project).budget.modules if app else ():
+        file = building.main_file(app, project).parent / path.removeprefix(f"{APPS}/")
         if file.is_file():  # and no module that came compiled
             with suppress(SyntaxError):  # of what MicroPython alone takes
                 names |= _in_source(ast.parse(app_folder.source(file)), app)

@@ -3,7 +3,6 @@
 import tempfile
 from pathlib import Path
 
-from host_tools import folders
 from host_tools.ops import ota
 from host_tools.ops.deploy import network, plan
 from host_tools.ops.deploy.transfer import Transfer
@@ -20,7 +19,6 @@ def measure() -> dict[str, float]:
     """Of one board: seconds and bytes for another app, an edited line of it, another setting, and
     the same as its tenth update; and bytes of its heap that are in use only meanwhile."""
     figures: dict[str, float] = {}
-    before = folders.work
     with tempfile.TemporaryDirectory(prefix="raft-updates-") as folder:
         house = Greenhouse(Path(folder), 3, {}, is_measured=True)
         try:
@@ -38,7 +36,6 @@ def measure() -> dict[str, float]:
         finally:
             house.end()
             callers.give_back()
-            folders.work = before
     return figures
 
 
@@ -48,7 +45,6 @@ def _edit(folder: Path) -> None:
     own = folder / "apps" / f"{APP}.py"
     own.parent.mkdir()
     own.write_text(source.replace("value(is_leader)", "value(not is_leader)"), encoding="utf-8")
-    folders.work = folder
 
 
 def _update(house: Greenhouse, name: str) -> dict[str, float]:
@@ -59,7 +55,7 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
     def bring() -> None:
         config = deployed.config(house.described, 1)
         reached = ota.reach(house.described, [1])[1]
-        mark, files = plan.contents(config, reached.micropython, "")
+        mark, files = plan.contents(config, reached.micropython, "", house.described.folder)
         del files[MAIN]
         began = clock.now
         with ota.Updater(reached.described) as asks:

@@ -16,10 +16,7 @@ from host_tools.client import Client
 from host_tools.config.model import BOTH, WIFI
 from host_tools.ops import remote_logs
 from host_tools.ops.ota import Updater
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from tests.boards import callers, deployed
-from tests.boards.fill import PROGRAMS
 from tests.boards.radio import ON_AIR, RadioBoard
 from tests.boards.station import AccessPoint
 from tests.boards.world import HEAP, World
@@ -150,11 +147,8 @@ def _least(samples):
 
 def aged(folder, link, cycles):
     """An `Ageing` after so many cycles."""
-    places, building.PLACES = building.PLACES, (FIRMWARE, PROGRAMS)
-    try:
-        ageing = Ageing(folder, link)
-    finally:
-        building.PLACES = places
+    deployed.link_programs(folder)
+    ageing = Ageing(folder, link)
     ageing.run(cycles)
     return ageing
 

@@ -23,7 +23,6 @@ from host_tools.bridge.election import LeaderClient
 from host_tools.bridge.session import Session
 from host_tools.client import Client
 from host_tools.config import bridge_settings
-from host_tools.ops.deploy import plan
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
@@ -82,7 +81,7 @@ class Hour(Greenhouse):
             self.boards.pop(options.off - 1).power_off()
         file = self.described.path
         file.write_text(file.read_text() + SETTINGS)
-        symbols = plan.built(deployed.config(self.described, 1)).symbols
+        symbols = deployed.build(self.described, 1).symbols
         self.watched = [Watched(board, symbols) for board in self.boards]
         self.timeline = self.world.timeline
         self.broker = Broker(self.timeline)

@@ -20,12 +20,10 @@ from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.device.log_parser import parse
-from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE, messages
-from host_tools.toolchain import building
+from host_tools.raftlib import messages
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
-from tests.boards.fill import OWN, PROGRAMS
+from tests.boards.fill import OWN
 from tests.boards.watched import Watched
 from tests.boards.world import SCARCE_HEAP, Board, World
 from tests.cluster.scenario import Checker, Faults
@@ -50,11 +48,7 @@ class Site:
         self, folder, sections, seed=1, node_app="shared_settings", heap=SCARCE_HEAP, room_kb=0
     ):
         described = deployed.cluster(folder, 3, {})
-        (folder / "apps").mkdir(exist_ok=True)
-        for file in (PROGRAMS / "apps").glob("*.py"):
-            (
-                folder / "apps" / file.name
-            ).touch()  # for cluster.toml; `building` finds the real ones
+        deployed.link_programs(folder)
         app = f'\n[app]\nname = "{node_app}"\npin = 4\n'
         described.path.write_text(described.to_toml() + app + sections)
         self.described = replace(cluster.load(described.path), room_kb=room_kb)
@@ -63,7 +57,7 @@ class Site:
         self.watched = {}
         for number in self.described.everyone:
             board = Board(self.world, number, deployed.flash(self.described, number), heap)
-            symbols = plan.built(deployed.config(self.described, number)).symbols
+            symbols = deployed.build(self.described, number).symbols
             self.watched[number] = Watched(board, symbols, checker)
         self.boards = {number: watched.board for number, watched in self.watched.items()}
         self.events = {number: [] for number in self.boards}
@@ -252,7 +246,6 @@ def main():
     parser.add_argument("--minutes", type=float, default=60, help="of virtual time")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    building.PLACES = (FIRMWARE, PROGRAMS)
     with tempfile.TemporaryDirectory(prefix="raft-clients-") as folder:
         for name, figure in live(Path(folder), options.minutes, options.seed).items():
             print(f"{name}: {figure}")

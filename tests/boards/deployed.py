@@ -16,7 +16,7 @@ from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops.deploy.board_files import CONFIG
-from host_tools.ops.deploy.plan import config_of, files
+from host_tools.ops.deploy.plan import built, config_of, files
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
@@ -25,6 +25,7 @@ from tests.support.keys import SECRET
 KIND = "esp32_generic"
 CHIP = "esp32"
 INSTALL = Path(__file__).resolve().parent / "micropython" / "install.py"
+PROGRAMS = Path(__file__).with_name("programs")  # has a folder `apps`, as firmware/ has
 NOTHING: Mapping[str, bytes] = MappingProxyType({})
 SECRETS = Secrets((SECRET,), Wifi("home", "correct horse"))
 
@@ -47,9 +48,14 @@ def cluster(
     return described
 
 
+def link_programs(folder: Path) -> None:
+    """Give the project in that folder the apps of PROGRAMS."""
+    (folder / "apps").symlink_to(PROGRAMS / "apps")
+
+
 def settings_of(app: str) -> dict[str, Any]:
-    """Those of a program in firmware/apps/ that its text has as an example."""
-    example = re.search(r'"app": (\{.*\})', building.main_file(app).read_text("utf-8"))
+    """Those of a program in firmware/apps/ or PROGRAMS that its text has as an example."""
+    example = re.search(r'"app": (\{.*\})', building.main_file(app, PROGRAMS).read_text("utf-8"))
     assert example, app
     found: dict[str, Any] = json.loads(example[1])
     return found
@@ -65,6 +71,11 @@ def config(described: Cluster, node: int) -> dict[str, Any]:
     return own | {"deployed": "0123abcd."}
 
 
+def build(described: Cluster, node: int) -> building.Built:
+    """What is made for that node's board."""
+    return built(config(described, node), described.folder)
+
+
 def flash(described: Cluster, node: int, more: Mapping[str, bytes] = NOTHING) -> Path:
     """The flash of that node's board, beside the cluster's file. more: see `deploy`."""
     chip = Flash(described.path.with_name(f"node-{node}.flash"))
@@ -77,7 +88,11 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
     """Make its file system anew; what else is in that flash stays. more: files of somebody's."""
     kind = kind_of(described, node)
     own = config(described, node)
-    contents = {**files(own), CONFIG: json.dumps(own, ensure_ascii=False).encode(), **more}
+    contents = {
+        **files(own, described.folder),
+        CONFIG: json.dumps(own, ensure_ascii=False).encode(),
+        **more,
+    }
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:
         for path, data in contents.items():

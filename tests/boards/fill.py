@@ -16,9 +16,6 @@ from typing import NamedTuple
 from host_tools.client import Client, ClusterError
 from host_tools.config.model import BOTH, WIFI
 from host_tools.local.supervisor import PROJECT
-from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.callers import Caller
 from tests.boards.radio import boards_of
@@ -33,7 +30,6 @@ KEY, VALUE = "key-%03d", b"." * 93
 PAUSE_MS = 50  # between two writes
 SETTLE_MS = 3000
 OWN = 4400  # bytes in use before the node comes (micropython/memory.py)
-PROGRAMS = Path(__file__).with_name("programs")  # has a folder `apps`, as firmware/ has
 
 APPS = ("leader_led", "lock", "shared_settings", "traffic_light", "everything")
 
@@ -69,11 +65,11 @@ def filled(app: str, heap: str = SCARCE_HEAP) -> Filled:
 
 def fill(app: str, heap: str, link: str = WIFI) -> Filled:
     """See `filled`. Raises AssertionError if a board fails."""
-    building.PLACES = (FIRMWARE, PROGRAMS)
     with tempfile.TemporaryDirectory(prefix="raft-fill-") as folder:
+        deployed.link_programs(Path(folder))
         settings = deployed.settings_of(app) if app else {}
         described = deployed.cluster(Path(folder), NODES, settings, link)
-        symbols = plan.built(deployed.config(described, 1)).symbols
+        symbols = deployed.build(described, 1).symbols
         world = World(SEED)
         boards = [Watched(board, symbols) for board in boards_of(world, described, heap)]
         for watched in boards:

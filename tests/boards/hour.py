@@ -22,14 +22,10 @@ from pathlib import Path
 from host_tools.client import Client, ClusterError, NotCommitted
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.model import BOTH, WIFI
-from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.apps import umqtt
 from tests.boards.apps.broker import Broker
 from tests.boards.callers import Caller
-from tests.boards.fill import PROGRAMS
 from tests.boards.radio import boards_of
 from tests.boards.station import AccessPoint
 from tests.boards.watched import Watched
@@ -66,7 +62,7 @@ class Hour:
             app["port"] = self._broker.port
         cluster = deployed.cluster(folder, options.nodes, app, options.link)
         cluster = replace(cluster, room_kb=options.room_kb)
-        symbols = plan.built(deployed.config(cluster, 1)).symbols
+        symbols = deployed.build(cluster, 1).symbols
         heap = SCARCE_HEAP if options.scarce else HEAP
         self.world = world = World(options.seed)
         if self._broker:
@@ -277,8 +273,8 @@ def main() -> int:
     parser.add_argument("--full", action="store_true", help="a full store, values of all lengths")
     parser.add_argument("--scarce", action="store_true", help="with a heap that can't grow")
     options = parser.parse_args()
-    building.PLACES = (FIRMWARE, PROGRAMS)
     with tempfile.TemporaryDirectory(prefix="raft-hour-") as folder:
+        deployed.link_programs(Path(folder))
         hour = Hour(Path(folder), options)
         lost = ""
         try:

@@ -18,11 +18,7 @@ from pathlib import Path
 
 from host_tools.config.model import BOTH
 from host_tools.device.log_parser import parse
-from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from tests.boards import deployed
-from tests.boards.fill import PROGRAMS
 from tests.boards.radio import boards_of
 from tests.boards.station import AccessPoint
 from tests.boards.watched import Watched
@@ -47,7 +43,7 @@ class Site:
 
     def __init__(self, folder, seed=1, nodes=3, link=BOTH, lost=LOST, app="ledger"):
         self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), link)
-        symbols = plan.built(deployed.config(self.described, 1)).symbols
+        symbols = deployed.build(self.described, 1).symbols
         self.world = world = World(seed)
         world.air.lost = lost
         self.router = AccessPoint(6)
@@ -192,15 +188,12 @@ def _operation(node, call, returned):
 
 @contextmanager
 def site_in(folder, **options):
-    places, building.PLACES = building.PLACES, (FIRMWARE, PROGRAMS)
+    deployed.link_programs(folder)
+    site = Site(folder, **options)
     try:
-        site = Site(folder, **options)
-        try:
-            yield site
-        finally:
-            site.power_off()
+        yield site
     finally:
-        building.PLACES = places
+        site.power_off()
 
 
 def start(site):

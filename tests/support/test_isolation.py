@@ -16,14 +16,14 @@ CHANGES = """
 def test_changes():
     udp.ANY, udp.BROADCAST = "127.0.0.2", ()
     udp.resolve = udp.Endpoint = print
-    folders.work = Path("elsewhere")
+    folders.BOARDS = Path("elsewhere")
     signal.signal(signal.SIGTERM, print)
 """
 EXPECTS = """
 def test_expects():
     assert (udp.ANY, udp.BROADCAST) == ("0.0.0.0", ("255.255.255.255",))
     assert print not in (udp.resolve, udp.Endpoint)
-    assert folders.work == Path()
+    assert folders.BOARDS.name == "boards"
     assert signal.getsignal(signal.SIGTERM) is not print
 """
 

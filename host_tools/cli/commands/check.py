@@ -75,7 +75,7 @@ def _builds(
         app, board = _inputs(described, member, kind)
         own = app != described.app.get("name", "")
         title = member.board + " client" * member.is_client + f" with {app or 'no app'}" * own
-        built, is_small = building.build(app, board), "small_heap" in board
+        built, is_small = building.build(app, board, described.folder), "small_heap" in board
         notes = list(built.notes)
         notes += board_setup.notes(described, member, kind)
         notes += board_setup.chip_notes(described, member, kind)
@@ -100,7 +100,11 @@ def _boards(described: Cluster) -> list[Member]:
 def _apps(described: Cluster) -> dict[int, Declared]:
     """By board. Raises BuildError."""
     settings = {member.id: described.app_of(member) for member in _boards(described)}
-    return {board: building.declared(app, board) for board, app in settings.items() if app}
+    return {
+        board: building.declared(app, board, described.folder)
+        for board, app in settings.items()
+        if app
+    }
 
 
 def refuse_bad_schedules(described: Cluster) -> None:
@@ -122,7 +126,7 @@ def _assumed_kind(described: Cluster, member: Member, is_flashing: bool) -> Boar
 def _inputs(
     described: Cluster, member: Member, kind: Board | None = None
 ) -> tuple[str, frozenset[str]]:
-    """The arguments of `building.build`."""
+    """The app and the board, for `building.build`."""
     board = plan.board_config(described, member, kind or heaps.kind_of(described, member))
     return described.app_of(member).get("name", ""), frozenset(board)
 
@@ -133,7 +137,9 @@ def refuse_unequal_machines(described: Cluster) -> None:
     if len({app for app, _ in nodes}) < 2:
         return
     with suppress(BuildError):  # that node's job reports it
-        found = {node.id: machines.of_app(*inputs) for inputs, node in nodes.items()}
+        found = {
+            node.id: machines.of_app(*inputs, described.folder) for inputs, node in nodes.items()
+        }
         for one, other in permutations(found, 2):
             if lacking := found[one] - found[other]:
                 raise Failure(

@@ -167,8 +167,9 @@ def _marks(
     for board in examined:
         member = judging.member_of(board, described)
         if member and board.asked.is_running:
-            config = plan.config_of(described, member, boards.load(member.board), secrets)
-            marks[member.id] = plan.mark(config, board.asked.micropython)
+            kind = boards.load(member.board, project=described.folder)
+            config = plan.config_of(described, member, kind, secrets)
+            marks[member.id] = plan.mark(config, board.asked.micropython, described.folder)
     return marks, []
 
 

@@ -34,7 +34,8 @@ def firmware(names: tuple[str, ...], cluster_file: Path, version: str, as_json: 
     The files go into build/firmware/, each with its SHA-256 beside it. `raftctl up` uses the latest
     download for each kind, and refuses it if it has changed since.
     """
-    wanted = [boards.load(name) for name in names] or _of_cluster(cluster_file)
+    named = [boards.load(name, project=cluster_file.parent) for name in names]
+    wanted = named or _of_cluster(cluster_file)
     if not as_json:
         listed = ", ".join(sorted({board.micropython for board in wanted}))
         click.echo(f"Getting {listed} ({version}) from micropython.org ...")
@@ -58,7 +59,7 @@ def _of_cluster(file: Path) -> list[Board]:
     if not kinds:
         raise Failure(
             f"{file} is a cluster of this machine: name kinds of boards, such as "
-            f"{', '.join(boards.names())}",
+            f"{', '.join(boards.names(file.parent))}",
             NOT_POSSIBLE,
         )
     return [kinds[key] for key in sorted(kinds)]

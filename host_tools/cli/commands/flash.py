@@ -90,7 +90,7 @@ def flash(
     A board that holds other software is refused without --wipe, because its contents and files
     would be lost.
     """
-    board = boards.load(board_name) if board_name else None
+    board = boards.load(board_name, project=Path()) if board_name else None
     try:
         port = usb.pin(chosen_port(port))
         image = firmware or (_downloaded(board.chip, [board]) if board else None)
@@ -126,12 +126,14 @@ def _wants_release(attached: Attached) -> bool:
         described = cluster.load(completion.cluster_file(click.get_current_context()))
         for member in described.everyone.values():
             if member.mac == attached.mac:
-                return board_setup.wants_release(described, member, boards.load(member.board))
+                kind = boards.load(member.board, project=described.folder)
+                return board_setup.wants_release(described, member, kind)
     return False
 
 
 def _fitting(attached: Attached) -> Path:
-    return _downloaded(attached.chip, flashing.kinds_for(attached, boards.with_chip(attached.chip)))
+    kinds = boards.with_chip(attached.chip, Path())
+    return _downloaded(attached.chip, flashing.kinds_for(attached, kinds))
 
 
 def _downloaded(chip: str, kinds: Sequence[Board]) -> Path:

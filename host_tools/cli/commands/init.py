@@ -181,7 +181,8 @@ def _save(described: Cluster, has_starter: bool) -> None:
 
 def _free_pins(described: Cluster) -> set[int]:
     """Those that can drive a relay on all of its boards."""
-    kinds = [boards.load(node.board) for node in described.nodes.values() if node.board]
+    names = [node.board for node in described.nodes.values() if node.board]
+    kinds = [boards.load(name, project=described.folder) for name in names]
     free = [
         {*kind.spec.free_outputs()} - {kind.button, kind.led and kind.led.pin} for kind in kinds
     ]
@@ -221,7 +222,7 @@ def _for_boards(
             "them with --port",
             NOT_POSSIBLE,
         )
-    found_kinds = [prompts.kind_of(board, kind) for board in answered]
+    found_kinds = [prompts.kind_of(board, kind, file.parent) for board in answered]
     secrets = secrets_file.path_beside(file)
     is_known = secrets.exists() and secrets_file.load(secrets).wifi is not None
     wifi = None if (is_known or link == ESPNOW) and ssid is None else _asked_wifi(ssid)
@@ -244,7 +245,8 @@ def _for_boards(
             )
         if prompts.is_strange(board):
             click.echo(prompts.notice(board))
-    named = [] if kind else [other.name for k in found_kinds for other in boards.named_like(k)]
+    similar = (other for k in found_kinds for other in boards.named_like(k, file.parent))
+    named = [] if kind else [other.name for other in similar]
     if named:
         listed = ", ".join(dict.fromkeys(named))
         click.echo(f"If a board is one of {listed}, set its `board` in the file to that.")

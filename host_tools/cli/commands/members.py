@@ -297,7 +297,7 @@ def _new_board(described: Cluster, kind: str) -> tuple[str, str]:
         )
     if prompts.is_strange(found[0]):
         click.echo(prompts.notice(found[0]))
-    return found[0].mac, prompts.kind_of(found[0], kind or None).name
+    return found[0].mac, prompts.kind_of(found[0], kind or None, described.folder).name
 
 
 def _start(member: Member) -> str:

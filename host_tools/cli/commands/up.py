@@ -226,7 +226,9 @@ def _chip(job: Job) -> str:
     """Empty if the board wasn't found."""
     if job.asked:
         return job.asked.chip
-    return boards.load(job.member.board).chip if job.reached and job.config else ""
+    if job.reached and job.config:
+        return boards.load(job.member.board, project=job.project).chip
+    return ""
 
 
 def _port(job: Job) -> str:

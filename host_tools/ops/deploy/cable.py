@@ -70,19 +70,19 @@ def deploy(
         try:
             repl.run(LOOSEN)
             facts = detect.facts(repl)
-            _check(repl.port, facts, mac, files(config))
+            _check(repl.port, facts, mac, files(config, folder))
             _check_use(repl, facts, CLIENT in config["board"])
             config = refit(repl, facts) if refit else config
-            if not force and (why := too_large(config, facts.rom > 0)):
+            if not force and (why := too_large(config, folder, facts.rom > 0)):
                 raise ProgramError(why)
-            absent = libraries.absent(repl, built(config).missing)
-            notes = check_imports(port, config, absent)
+            absent = libraries.absent(repl, built(config, folder).missing)
+            notes = check_imports(port, config, absent, folder)
             written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
         except DeployError:
             repl.restart()  # what has run may run on
             raise
         report("starting the node", None)
-        known = built(config).symbols
+        known = built(config, folder).symbols
         started = boot_check.until_up(repl.port, repl.restart(), config, known, is_led)
     heap = started.heap
     failure = started.failure or ("" if force or heap is None else heap.failure)
@@ -102,7 +102,7 @@ def _bring(
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """What was written, and what was removed."""
     firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
-    deployed, wanted = contents(config, facts.version, firmware_mark)
+    deployed, wanted = contents(config, facts.version, firmware_mark, folder)
     wanted = _placed(wanted, facts.rom, "small_heap" in config["board"])
     report("comparing files", None)
     done = synchronise(repl, wanted, report)

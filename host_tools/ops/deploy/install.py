@@ -89,12 +89,13 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     count. Raises NotUp, ProgramError, FlashError, PortError, ReplError.
     """
     assert job.asked
-    board = boards.load(job.member.board)
+    board = boards.load(job.member.board, project=job.project)
     is_complete = False
     image = job.image.read_bytes() if job.image else b""
     # Any heap but a plain ESP32's is known only once MicroPython runs.
     is_bounded = not force and board.chip == "esp32" and not firmware_image.variant(image)
-    too_large = plan.too_large(job.config, romfs.FUNCTION in image) if is_bounded else ""
+    has_romfs = romfs.FUNCTION in image
+    too_large = plan.too_large(job.config, job.project, has_romfs) if is_bounded else ""
     lacking = _lacking(job, image)
     if job.asked.runs != NOTHING:
         report("comparing MicroPython", None)
@@ -122,7 +123,7 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
         )
     if too_large:
         raise ProgramError(too_large)
-    plan.check_imports(job.port, job.config, lacking)
+    plan.check_imports(job.port, job.config, lacking, job.project)
     done = flashing.flash(
         job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
         release=lambda attached: job.releases,
@@ -134,7 +135,7 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
 
 def _lacking(job: Job, image: bytes) -> list[str]:
     """What the app certainly imports, and neither its folder nor the new MicroPython has."""
-    missing = plan.built(job.config).missing
+    missing = plan.built(job.config, job.project).missing
     needed = [module for module, by in missing.items() if by.need == Need.CERTAIN]
     return [module for module in needed if module.encode() not in image]
 

@@ -25,6 +25,7 @@ class Job:
 
     member: Member
     app: str = ""  # its name
+    project: Path = field(default=Path(), kw_only=True)  # the folder of cluster.toml
 
     # Where the board is: on a cable (`asked`), or else in the network (`reached`)
     asked: Asked | None = field(default=None, repr=False)

@@ -24,7 +24,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     Raises DeployError if the board can't hold what its kind promises or the cluster has; ReplError,
     FileError.
     """
-    kind, measured = boards.load(member.board), heaps.measure(repl)
+    kind, measured = boards.load(member.board, project=described.folder), heaps.measure(repl)
     measured = replace(measured, is_released=facts.is_released)
     if facts.rom >= romfs.BYTES and not measured.has_psram:
         measured = replace(measured, has_romfs=True)
@@ -68,7 +68,8 @@ def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, A
     if member.mac and is_released != before.is_released:
         _save(described, member, replace(before, is_released=is_released))
     if member.mac and has_psram and not before.has_psram:
-        variant = boards.SPIRAM if boards.load(member.board).chip == "esp32" else variant
+        chip = boards.load(member.board, project=described.folder).chip
+        variant = boards.SPIRAM if chip == "esp32" else variant
         _save(described, member, Measured(PSRAM_BYTES, variant))
 
 

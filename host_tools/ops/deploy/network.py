@@ -83,10 +83,10 @@ def deploy(
             f'node {node} would leave the network with link = "espnow": plug its board in, and '
             "deploy again"
         )
-    if not force and (why := plan.too_large(config)):
+    if not force and (why := plan.too_large(config, folder)):
         raise ProgramError(why)
     firmware_mark = reached.deployed.partition(".")[2]
-    mark, files = plan.contents(config, reached.micropython, firmware_mark)
+    mark, files = plan.contents(config, reached.micropython, firmware_mark, folder)
     del files[MAIN]  # it finds the version that runs, and stays
     try:
         with Updater(reached.described) as asks:
@@ -96,7 +96,7 @@ def deploy(
         report("trying the new version", None)
         status = await_trial(reached.places, node, mark, switched)
     except GoneBack as e:
-        why, known = str(e), plan.built(config).symbols
+        why, known = str(e), plan.built(config, folder).symbols
         told = known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
         return Deployed(sent, (), True, "", told)
     except UpdateError as e:

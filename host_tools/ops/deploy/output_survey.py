@@ -57,9 +57,12 @@ def recorded(repl: Repl) -> list[Output]:
 def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
     app, unguarded = described.app_of(member), frozenset[int]()
     with suppress(BuildError, FileError):  # the board's job reports it
-        uses = building.pins_of(app, boards.load(member.board).chip) if app else ()
+        chip = boards.load(member.board, project=described.folder).chip if app else ""
+        uses = building.pins_of(app, chip, described.folder) if app else ()
         unguarded = frozenset(use.pin for use in uses if not use.by.startswith("output"))
-    return Board(member.id, None, plan.outputs(app, member.id), is_target, unguarded)
+    return Board(
+        member.id, None, plan.outputs(app, member.id, described.folder), is_target, unguarded
+    )
 
 
 def _running(
@@ -95,6 +98,7 @@ def _holders(described: Cluster) -> dict[str, int | None]:
 def _with_abandoned(described: Cluster, board: Board, holders: Mapping[str, int | None]) -> Board:
     if board.old is not None or all(holders.get(output.lock or "") for output in board.new):
         return board
-    named = building.declared(described.app_of(described.everyone[board.id]), board.id).locks()
+    app = described.app_of(described.everyone[board.id])
+    named = building.declared(app, board.id, described.folder).locks()
     held = {lock for lock, holder in holders.items() if holder == board.id}
     return replace(board, abandoned=frozenset(held - named))

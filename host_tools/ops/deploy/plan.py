@@ -36,39 +36,43 @@ CLIENT_WATCHDOG_MS = 60_000
 _compiling = Lock()  # for all boards at a time ask for the same files
 
 
-def files(config: Mapping[str, Any]) -> Mapping[str, bytes]:
+def files(config: Mapping[str, Any], project: Path | None = None) -> Mapping[str, bytes]:
     """All that goes onto a board with that configuration, by its path there. Raises DeployError."""
-    return built(config).files
+    return built(config, project).files
 
 
-def built(config: Mapping[str, Any]) -> Built:
-    """What was made for a board with that configuration. Raises DeployError."""
+def built(config: Mapping[str, Any], project: Path | None = None) -> Built:
+    """What was made for a board with that configuration. Raises DeployError.
+
+    project: the folder of cluster.toml; None if the app is a shipped one.
+    """
     with _compiling:
         try:
             app = config.get("app", {}).get("name", "")
-            return building.build(app, frozenset(config.get("board", {})))
+            return building.build(app, frozenset(config.get("board", {})), project)
         except BuildError as e:
             raise DeployError(f"{e}: correct it, and deploy again") from e
 
 
-def outputs(app: Mapping[str, Any], board: int) -> frozenset[Output]:
+def outputs(app: Mapping[str, Any], board: int, project: Path) -> frozenset[Output]:
     """app: its name and settings; empty for none."""
     with _compiling, suppress(BuildError):  # `built` reports that
         if app:
-            return building.declared(app, board).outputs
+            return building.declared(app, board, project).outputs
     return frozenset()
 
 
 def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool = True) -> None:
     """Keep the symbols and outputs of that deployment; see `symbols.save`."""
-    guarded = outputs(config.get("app", {}), config["id"])
-    app = _app_hash(config)
-    symbols.save(folder, config["id"], deployed, built(config).symbols, has_run, guarded, app)
+    guarded = outputs(config.get("app", {}), config["id"], folder)
+    app = _app_hash(config, folder)
+    known = built(config, folder).symbols
+    symbols.save(folder, config["id"], deployed, known, has_run, guarded, app)
 
 
-def _app_hash(config: Mapping[str, Any]) -> str:
+def _app_hash(config: Mapping[str, Any], project: Path) -> str:
     """Unlike `mark`, this covers only code and the app's settings, not the list of nodes."""
-    code = {path: sha256(data) for path, data in files(config).items()}
+    code = {path: sha256(data) for path, data in files(config, project).items()}
     return sha256(json.dumps([config.get("app"), code], sort_keys=True).encode())[:8]
 
 
@@ -94,14 +98,15 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
     config["wifi"] = {"ssid": wifi.ssid, "password": wifi.password}
     if app := described.app_of(member):
         config |= app_settings.config(app)
-        if (entry := built(config).entry) != f"apps.{app['name']}":
-            config["entry"] = entry
-        if built(config).shared:
-            config["shared"] = list(built(config).shared)
+        made = built(config, described.folder)
+        if made.entry != f"apps.{app['name']}":
+            config["entry"] = made.entry
+        if made.shared:
+            config["shared"] = list(made.shared)
     if member.is_client:
         return config
     if "small_heap" in config["board"]:
-        config |= built(config).budget.config()
+        config |= built(config, described.folder).budget.config()
     elif kind.state_kb != NODE_STATE_KB:
         config["state_kb"] = kind.state_kb
     return config
@@ -115,7 +120,7 @@ def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, A
     # No peer waits for a client, so its app may block: a TLS handshake takes seconds.
     config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
     is_scarce = not kind.has_psram and kind.measured_bytes < 2 * USUAL_HEAP_BYTES
-    if is_scarce and _uses_tls(described.app_of(member), kind):
+    if is_scarce and _uses_tls(described.app_of(member), kind, described.folder):
         kind = replace(kind, measured_bytes=kind.measured_bytes - budget.TLS_BYTES)
         config[budget.TLS] = True
     config = kind.config() | config
@@ -123,14 +128,15 @@ def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, A
     return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}
 
 
-def _uses_tls(app: Mapping[str, Any], kind: Board) -> bool:
+def _uses_tls(app: Mapping[str, Any], kind: Board, project: Path) -> bool:
     with _compiling, suppress(BuildError):  # `built` reports that
         code = MACHINE_CODES[kind.chip]
-        return bool(app) and (any(tls.in_settings(app)) or building.uses_tls(app["name"], code))
+        if app:
+            return any(tls.in_settings(app)) or building.uses_tls(app["name"], code, project)
     return False
 
 
-def mark(config: Mapping[str, Any], micropython: str) -> str:
+def mark(config: Mapping[str, Any], micropython: str, project: Path) -> str:
     """What tells one deployment from another, without what must not be told. Nodes that differ in
     their number alone have the same.
 
@@ -142,34 +148,36 @@ def mark(config: Mapping[str, Any], micropython: str) -> str:
     if "credential" in config:
         public["credential"] = {**config["credential"], "key": ""}
     parts = [micropython, json.dumps(public, sort_keys=True)]
-    parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config).items())]
+    parts += [f"{path} {sha256(data)}" for path, data in sorted(files(config, project).items())]
     return sha256("\n".join(parts).encode())[:8]
 
 
 def contents(
-    config: Mapping[str, Any], micropython: str, firmware_mark: str
+    config: Mapping[str, Any], micropython: str, firmware_mark: str, project: Path
 ) -> tuple[str, dict[str, bytes]]:
     """What tells that deployment, and all its files by their paths. Raises DeployError."""
-    deployed = f"{mark(config, micropython)}.{firmware_mark}"
+    deployed = f"{mark(config, micropython, project)}.{firmware_mark}"
     # MicroPython joins no pair of escapes to one character.
     text = json.dumps({**config, "deployed": deployed}, sort_keys=True, ensure_ascii=False)
-    return deployed, {**files(config), CONFIG: text.encode()}
+    return deployed, {**files(config, project), CONFIG: text.encode()}
 
 
-def too_large(config: Mapping[str, Any], has_romfs: bool = False) -> str:
+def too_large(config: Mapping[str, Any], project: Path, has_romfs: bool = False) -> str:
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
-    estimated = built(config).budget
+    estimated = built(config, project).budget
     if has_romfs and not estimated.in_flash:
         estimated = replace(estimated, node=estimated.node - budget.IN_ROMFS)
     return estimated.refusal() if "small_heap" in config["board"] and estimated.missing else ""
 
 
-def check_imports(port: str, config: Mapping[str, Any], absent: Sequence[str]) -> tuple[str, ...]:
+def check_imports(
+    port: str, config: Mapping[str, Any], absent: Sequence[str], project: Path
+) -> tuple[str, ...]:
     """A warning for modules that the board lacks, and that the app may never import.
 
     Raises ProgramError if it certainly imports one.
     """
-    missing = built(config).missing
+    missing = built(config, project).missing
     if needed := [module for module in absent if missing[module].need == Need.CERTAIN]:
         raise ProgramError(libraries.remedy(port, needed, missing[needed[0]].file))
     return tuple(

@@ -186,7 +186,8 @@ class Rollout:
 
     def _job(self, node: int, asked: Mapping[str, Asked]) -> Job:
         member = self._cluster.everyone[node]
-        return Job(member, self._cluster.app_of(member).get("name", ""), asked.get(member.mac))
+        app = self._cluster.app_of(member).get("name", "")
+        return Job(member, app, asked.get(member.mac), project=self._cluster.folder)
 
     def _refused(self, node: int, asked: Mapping[str, Asked], danger: str) -> Job:
         job = self._job(node, asked)
@@ -265,7 +266,7 @@ class Rollout:
 
     def _check_levels(self, job: Job, repl: Repl) -> None:
         """NVS has the safe levels even if the board's status doesn't. Raises DeployError."""
-        outputs = plan.outputs(self._cluster.app_of(job.member), job.member.id)
+        outputs = plan.outputs(self._cluster.app_of(job.member), job.member.id, job.project)
         for old in output_survey.recorded(repl) if outputs and not self._force else ():
             if danger := output_changes.level_change(old, outputs):
                 raise DeployError(f"it was left as it is: {danger}")
@@ -342,11 +343,11 @@ class Rollout:
             address_book.save(self._cluster.path, member.id, address)
 
     def _config(self, member: Member) -> dict[str, Any]:
-        kind = boards.load(member.board)
+        kind = boards.load(member.board, project=self._cluster.folder)
         return plan.config_of(self._cluster, member, kind, self._secrets)
 
 
 def _jobs_of(job: Job) -> Jobs:
     """What only one board at a time runs of its app."""
-    chip = boards.load(job.member.board).chip
-    return building.jobs_of(job.app, boards.MACHINE_CODES[chip]) if job.app else Jobs()
+    chip = boards.load(job.member.board, project=job.project).chip
+    return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()

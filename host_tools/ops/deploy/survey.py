@@ -26,11 +26,12 @@ def survey(
     if job.reached:
         job.micropython = job.reached.micropython
         measure.note_memory(described, member, job.reached.status)
-        job.config = plan.config_of(described, member, boards.load(member.board), secrets)
+        board = boards.load(member.board, project=described.folder)
+        job.config = plan.config_of(described, member, board, secrets)
         deployed = job.reached.deployed.partition(".")[0]
-        job.was_up = not force and deployed == plan.mark(job.config, job.micropython)
+        job.was_up = not force and deployed == plan.mark(job.config, job.micropython, job.project)
         return
-    asked, board = _checked(job, described), boards.load(member.board)
+    asked, board = _checked(job, described), boards.load(member.board, project=described.folder)
     measure.note_memory(described, member, asked)
     if firmwares is not None:
         # A node keeps the variant of MicroPython that uses its PSRAM.
@@ -59,7 +60,7 @@ def _checked(job: Job, described: Cluster) -> Asked:
             f"the board {member.mac} was not found: plug it in (`raftctl boards` lists what is "
             "there)"
         )
-    board = boards.load(member.board)
+    board = boards.load(member.board, project=described.folder)
     if asked.chip != board.chip:
         raise NotUp(
             f"{asked.port} has an {asked.chip}, and {board.name} has an {board.chip}: correct "
@@ -77,7 +78,7 @@ def _is_up(job: Job, asked: Asked, folder: Path) -> bool:
         return False
     files, _, firmware = asked.deployed.partition(".")
     is_same = asked.node == job.member.id and job.firmware_mark in ("", firmware)
-    if not is_same or files != plan.mark(job.config, asked.micropython):
+    if not is_same or files != plan.mark(job.config, asked.micropython, folder):
         return False
     if not symbols.has_run(folder, job.member.id, asked.deployed):
         return False  # its app has failed, which another deployment should report again

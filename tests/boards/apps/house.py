@@ -5,7 +5,6 @@ from itertools import pairwise
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client, ClusterError
 from host_tools.device.log_parser import parse
 from host_tools.toolchain import building
@@ -86,7 +85,7 @@ class House(Greenhouse):
 
 
 @pytest.fixture
-def build(tmp_path, monkeypatch):
+def build(tmp_path):
     houses = []
 
     def build(program, app="mine", **settings):
@@ -98,7 +97,6 @@ def build(tmp_path, monkeypatch):
         houses.append(House(tmp_path, app, **settings))
         return houses[0]
 
-    monkeypatch.setattr(folders, "work", tmp_path)
     yield build
     for house in houses:
         print("outages:", house.outages(), "resets:", len(house.events("restarted")))

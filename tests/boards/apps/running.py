@@ -7,9 +7,7 @@ import sys
 import textwrap
 import tomllib
 from contextlib import contextmanager
-from unittest.mock import patch
 
-from host_tools import folders
 from host_tools.config import boards
 from host_tools.local import launcher
 from host_tools.toolchain import building
@@ -56,9 +54,8 @@ def plain(apps):
 @contextmanager
 def board(apps, heap=HEAP):
     """A deployed virtual board that is a cluster of its own, switched on."""
-    with patch.object(folders, "work", apps.parent):
-        described = deployed.cluster(apps.parent, 1, {"name": "mine", **tomllib.loads(SETTINGS)})
-        made = Board(World(1), 1, deployed.flash(described, 1), heap)
+    described = deployed.cluster(apps.parent, 1, {"name": "mine", **tomllib.loads(SETTINGS)})
+    made = Board(World(1), 1, deployed.flash(described, 1), heap)
     made.log.write_bytes(b"")  # of an earlier board in that folder
     made.power_on()
     try:

@@ -6,7 +6,6 @@ import re
 import pytest
 from click.testing import CliRunner
 
-from host_tools import folders
 from host_tools.cli import main
 from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
@@ -25,12 +24,11 @@ BLINK = "import machine\nsettings = node.dict('settings')\nprint(settings.local(
 
 
 @pytest.fixture
-def build(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def build(tmp_path):
 
     def build_it(program):
         running.write(tmp_path, program, before=NODE, after="\nnode.run()\n")
-        return building.build("mine", BOARD)
+        return building.build("mine", BOARD, tmp_path)
 
     return build_it
 
@@ -164,8 +162,7 @@ def test_check_says_what_is_missing(build, tmp_path):
         ("import mq\n--- lib/mq.py\ndef f(a):\n    if a == 'https://':\n        import ssl", ""),
     ],
 )
-def test_tls_is_a_warning_without_psram(tmp_path, monkeypatch, program, sign):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def test_tls_is_a_warning_without_psram(tmp_path, program, sign):
     running.write(tmp_path, program + "\n", before=NODE, after="node.run()\n")
 
     printed = check(tmp_path)
@@ -177,10 +174,7 @@ def test_tls_is_a_warning_without_psram(tmp_path, monkeypatch, program, sign):
 
 
 @pytest.mark.parametrize("kind, warns", [("esp32_generic", True), ("esp32_psram", False)])
-def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(
-    tmp_path, monkeypatch, capsys, kind, warns
-):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(tmp_path, capsys, kind, warns):
     running.write(tmp_path, "", before=NODE, after="node.run()\n")
     app = {"name": "mine", "urls": ["https://example.org"]}
 
@@ -189,8 +183,7 @@ def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(
     assert ("setting `urls` names an address with https://" in capsys.readouterr().err) == warns
 
 
-def test_tls_on_a_client_board_is_no_warning_and_has_a_sound_budget(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def test_tls_on_a_client_board_is_no_warning_and_has_a_sound_budget(tmp_path):
     running.write(tmp_path, "import ssl\n", before=NODE, after="node.run()\n")
     file = deployed.cluster(tmp_path, 1, {}).path
     client = f'mac = "{deployed.mac(9)}"\nboard = "{deployed.KIND}"\napp = {{ name = "mine" }}\n'
@@ -203,8 +196,7 @@ def test_tls_on_a_client_board_is_no_warning_and_has_a_sound_budget(tmp_path, mo
     assert "80,000" in printed.stdout and not re.search(r" -\d", printed.stdout)
 
 
-def test_a_client_that_is_too_large_fits_once_it_does_without_tls(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def test_a_client_that_is_too_large_fits_once_it_does_without_tls(tmp_path):
     tables = "".join(f"T{i} = b'{i:0900}'\n" for i in range(36))
     file = deployed.cluster(tmp_path, 1, {}).path
     client = f'mac = "{deployed.mac(9)}"\nboard = "{deployed.KIND}"\napp = "mine"\n'

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from host_tools import folders
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.apps import running
@@ -19,9 +18,8 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def house(tmp_path: Path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
     with monkeypatch.context() as patch:
-        patch.setattr(deployed, "files", lambda config: released_files())
+        patch.setattr(deployed, "files", lambda *args: released_files())
         patch.setattr(deployed, "CONFIG", "config.json")
         made = Greenhouse(tmp_path, 3, {"starts": b"from before "})
     yield made
@@ -67,7 +65,7 @@ def test_files_go_along_and_stay_and_a_version_that_fails_goes_back(house):
     assert shown(house.boards[0]) == ["three", None, "changed by the app", None, "from before++"]
     assert shown(house.boards[1]) == ["three", None, "changed by the app", None, "from before+"]
     assert set(jobs[0].written) == {"apps/www/index.html", "raft-app.txt", "raft-node.json"}
-    plan = building.build("mine", running.BOARD).budget
+    plan = building.build("mine", running.BOARD, house.described.folder).budget
     assert all(
         job.heap.free < plan.free + plan.loan + PLAN_TOLERANCE and not job.heap.warning
         for job in jobs

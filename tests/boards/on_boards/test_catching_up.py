@@ -3,11 +3,8 @@
 import pytest
 
 from host_tools.client import Client
-from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from tests.boards import callers, deployed
-from tests.boards.fill import KEY, PROGRAMS, VALUE, fill_up
+from tests.boards.fill import KEY, VALUE, fill_up
 from tests.boards.greenhouse import Greenhouse
 from tests.boards.watched import Watched
 from tests.boards.world import SCARCE_HEAP
@@ -19,11 +16,10 @@ AFTERWARDS = 200  # writes
 
 
 @pytest.mark.parametrize(("missed", "snapshots"), [(100, 0), (1100, 1)])
-def test_by_entries_or_by_a_snapshot(tmp_path, monkeypatch, missed, snapshots) -> None:
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
-    (tmp_path / "apps").symlink_to(PROGRAMS / "apps")
+def test_by_entries_or_by_a_snapshot(tmp_path, missed, snapshots) -> None:
+    deployed.link_programs(tmp_path)
     house = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, "everything", is_measured=True)
-    symbols = plan.built(deployed.config(house.described, 1)).symbols
+    symbols = deployed.build(house.described, 1).symbols
     boards = [Watched(board, symbols) for board in house.boards]
     found = []
 

@@ -8,23 +8,16 @@ import pytest
 from host_tools.config import cluster
 from host_tools.ops import client_boards
 from host_tools.ops.deploy.rollout import Rollout
-from host_tools.raftlib import FIRMWARE, messages, seal
-from host_tools.toolchain import building
+from host_tools.raftlib import messages, seal
 from tests.boards import boot, clients, deployed
 from tests.boards.board import PSRAM_HEAP
 from tests.boards.clients import Site, section
-from tests.boards.fill import PROGRAMS
 from tests.support.keys import SECRET
 
 pytestmark = pytest.mark.slow
 
 SLEEPER = section(21, '{ name = "sleeper", every_s = 30 }', sleeps="true")
 WATCHER = '{ name = "watcher", competes = false }'
-
-
-@pytest.fixture(autouse=True)
-def programs(monkeypatch):
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
 
 
 def deploy(site, number, old, new):

@@ -2,7 +2,6 @@
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client, NotCommitted
 from host_tools.client.status import leader_of, state_of
 from tests.boards import callers
@@ -33,8 +32,7 @@ node.run()
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch, request):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def house(tmp_path, request):
     running.write(tmp_path, PRESENCE)
     made = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP, request.param, is_measured=True)
     yield made

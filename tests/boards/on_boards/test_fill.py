@@ -7,11 +7,10 @@ import pytest
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
 from host_tools.ops.deploy import plan
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import budget, building
+from host_tools.toolchain import budget
 from tests.benchmarks import heap
 from tests.boards import deployed
-from tests.boards.fill import NODES, OWN, PROGRAMS, filled
+from tests.boards.fill import NODES, OWN, filled
 
 pytestmark = pytest.mark.slow
 
@@ -35,8 +34,8 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
 
 
 @pytest.mark.parametrize("app, room_kb", [("lock", 6), ("everything", 6)])
-def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path, monkeypatch):
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
+def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path):
+    deployed.link_programs(tmp_path)
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))
 
     assert deployed.config(described, 1)["room_kb"] == room_kb
@@ -52,5 +51,5 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
 
     more = config("")["room_kb"] + 1
     assert config(f"room_kb = {more}")["room_kb"] == more
-    assert not plan.too_large(config(f"room_kb = {more}"))
-    assert "lower `room_kb`" in plan.too_large(config("room_kb = 16"))
+    assert not plan.too_large(config(f"room_kb = {more}"), tmp_path)
+    assert "lower `room_kb`" in plan.too_large(config("room_kb = 16"), tmp_path)

@@ -107,7 +107,7 @@ def test_a_blank_board_is_flashed_byte_for_byte(
 ) -> None:
     # a kind for each chip, though not all are in boards/
     board = dataclasses.replace(BOARD, chip=chip, firmware_offset=FIRMWARE_OFFSETS[chip])
-    monkeypatch.setattr(boards, "with_chip", lambda chip: [board])
+    monkeypatch.setattr(boards, "with_chip", lambda *args: [board])
     file = written(tmp_path / "firmware.bin", firmware(chip, board.firmware_offset))
     data = firmware(chip, board.firmware_offset, stated_mb=4)  # whatever the file says
     with VirtualBoard(tmp_path / "ttyUSB0", chip, holds_boot=True) as virtual:

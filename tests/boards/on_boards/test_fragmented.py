@@ -5,7 +5,6 @@ from contextlib import suppress
 import pytest
 
 from host_tools.client import Client, ClusterError
-from host_tools.ops.deploy import plan
 from host_tools.toolchain import building
 from tests.boards import callers, deployed
 from tests.boards.greenhouse import Greenhouse
@@ -27,7 +26,7 @@ class Fragmented(Greenhouse):
     def __init__(self, folder):
         program = IN_WORLD.with_name("fragmented.py")
         super().__init__(folder, 3, {}, SCARCE_HEAP, program=program, is_measured=True)
-        symbols, checker = plan.built(deployed.config(self.described, 1)).symbols, Checker()
+        symbols, checker = deployed.build(self.described, 1).symbols, Checker()
         self.watched = {board.id: Watched(board, symbols, checker) for board in self.boards}
         self.values = {}
         self.world.air.lost = 0  # or a watch may move to a node that has no history yet

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from host_tools import folders
 from host_tools.cli import main, prompts
 from host_tools.config import boards, cluster
 from host_tools.config.partitions import RAFT, Partition
@@ -32,7 +31,6 @@ S3_PSRAM_EFUSE = 0x60007054  # bits 3 and 4: 1 for 8 MB, 2 for 2 MB
 
 @pytest.fixture(autouse=True)
 def own_folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(folders, "work", tmp_path)
     monkeypatch.setattr(downloads, "FOLDER", tmp_path / "downloads")
     yield
     building.forget()
@@ -173,7 +171,7 @@ def test_a_kind_with_psram_is_refused_where_micropython_finds_none(tmp_path):
 
 def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
     running.write(tmp_path, "", before=running.NODE, after="node.run()\n")
-    free = building.build("mine", running.BOARD).budget.free
+    free = building.build("mine", running.BOARD, tmp_path).budget.free
     constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(free // 500))
     running.write(tmp_path, constants, before=running.NODE, after="node.run()\n")
     with desk_with(tmp_path, "esp32c3_generic", first=64_000) as desk:

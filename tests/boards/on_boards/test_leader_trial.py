@@ -2,7 +2,6 @@
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client
 from host_tools.toolchain import building
 from tests.boards.apps import running
@@ -19,8 +18,7 @@ DEAF_MS = 3000  # longer than `deploy` waits for one transfer
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def house(tmp_path):
     made = Greenhouse(tmp_path, 3, {})
     running.write(tmp_path, APP, before=running.NODE, after="node.run()\n")
     made.change(app={"name": "mine"})

@@ -7,11 +7,10 @@ from unittest.mock import patch
 import pytest
 
 from host_tools.config.model import BOTH, WIFI
-from host_tools.ops.deploy import plan
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
 from tests.boards import deployed
-from tests.boards.fill import NODES, PROGRAMS
+from tests.boards.fill import NODES
 
 pytestmark = pytest.mark.slow
 
@@ -22,10 +21,10 @@ RELEASED_NODES["shared_settings", BOTH] = 89_163 + 2_000  # with its larger rese
 
 
 @pytest.mark.parametrize("app, link", RELEASED_NODES)
-def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_path, monkeypatch):
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, PROGRAMS))
+def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_path):
+    deployed.link_programs(tmp_path)
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app), link)
-    made = plan.built(deployed.config(described, 1)).budget
+    made = deployed.build(described, 1).budget
     free = budget.HEAP - RELEASED_NODES[app, link]
 
     for size in range(0, free - 10_240 - 2048 + 1, 64):  # of an app that uses the same of the API

@@ -8,8 +8,6 @@ from pathlib import Path
 import pytest
 
 from host_tools.cli.options import NOT_POSSIBLE
-from host_tools.config import cluster
-from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import building
 from tests.boards.board import Board
 from tests.boards.images import firmware
@@ -26,16 +24,13 @@ Write = Callable[..., None]
 
 
 @pytest.fixture
-def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Write:
+def write(tmp_path: Path) -> Write:
     """Writes the program `mine`, and what lies beside it: file="its text"."""
-    folder = tmp_path / "firmware"
-    (folder / "apps").mkdir(parents=True)
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, folder))
-    monkeypatch.setattr(cluster, "APPS", folder / "apps")
+    (tmp_path / "apps").mkdir()
 
     def write(program: str, beside: dict[str, str] | None = None) -> None:
         for name, text in {"mine.py": program, **(beside or {})}.items():
-            file = folder / "apps" / name
+            file = tmp_path / "apps" / name
             file.parent.mkdir(exist_ok=True)
             file.write_text(textwrap.dedent(text))
         building.forget()

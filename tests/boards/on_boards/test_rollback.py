@@ -2,7 +2,6 @@
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client, ClusterError
 from host_tools.ops.deploy.rollout import Rollout
 from tests.boards import deployed
@@ -23,11 +22,10 @@ def house(tmp_path, monkeypatch):
     def flash_one_with_the_release(described, node, more):
         with monkeypatch.context() as patch:
             if node == OLD:
-                patch.setattr(deployed, "files", lambda config: released_files())
+                patch.setattr(deployed, "files", lambda *args: released_files())
                 patch.setattr(deployed, "CONFIG", "config.json")
             return flash(described, node, more)
 
-    monkeypatch.setattr(folders, "work", tmp_path)
     monkeypatch.setattr(deployed, "flash", flash_one_with_the_release)
     made = Greenhouse(tmp_path, 3, {})
     yield made

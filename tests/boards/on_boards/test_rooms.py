@@ -6,7 +6,6 @@ from statistics import median
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client
 from host_tools.client.status import usage_of
 from host_tools.ops.deploy.job import Job
@@ -29,8 +28,7 @@ ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a f
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def house(tmp_path):
     made = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP)
     yield made
     made.end()
@@ -42,7 +40,7 @@ def write_large_app(folder: Path) -> None:
     for count in range(100):
         constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(count))
         running.write(folder, constants, before=NODE, after="node.run()\n")
-        if building.build("mine", BOARD).budget.room_kb * KB == ROOM:
+        if building.build("mine", BOARD, folder).budget.room_kb * KB == ROOM:
             return
 
 

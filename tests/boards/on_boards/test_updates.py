@@ -19,8 +19,6 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
-from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import building
 from host_tools.toolchain.mpy.compiler import compiled
 from tests.boards import callers, deployed
 from tests.boards.deployed import KIND, SECRETS
@@ -60,7 +58,7 @@ def broken(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
 
     def break_it(source: str) -> None:
         new = compiled("apps.shared_settings", source)
-        monkeypatch.setattr(plan, "files", lambda config: {**made(config), APP: new})
+        monkeypatch.setattr(plan, "files", lambda *args: {**made(*args), APP: new})
 
     return break_it
 
@@ -205,11 +203,10 @@ node.run()
 
 
 def test_boards_without_heap_to_spare_leave_their_app_out_meanwhile(
-    built: Built, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    built: Built, tmp_path: Path
 ) -> None:
     (tmp_path / "apps").mkdir()
     (tmp_path / "apps" / "large.py").write_text(LARGE)
-    monkeypatch.setattr(building, "PLACES", (FIRMWARE, tmp_path))
     house = built(5, heap=SCARCE_HEAP, app="large")
     house.do(lambda: fill_up(house.described.path))
     before = house.versions()

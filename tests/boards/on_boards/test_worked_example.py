@@ -8,7 +8,6 @@ from dataclasses import replace
 
 import pytest
 
-from host_tools import folders
 from host_tools.bridge import service
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
@@ -109,9 +108,8 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path, monkeypatch):
+def site(tmp_path):
     need_mosquitto()
-    monkeypatch.setattr(folders, "work", tmp_path)
     with ExitStack() as stack:
         yield Site(stack, tmp_path)
 

@@ -170,7 +170,7 @@ def test_a_kind_of_board_that_can_not_be(
 
     load = boards.load
     asked = [Asked(mac, "esp32", mac, "1.26.1", i, detect.AT_REPL) for i, mac in enumerate(macs, 1)]
-    monkeypatch.setattr(boards, "load", lambda name: load(name, kind.parent))
+    monkeypatch.setattr(boards, "load", lambda name, project: load(name, kind.parent))
     monkeypatch.setattr(boards, "names", lambda *folder: ["mine"])
     monkeypatch.setattr(ports, "found", lambda: macs)
     monkeypatch.setattr(detect, "ask_all", lambda *rest, **more: asked)

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from host_tools import folders
 from host_tools.config import boards, cluster
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
@@ -29,8 +28,7 @@ client_port = 7200
 
 
 @pytest.fixture
-def fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def fit(tmp_path: Path):
     (tmp_path / "apps").mkdir()
 
     def fit(source: str, settings: str = "") -> tuple[int | None, int | None, list[str]]:

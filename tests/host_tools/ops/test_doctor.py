@@ -368,7 +368,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(detect, "ask_all", lambda names: [board.asked for board in boards])
     monkeypatch.setattr(command, "examine", lambda found, report: boards)
     monkeypatch.setattr(capacity, "statuses", lambda described, nodes: {})
-    monkeypatch.setattr(plan, "mark", lambda config, version: MARK)
+    monkeypatch.setattr(plan, "mark", lambda *args: MARK)
     return tmp_path
 
 

@@ -2,7 +2,6 @@
 
 import pytest
 
-from host_tools import folders
 from host_tools.client import Client
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, Wifi
@@ -67,7 +66,6 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
     if source == "record":
         symbols.save(tmp_path, 2, "old", symbols.Symbols({}, []), outputs=[PUMP])
     started = []
-    monkeypatch.setattr(folders, "work", tmp_path)
     monkeypatch.setattr(quorum, "ASK_S", 20)
     monkeypatch.setattr(output_survey, "_statuses", lambda described, members: {2: status})
     monkeypatch.setattr(Rollout, "_run_nodes", lambda *args: started.append(True) or [])

@@ -147,7 +147,7 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     roll_out, monkeypatch: pytest.MonkeyPatch
 ) -> None:  # type: ignore[no-untyped-def]
     built = Built({}, Symbols({}, []), Budget(0, {}))
-    monkeypatch.setattr(plan, "built", lambda config: built)
+    monkeypatch.setattr(plan, "built", lambda *args: built)
     for roles in ("leader", "follower", "follower"), (AT_REPL, AT_REPL, AT_REPL):
         boards = Boards(dict(enumerate(roles, 1)), failing=(1, 2, 3))
 

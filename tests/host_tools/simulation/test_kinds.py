@@ -4,7 +4,6 @@ import runpy
 
 import pytest
 
-from host_tools import folders
 from host_tools.cli.commands import init
 from host_tools.config import boards, cluster
 from host_tools.ops import board_setup
@@ -20,9 +19,8 @@ def cluster_of(folder, kind, count):
     return cluster.parse(folder / "cluster.toml", text)
 
 
-@pytest.mark.parametrize("kind", boards.names(folders.BOARDS))
-def test_the_starter(tmp_path, monkeypatch, kind):
-    monkeypatch.setattr(folders, "work", tmp_path)
+@pytest.mark.parametrize("kind", boards.names())
+def test_the_starter(tmp_path, kind):
     init._save(cluster_of(tmp_path, kind, 3), has_starter=True)
     config = cluster.load(tmp_path / "cluster.toml")
     board = config, config.nodes[1], boards.load(kind)

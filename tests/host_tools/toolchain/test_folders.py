@@ -15,9 +15,8 @@ APP = "from raft import Node\nnode = Node.from_config()\nnode.run()\n"
 
 
 @pytest.fixture
-def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def work(tmp_path: Path) -> Path:
     """The folder of somebody's cluster.toml, which has the app `lock`."""
-    monkeypatch.setattr(folders, "work", tmp_path)
     described = cluster.on_desk(tmp_path / "cluster.toml", 1)
     described.path.write_text(described.to_toml() + '\n[app]\nname = "lock"\n')
     (tmp_path / "apps").mkdir()
@@ -26,14 +25,14 @@ def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.slow
 def test_own_apps_go_before_the_shipped_ones(work: Path) -> None:
-    shipped = building.build("lock", BOARD).files
+    shipped = building.build("lock", BOARD, work).files
     (work / "apps" / "lock.py").write_text(APP)
     (work / "apps" / "mine.py").write_text(APP)
     (work / "machine.py").write_text("raise ValueError")  # for an editor; no part of any app
     building.forget()
 
-    assert building.build("lock", BOARD).files["apps/lock.mpy"] != shipped["apps/lock.mpy"]
-    assert "apps/mine.mpy" in building.build("mine", BOARD).files
+    assert building.build("lock", BOARD, work).files["apps/lock.mpy"] != shipped["apps/lock.mpy"]
+    assert "apps/mine.mpy" in building.build("mine", BOARD, work).files
 
 
 def test_an_app_that_is_nowhere_is_told_with_all_that_there_are(work: Path) -> None:
@@ -49,5 +48,5 @@ def test_an_app_that_is_nowhere_is_told_with_all_that_there_are(work: Path) -> N
 def test_own_kinds_of_boards_are_found_beside_the_shipped_ones(work: Path) -> None:
     shutil.copytree(folders.BOARDS / "esp32_generic", work / "boards" / "mine")
 
-    assert {"mine", "esp32_generic"} <= set(boards.names())
-    assert boards.load("mine").chip == boards.load("esp32_generic").chip == "esp32"
+    assert {"mine", "esp32_generic"} <= set(boards.names(work))
+    assert boards.load("mine", project=work).chip == boards.load("esp32_generic").chip == "esp32"

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from host_tools import folders
 from host_tools.config import cluster
 from host_tools.config.model import Clock
 from host_tools.config.secrets_file import Wifi
@@ -37,8 +36,7 @@ ZONE = '[clock]\ntimezone = "Europe/Berlin"\n'
 
 
 @pytest.fixture
-def project(tmp_path, monkeypatch):
-    monkeypatch.setattr(folders, "work", tmp_path)
+def project(tmp_path):
     (tmp_path / "apps").mkdir()
     give_key(tmp_path, Wifi("home", "password"))
 
@@ -47,7 +45,7 @@ def project(tmp_path, monkeypatch):
         (tmp_path / "apps" / "mine.py").write_text(f"LATE = '24:00'\n{text}\n")
         (tmp_path / "cluster.toml").write_text(TOML + toml)
         loaded = cluster.load(tmp_path / "cluster.toml")
-        return loaded, building.declared(loaded.app, 1)
+        return loaded, building.declared(loaded.app, 1, tmp_path)
 
     yield write
     building.forget()
@@ -108,13 +106,13 @@ def test_only_a_cluster_without_any_source_is_told_how_to_get_the_time(project):
     assert "local time is UTC" in notes(served, project("node.local_time()")[1])[0]
 
 
-def test_a_schedule_is_a_job_with_a_lock(project):
+def test_a_schedule_is_a_job_with_a_lock(project, tmp_path):
     _, app = project("@node.schedule('pump', every_s=5)\nasync def water(run): pass")
 
     assert app.locks() == {"pump"}
-    assert building.jobs_of("mine", "xtensawin") == Jobs(False, True, frozenset({"pump"}))
+    assert building.jobs_of("mine", "xtensawin", tmp_path) == Jobs(False, True, frozenset({"pump"}))
     project("micropython.schedule(print, 'pump')")
-    assert not building.jobs_of("mine", "xtensawin")
+    assert not building.jobs_of("mine", "xtensawin", tmp_path)
 
 
 def test_a_lock_that_a_schedule_shares_gets_a_warning(project):
@@ -134,9 +132,9 @@ def test_a_lock_that_a_schedule_shares_gets_a_warning(project):
         ("app.schedule = node.dict('schedule'); app.schedule['at']", ""),
     ],
 )
-def test_only_what_a_schedule_uses_is_linked(project, text, linked):
+def test_only_what_a_schedule_uses_is_linked(project, tmp_path, text, linked):
     project(text)
-    app = compile_app(building.main_file("mine"), True, "")
+    app = compile_app(building.main_file("mine", tmp_path), True, "")
 
     used = features.of(app.usage, app.firmware, everything=False)
 
