@@ -32,7 +32,6 @@ from raft.runtime.pacing import AWAKE_MS, AWAKE_TURNS
 from raft.wire.messages import APPEND, EMPTY_BYTES
 
 MAX_BURST = 16  # datagrams taken in before anything else has its turn
-APPLY_BURST = 16  # entries applied before anything else has its turn
 
 
 class Node(Lifecycle):
@@ -40,6 +39,9 @@ class Node(Lifecycle):
 
     runtime/wiring.py describes its arguments and attributes.
     """
+
+    apply_burst = 16  # entries applied before anything else has its turn
+    apply_bytes = APPLY_BYTES
 
     # The four events: a peer's datagram, a client's request, a tick, and a call of the app
 
@@ -218,13 +220,13 @@ class Node(Lifecycle):
         if self.applied < core.log.snapshot().index and not self.compaction.restored:
             self._restore()
             return
-        last = min(core.commit, self.applied + APPLY_BURST)
+        last = min(core.commit, self.applied + self.apply_burst)
         while self.applied < last and not core.overfull_sectors:
             if core.log.has_in_ram(self.applied + 1):
                 if self._apply_one(self.applied + 1, core.log.entry(self.applied + 1)):
                     return
                 continue
-            entries = core.log.slice(self.applied + 1, APPLY_BYTES, 0)
+            entries = core.log.slice(self.applied + 1, self.apply_bytes, 0)
             while entries and self.applied < last and not core.overfull_sectors:
                 if self._apply_one(self.applied + 1, entries.pop(0)):
                     return

@@ -2,7 +2,6 @@
 
 import asyncio
 
-import raft.node
 from host_tools.virtual import access_point, loopback, process, system
 from raft.interpreter import SMALL_HEAP
 from raft.node import Node
@@ -44,7 +43,7 @@ class DeskNode(Node):
         process.chip().on_address = self._move  # type: ignore[assignment, method-assign]
         if not SMALL_HEAP:
             self.core.log.ram_bytes = LOG_RAM_BYTES
-            raft.node.APPLY_BURST, raft.node.APPLY_BYTES = APPLY_BURST, APPLY_BYTES
+            self.apply_burst, self.apply_bytes = APPLY_BURST, APPLY_BYTES
         helpers = [asyncio.create_task(self._leave_when_told())]
         if self.share_clock:
             from host_tools.virtual.time_source import share
