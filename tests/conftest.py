@@ -74,7 +74,9 @@ def pytest_configure(config: pytest.Config) -> None:
     linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
     # What one of them has found free is taken by another before a node uses it, or while it is down
     worker = int(config.workerinput["workerid"].removeprefix("gw"))
-    cluster.FREE_PORTS = cluster.FREE_PORTS[worker :: config.workerinput["workercount"]]
+    count = len(cluster.FREE_PORTS) // config.workerinput["workercount"]
+    first = cluster.FREE_PORTS[worker * count]
+    os.environ[cluster.PORTS_VARIABLE] = f"{first}-{first + count - 1}"
 
 
 @pytest.hookimpl(trylast=True)  # after the same file for CPython

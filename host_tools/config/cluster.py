@@ -89,6 +89,7 @@ MAX_S = 1_000_000  # a node counts in ms, up to 2^30
 MAX_PRIORITY = 255
 MAX_ZONE_NAME = 64
 FREE_PORTS = range(20_000, 32_768)  # Linux and macOS hand out those from 32,768 and 49,152 on
+PORTS_VARIABLE = "RAFTCTL_FREE_PORTS"  # another range, as "20000-20099"
 APPS = FIRMWARE / "apps"
 ABSENT = "write one with `raftctl init`, or name yours with --cluster"
 MAC = re.compile(r"([0-9a-f]{2}:){5}[0-9a-f]{2}")
@@ -104,8 +105,9 @@ def on_free_ports(path: Path, nodes: int) -> Cluster:
     """The same, on UDP ports that were free a moment ago, and which no client is given while a
     node is down. Raises OSError if there are too few."""
     ports: list[int] = []
+    candidates = _port_range(os.environ.get(PORTS_VARIABLE, ""))
     with ExitStack() as stack:
-        for port in random.sample(FREE_PORTS, len(FREE_PORTS)):
+        for port in random.sample(candidates, len(candidates)):
             probe = stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
             try:
                 probe.bind((LOOPBACK, port))
@@ -118,6 +120,15 @@ def on_free_ports(path: Path, nodes: int) -> Cluster:
             raise OSError(errno.EADDRINUSE, "too few UDP ports are free: stop other programs")
     members = [Member(i, LOOPBACK, ports.pop(), ports.pop()) for i in range(1, nodes + 1)]
     return Cluster(path, "demo", {m.id: m for m in members})
+
+
+def _port_range(text: str) -> range:
+    if not text:
+        return FREE_PORTS
+    match = re.fullmatch(r"(\d{1,5})-(\d{1,5})", text)
+    if not match or not 0 < int(match[1]) <= int(match[2]) <= MAX_PORT:
+        raise OSError(errno.EINVAL, f"{PORTS_VARIABLE} is {text}: give a range, as 20000-20099")
+    return range(int(match[1]), int(match[2]) + 1)
 
 
 def is_address(host: str) -> bool:

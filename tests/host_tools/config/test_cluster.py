@@ -360,3 +360,15 @@ def test_without_a_router_channels_12_and_13_are_refused(tmp_path):
     assert parse(tmp_path / "cluster.toml", text % "both").channel == 12
     with pytest.raises(ClusterFileError, match="choose 1 to 11"):
         parse(tmp_path / "cluster.toml", text % "espnow")
+
+
+def test_the_environment_may_name_the_range_of_free_ports(tmp_path, monkeypatch) -> None:
+    (free,) = on_free_ports(tmp_path, 1).nodes.values()
+    low, high = sorted((free.port, free.client_port))
+    monkeypatch.setenv("RAFTCTL_FREE_PORTS", f"{low}-{high}")
+    assert low <= on_free_ports(tmp_path, 1).nodes[1].port <= high
+
+    for text, problem in ((f"{low}-{low}", "too few"), ("9-1", "a range"), ("many", "a range")):
+        monkeypatch.setenv("RAFTCTL_FREE_PORTS", text)
+        with pytest.raises(OSError, match=problem):
+            on_free_ports(tmp_path, 1)

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.config import secrets_file
-from host_tools.config.cluster import FREE_PORTS, Cluster, load, on_free_ports
+from host_tools.config.cluster import Cluster, load, on_free_ports
 from host_tools.local import launcher
 from host_tools.local.demo import Demo, DemoError, Result, Write
 from host_tools.local.replay import Replay
@@ -25,14 +25,7 @@ from tests.support.clusters import INTERPRETERS, tells, write
 from tests.support.terminals import on_terminal
 
 PATIENCE_S = 120
-# On ports that no test beside it is given (tests/conftest.py)
-SOURCE = f"""
-from host_tools import cli
-from host_tools.config import cluster
-cluster.FREE_PORTS = {FREE_PORTS!r}
-cli.main()
-"""
-COMMAND = [sys.executable, "-c", SOURCE, "demo"]
+COMMAND = [sys.executable, "-c", "from host_tools import cli; cli.main()", "demo"]
 
 
 def processes_in(folder: Path) -> list[str]:

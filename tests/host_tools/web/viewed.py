@@ -13,17 +13,13 @@ from urllib.parse import urlsplit
 
 from websockets.sync.client import ClientConnection, connect
 
-from host_tools.config.cluster import FREE_PORTS
 from host_tools.raftlib import FIRMWARE
 
 END_S = 30
 PATIENCE_S = 60
-# On ports that no test beside it is given (tests/conftest.py)
 SOURCE = """
 from host_tools import cli
-from host_tools.config import cluster
 from host_tools.device import ports
-cluster.FREE_PORTS = {!r}
 ports.found = lambda: {!r}
 cli.main()
 """
@@ -42,7 +38,7 @@ def started(folder: Path, *options: str, ports: Sequence[Path] = ()) -> Iterator
 
     folder: where it has what is only for a while. ports: at which it finds boards.
     """
-    source = SOURCE.format(FREE_PORTS, [str(port) for port in ports])
+    source = SOURCE.format([str(port) for port in ports])
     process = subprocess.Popen(
         [sys.executable, "-c", source, "view", "--no-browser", *options],
         cwd=folder,
