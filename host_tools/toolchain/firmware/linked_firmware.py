@@ -160,6 +160,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     for name in PARTS.keys() - {"client"} | {NODES, "serve"}:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
+    circles["raft.jobs.job:as_list"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}
     if features:

@@ -511,7 +511,7 @@ API = {
             if not run.done_s:
                 raise GiveWay("not now")
             await run.sleep(seconds=10.1)
-            print(relay.value())
+            print(relay.value(), node.status()["jobs"]["pump"][0])
             print("done")
         node.run()
         """,
@@ -519,7 +519,7 @@ API = {
         True 2214107996
         1 0 (2040, 2, 29, 6, 0)
         1 10 (2040, 2, 29, 6, 0)
-        1
+        1 running
         """,
     ),
 }
