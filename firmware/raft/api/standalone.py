@@ -105,10 +105,12 @@ def host(node, serve):
 
 async def _serve(node, serve) -> None:
     runner = Runner(node.events)
-    runner.node = node
+    runner.node, files = node, None
     try:
         if not node.core:
-            _open(node)
+            _check(node)
+            files = _files(node)
+            node.open(files or node.log_device)
         node.begin(runner)
         runner.start("clock", _report_missing_time, node)
         await serve()
@@ -118,6 +120,8 @@ async def _serve(node, serve) -> None:
         raise
     finally:
         await runner.stop()
+        if files:
+            files.close()
 
 
 async def _stop(node) -> None:
@@ -131,30 +135,15 @@ async def _until_stopped(node) -> None:
         await sleep_ms(POLL_MS)
 
 
-def _open(node) -> None:
-    """Raises ConfigError, StoreError, OSError."""
-    config, device = node._given[0], node.log_device
+def _check(node) -> None:
+    """Before the log is opened, since a second process of the same node must not touch it."""
+    config, _, peers = node._given
     for key in BOARD_KEYS:
         if key in config:
             raise ConfigError(
                 "the key '%s' of the configuration needs board/: remove it, or install the node "
                 "with `raftctl up`" % key
             )
-    _check_ports(node)
-    if device is None:
-        # A node that starts again with an empty log breaks the promises in its old one.
-        if LOCAL_FLASH in os.listdir():
-            raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
-        device = "raft-log-%d" % node.id
-    if isinstance(device, str) or hasattr(device, "__fspath__"):
-        sectors = max(MIN_SECTORS, 2 * sectors_needed(node.sessions.max_bytes))
-        device = FileDevice(str(device), sectors)
-    node.open(device)
-
-
-def _check_ports(node) -> None:
-    """Before the log is opened, since a second process of the same node must not touch it."""
-    config, _, peers = node._given
     own = peers[node.id]
     listen = config.get("listen", loopback_of(own["host"]) or ANY)
     for port in own["port"], own["client_port"]:
@@ -164,6 +153,19 @@ def _check_ports(node) -> None:
             raise ConfigError(
                 "port %d can't be used: does node %d run already? %r" % (port, node.id, e)
             )
+
+
+def _files(node) -> "FileDevice | None":
+    """None if it was given a block device. Raises ConfigError, StoreError, OSError."""
+    path = node.log_device
+    if path is None:
+        # A node that starts again with an empty log breaks the promises in its old one.
+        if LOCAL_FLASH in os.listdir():
+            raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
+        path = "raft-log-%d" % node.id
+    if hasattr(path, "readblocks"):
+        return None
+    return FileDevice(str(path), max(MIN_SECTORS, 2 * sectors_needed(node.sessions.max_bytes)))
 
 
 async def _report_missing_time(node) -> None:

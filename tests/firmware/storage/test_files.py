@@ -8,7 +8,7 @@ from raft.storage.store import Store
 from raft.wire.messages import COMMAND
 
 PORTABLE = True
-SECTORS = 12
+SECTORS = 16
 
 
 def remove(path):
@@ -23,13 +23,22 @@ def remove(path):
 class Folder:
     """A temporary one; MicroPython has no `tempfile`."""
 
+    devices = []  # that are open
+
     def __enter__(self):
         self.path = "%s/raft-files-%s" % (os.getenv("TMPDIR") or "/tmp", os.urandom(6).hex())
         os.mkdir(self.path)
         return self.path
 
     def __exit__(self, *error):
+        while self.devices:
+            self.devices.pop().close()
         remove(self.path)
+
+
+def opened(path, sectors):
+    Folder.devices.append(FileDevice(path, sectors))
+    return Folder.devices[-1]
 
 
 def read(device, sector, offset, size):
@@ -48,7 +57,7 @@ def refusal(path):
 
 def test_it_reads_as_flash_does():
     with Folder() as folder:
-        device = FileDevice(folder + "/log", SECTORS)
+        device = opened(folder + "/log", SECTORS)
         assert (device.ioctl(4, 0), device.ioctl(5, 0)) == (SECTORS, 4096)
         assert read(device, 3, 4090, 6) == b"\xff" * 6
 
@@ -63,11 +72,11 @@ def test_it_reads_as_flash_does():
 def test_a_store_finds_its_term_vote_and_entries_again():
     entries = [(7, COMMAND, bytes([number]) * 300) for number in range(40)]
     with Folder() as folder:
-        store = Store(FileDevice(folder + "/log", SECTORS), 1)
+        store = Store(opened(folder + "/log", SECTORS), 1)
         for number, entry in enumerate(entries):
             store.append(number == 0, 7, 2, number + 1, [entry])
 
-        again = Store(FileDevice(folder + "/log/", 2 * SECTORS), 1)
+        again = Store(opened(folder + "/log/", 2 * SECTORS), 1)
 
         assert (again.term, again.vote, again.last, again.sectors) == (7, 2, 40, SECTORS)
         assert not again.damage and not again.torn
@@ -77,7 +86,8 @@ def test_an_interrupted_creation_is_completed_and_an_empty_folder_is_used():
     with Folder() as folder:
         os.mkdir(folder + "/log")
         os.mkdir(folder + "/log.new")
-        open(folder + "/log.new/0", "wb").close()
+        os.mkdir(folder + "/log.new/0")
+        open(folder + "/log.new/0/0", "wb").close()
 
         assert FileDevice(folder + "/log", SECTORS).ioctl(4, 0) == SECTORS
         assert os.listdir(folder) == ["log"]
@@ -88,10 +98,10 @@ def test_what_is_no_log_is_refused_and_left_alone():
         FileDevice(folder + "/log", SECTORS)
         open(folder + "/log/.DS_Store", "wb").close()
         assert not refusal(folder + "/log")
-        os.remove(folder + "/log/5")
+        os.remove(folder + "/log/1/5")
 
         assert "no whole log" in refusal(folder + "/log")
         assert "no whole log" in refusal(folder)
-        assert "must be a folder" in refusal(folder + "/log/0")
+        assert "must be a folder" in refusal(folder + "/log/0/0")
         assert "its parent" in refusal(folder + "/none/log")
         assert os.listdir(folder) == ["log"]
