@@ -20,6 +20,7 @@ from tests.support.interpreter import portable
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
 HOW_TO_GET = "run `make setup`"
+IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
 # Each of these has downloads, and a target in the Makefile.
 collect_ignore = ["host_tools/home_assistant", "host_tools/windows"]
@@ -31,8 +32,8 @@ def interpreter_of(nodeid: str) -> str:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def restored_after_each_file() -> Iterator[None]:
-    with isolation.settings_restored():
+def nothing_is_left_behind(pytestconfig: pytest.Config) -> Iterator[None]:
+    with isolation.no_leaks(pytestconfig.stash[IMPORTED]):
         yield
 
 
@@ -55,7 +56,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     tiers.select(config, items, all_but_first)
 
 
-def pytest_collection_finish() -> None:
+def pytest_collection_finish(session: pytest.Session) -> None:
+    session.config.stash[IMPORTED] = set(isolation.product_modules())
     # The collected tests live to the end, so later collections need not scan them.
     gc.collect()
     gc.freeze()

@@ -16,10 +16,16 @@ from host_tools.ops import quorum
 from host_tools.ops.deploy import job_check, order
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
+from tests.support.waiting import PATIENCE_S
 
 HOST = "10.0.0.200"  # of the machine on which they all are
 
 _own = threading.local()
+_callers: list["Caller"] = []  # all whose threads `give_back` has yet to end
+
+
+class Ended(BaseException):
+    """Unwinds the work of a caller whose world is over."""
 
 
 class Caller:
@@ -34,14 +40,18 @@ class Caller:
         self._goes.acquire()
         self._stands.acquire()
         self._turn = 0
-        threading.Thread(target=self._run, daemon=True).start()
+        self._is_ending = False
+        self._thread = threading.Thread(target=self._run, daemon=True)
+        self._thread.start()
+        _callers.append(self)
         world.timeline.at(world.timeline.now, self._go_on, 0)
 
     def _run(self) -> None:
         _own.caller = self
         self._goes.acquire()
         try:
-            self._work()
+            if not self._is_ending:
+                self._work()
         except BaseException as e:
             self._failure = e
         self.is_done = True
@@ -49,7 +59,7 @@ class Caller:
 
     def _go_on(self, turn: int) -> None:
         """Called by the world."""
-        if turn == self._turn:
+        if turn == self._turn and not self._is_ending:
             self._turn += 1
             self._goes.release()
             self._stands.acquire()
@@ -58,12 +68,22 @@ class Caller:
 
     def wait(self, ms: int) -> None:
         """For so long, or until somebody calls `wake`."""
-        self.world.timeline.at(self.world.timeline.now + ms, self._go_on, self._turn)
-        self._stands.release()
-        self._goes.acquire()
+        if not self._is_ending:
+            self.world.timeline.at(self.world.timeline.now + ms, self._go_on, self._turn)
+            self._stands.release()
+            self._goes.acquire()
+        if self._is_ending:
+            raise Ended
 
     def wake(self) -> None:
         self.world.timeline.at(self.world.timeline.now, self._go_on, self._turn)
+
+    def end(self) -> None:
+        """Interrupt the work where it waits, and join the thread."""
+        self._is_ending = True
+        if not self.is_done:
+            self._goes.release()
+        self._thread.join(PATIENCE_S)
 
 
 def sleep(ms: int) -> None:
@@ -143,6 +163,8 @@ def take_over(world: World) -> None:
 
 
 def give_back() -> None:
-    """They live in this one again."""
+    """End all callers. The clients of this process live in the real world again."""
+    while _callers:
+        _callers.pop().end()
     for (names, name), value in zip(TAKEN, OWN, strict=True):
         names[name] = value

@@ -1,34 +1,116 @@
-"""Keeps what one test file sets in the product's modules from reaching the next file.
+"""Finds what a test file leaves behind for the next file in the same process.
 
 Under MicroPython each file has its own process. Under CPython the files share a few workers, and
-timing decides which of them meet in one. Patching with care isn't enough there: a portable test
-has no `monkeypatch`, and the product sets globals itself. For example, a virtual board that joins
-its network changes the broadcast addresses, and raftctl remembers the project's folder.
+timing decides which of them meet in one. So a file fails if it leaves a thread running, or if it
+leaves a change in a global of the product, in a class attribute, in a list, dict or set that one of
+these holds. The change is undone, so that only that file fails. State that the product
+keeps for itself is restored too, but is no leak.
 """
 
 import signal
 import sys
-from collections.abc import Iterator
+import threading
+import time
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from pathlib import PurePath
-from types import FunctionType
+from types import ModuleType
 
 PACKAGES = ("raft", "board", "apps", "host_tools")
-PLAIN = (type(None), int, float, str, bytes, tuple, PurePath, FunctionType, type)
+VALUES = (int, float, str, bytes, tuple, frozenset, range, PurePath)  # an equal one is no change
+CONTAINERS = (list, dict, set)
+THREAD_END_S = 30.0  # for threads that were told to end, on a busy machine
+MISSING = object()
+# The product changes these itself while it runs, as it does its private variables.
+RUNTIME_STATE = {"raft.interpreter.on_stopped_clock"}
+
+
+def product_modules() -> dict[str, ModuleType]:
+    return {
+        name: module
+        for name, module in list(sys.modules.items())
+        if isinstance(module, ModuleType) and name.partition(".")[0] in PACKAGES
+    }
+
+
+def attributes(owner: object) -> dict[str, object]:
+    """Of a module or class, without those that Python sets for imports and for its own caches."""
+    return {
+        name: value
+        for name, value in list(vars(owner).items())
+        if not isinstance(value, ModuleType) and (callable(value) or not name.startswith("__"))
+    }
+
+
+class Saved:
+    """The attributes of one module or class, and copies of those that are containers."""
+
+    def __init__(self, name: str, owner: object) -> None:
+        self._name, self._owner = name, owner
+        self._values = attributes(owner)
+        self._contents = {k: v.copy() for k, v in self._values.items() if type(v) in CONTAINERS}
+
+    def restore(self) -> list[str]:
+        """Undo all changes, and return the full names of those that were leaks."""
+        now, changed = attributes(self._owner), set()
+        for key in now.keys() | self._values.keys():
+            old, new = self._values.get(key, MISSING), now.get(key, MISSING)
+            if old is new or (isinstance(old, VALUES) and old == new):
+                continue
+            changed.add(key)
+            if old is MISSING:
+                delattr(self._owner, key)
+            else:
+                setattr(self._owner, key, old)
+        for key, contents in self._contents.items():
+            container = self._values[key]
+            if container != contents:
+                changed.add(key)
+                container.clear()
+                (container.extend if isinstance(container, list) else container.update)(contents)
+        return [f"{self._name}.{key}" for key in sorted(changed) if not self._is_state(key)]
+
+    def _is_state(self, key: str) -> bool:
+        is_private_variable = key.startswith("_") and not callable(self._values.get(key))
+        return is_private_variable or f"{self._name}.{key}" in RUNTIME_STATE
+
+
+def saved(name: str, module: ModuleType) -> Iterator[Saved]:
+    yield Saved(name, module)
+    for key, value in attributes(module).items():
+        if isinstance(value, type) and value.__module__ == name:
+            yield Saved(f"{name}.{key}", value)
+
+
+def still_running(earlier: Collection[threading.Thread]) -> list[threading.Thread]:
+    """The threads that were started since, and that don't end in time."""
+    deadline = time.monotonic() + THREAD_END_S
+    while True:
+        # A dummy stands for a thread that `_thread` has started, and never seems to end.
+        threads = [
+            thread
+            for thread in threading.enumerate()
+            if thread not in earlier and not isinstance(thread, threading._DummyThread)
+        ]
+        if not threads or time.monotonic() > deadline:
+            return threads
+        time.sleep(0.01)
 
 
 @contextmanager
-def settings_restored() -> Iterator[None]:
-    """On exit, restores the SIGTERM handler and the modules' constants, functions and classes."""
-    handler = signal.getsignal(signal.SIGTERM)
-    saved = [
-        (module, {key: value for key, value in vars(module).items() if isinstance(value, PLAIN)})
-        for name, module in list(sys.modules.items())
-        if module and name.partition(".")[0] in PACKAGES
-    ]
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, handler)
-        for module, values in saved:
-            vars(module).update(values)
+def no_leaks(checked: Collection[str]) -> Iterator[None]:
+    """Raises AssertionError at the end if something was left behind.
+
+    checked: the names of the modules whose changes are reported. Others are only restored, because
+    it depends on the order of the files whether they are already imported at the start.
+    """
+    handler, threads = signal.getsignal(signal.SIGTERM), threading.enumerate()
+    states = [(name, s) for name, module in product_modules().items() for s in saved(name, module)]
+    yield
+    leaks = [f"the thread {thread.name}" for thread in still_running(threads)]
+    for module, state in states:
+        changed = state.restore()
+        if module in checked:
+            leaks += changed
+    signal.signal(signal.SIGTERM, handler)  # some commands of raftctl set it for their process
+    assert not leaks, f"this file has left behind: {', '.join(leaks)}"

@@ -1,39 +1,37 @@
-"""A test file passes whichever file ran before it in the same process."""
+"""What a test file leaves behind is reported, and undone."""
 
-import subprocess
-import sys
-
-from host_tools.local.supervisor import PROJECT
-
-IMPORTS = """
 import signal
-from pathlib import Path
+import threading
+from types import ModuleType
 
-from host_tools import folders
-from raft.wire import udp
+import pytest
+
+from tests.support import isolation
+
+SOURCE = """
+LIMIT, waiting = 1, []
+
+class Node:
+    count = 0
 """
-CHANGES = """
-def test_changes():
-    udp.ANY, udp.BROADCAST = "127.0.0.2", ()
-    udp.resolve = udp.Endpoint = print
-    folders.BOARDS = Path("elsewhere")
-    signal.signal(signal.SIGTERM, print)
-"""
-EXPECTS = """
-def test_expects():
-    assert (udp.ANY, udp.BROADCAST) == ("0.0.0.0", ("255.255.255.255",))
-    assert print not in (udp.resolve, udp.Endpoint)
-    assert folders.BOARDS.name == "boards"
+
+
+def test_each_leak_is_named_and_undone(monkeypatch):
+    module = ModuleType("raft.leaky")
+    exec(SOURCE, vars(module))
+    monkeypatch.setattr(isolation, "product_modules", lambda: {module.__name__: module})
+    monkeypatch.setattr(isolation, "THREAD_END_S", 0)
+    is_over = threading.Event()
+    thread = threading.Thread(target=is_over.wait, name="waiter", daemon=True)
+
+    with pytest.raises(AssertionError) as raised, isolation.no_leaks([module.__name__]):
+        module.LIMIT, module.Node.count = 2, 1
+        module.waiting.append("request")
+        signal.signal(signal.SIGTERM, print)
+        thread.start()
+    is_over.set()
+
+    for leak in ("leaky.LIMIT", "leaky.waiting", "leaky.Node.count", "thread waiter"):
+        assert leak in str(raised.value)
+    assert (module.LIMIT, module.waiting, module.Node.count) == (1, [], 0)
     assert signal.getsignal(signal.SIGTERM) is not print
-"""
-
-
-def test_a_file_does_not_see_what_the_file_before_it_has_set(tmp_path):
-    (tmp_path / "conftest.py").write_text("from tests.conftest import restored_after_each_file")
-    (tmp_path / "test_a.py").write_text(IMPORTS + CHANGES)
-    (tmp_path / "test_b.py").write_text(IMPORTS + EXPECTS)
-    command = [sys.executable, "-m", "pytest", "-n0", str(tmp_path)]
-
-    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True)
-
-    assert done.returncode == 0 and "2 passed" in done.stdout, done.stdout

@@ -22,6 +22,18 @@ TIMEOUT_MS = 2000
 TRAVEL_MS = 3  # of a datagram
 LIFE_S = sessions.SESSION_S
 
+_replaced = []  # (module, name, its earlier value or None)
+
+
+def restore_modules():
+    """Undo what the worlds have replaced in the client's modules."""
+    while _replaced:
+        module, name, value = _replaced.pop()
+        if value is None:
+            delattr(module, name)
+        else:
+            setattr(module, name, value)
+
 
 class Endpoint:
     """In the place of udp.Endpoint: by it sessions are opened."""
@@ -88,8 +100,9 @@ class World:
             ("forget", lambda package, module: None),  # or else `opening` would be another one
             ("OPENING_MS", opening_ms),
         ):
-            setattr(board_client, name, played)
-            setattr(opening, name, played)
+            for module in board_client, opening:
+                _replaced.append((module, name, getattr(module, name, None)))
+                setattr(module, name, played)
 
     # For the client it is a node, with its parts
 

@@ -25,6 +25,7 @@ from tests.firmware.api.client_world import (
     get,
     losing,
     put,
+    restore_modules,
     unknown,
 )
 from tests.support.dice import Dice
@@ -34,6 +35,10 @@ SLOW = True
 LINKED = False  # it changes globals of raft.client
 
 # What it is for
+
+
+def teardown_module() -> None:
+    restore_modules()
 
 
 def test_what_was_put_is_found_and_deleted() -> None:

@@ -20,9 +20,14 @@ from raft import program  # noqa: E402
 from raft.api import runner  # noqa: E402
 
 PATIENCE_MS = 10000
+SHIPPED_MS = runner.PAUSE_MS, tasks.PAUSE_MS, tasks.STEP_MS
 
 # A folder that doesn't exist, so that failing tasks leave no file in the checkout
 failure.FAILURE_FILE = new_path() + "/failure.txt"
+
+
+def teardown_module() -> None:
+    runner.PAUSE_MS, tasks.PAUSE_MS, tasks.STEP_MS = SHIPPED_MS
 
 
 class Told:
