@@ -178,13 +178,84 @@ def test_a_node_that_is_served_in_a_programs_own_loop_ends_with_its_task(tmp_pat
         print("sum", await node.counter("starts").add(wait=True))
         serving.cancel()
         await asyncio.wait([serving])
+        try:
+            await node.counter("starts").add()
+        except RuntimeError as e:
+            print(e)
 
     asyncio.run(main())
     asyncio.run(main())
     """
     printed = [line for line in output_of(tmp_path, program).splitlines() if line[0] != "["]
 
-    assert printed == ["sum 1", "task ended", "sum 2", "task ended"]
+    ended = "task ended", "this node has stopped: make a new one"
+    assert printed == ["sum 1", *ended, "sum 2", *ended]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_a_job_that_ignores_the_loss_of_its_lock_ends_the_program(tmp_path, interpreter):
+    program = """
+    node = Node.from_addresses(1, ADDRESSES, KEY)
+
+    @node.exclusive("job", ttl_s=5)
+    async def stubborn(number):
+        await node.client().delete(b"job")
+        await node.client().put(b"job", b"no lock")
+        while True:
+            try:
+                await asyncio.sleep(0.1)
+            except BaseException:
+                pass
+
+    node.run()
+    """
+
+    assert "so the program ends" in output_of(tmp_path, program, interpreter)
+
+
+@pytest.mark.slow
+def test_a_log_that_is_anothers_or_emptied_is_not_trusted(tmp_path):
+    program = """
+    import os, pathlib
+
+    async def start(id, addresses, **options):
+        node = Node.from_addresses(id, addresses, KEY, "log", **options)
+
+        @node.task
+        async def tell():
+            os.chdir("raft")
+            if not node.core.doubt:
+                await node.counter("starts").add(wait=True)
+            os.chdir("..")
+            print("result: votes", not node.core.doubt)
+            node.stop()
+
+        try:
+            await node.serve()
+        except Exception as e:
+            print("result:", e)
+
+    more = {**ADDRESSES, 2: ADDRESSES[1][:-1] + "2"}
+    asyncio.run(start(1, ADDRESSES))
+    asyncio.run(start(1, more))
+    asyncio.run(start(1, more, founders=[1]))
+    asyncio.run(start(2, more, founders=[1]))
+    asyncio.run(start(1, ADDRESSES, cluster="other"))
+    for file in pathlib.Path("log").glob("*/*"):
+        file.write_bytes(bytes(file.stat().st_size))
+    asyncio.run(start(1, ADDRESSES))
+    pathlib.Path("log/owner.json").write_text("")
+    asyncio.run(start(1, ADDRESSES))
+    """
+    expected = (
+        "votes True", "began with the nodes [1]", "votes True", "the log of node 1",
+        "of the cluster demo", "votes False", "is damaged",
+    )  # fmt: skip
+
+    results = re.findall("^result: (.*)", output_of(tmp_path, program), re.M)
+
+    assert [text for text, found in zip(expected, results, strict=True) if text not in found] == []
 
 
 MISTAKES = {
@@ -195,6 +266,11 @@ MISTAKES = {
     "Node.from_addresses(1, {1: 'pi.local'}, KEY)": "HOST:PORT",
     "Node.from_addresses(1, {1: 'pi:7000', 2: 'pi:7100'}, KEY)": "two nodes need port 7100",
     "Node.from_addresses(1, ADDRESSES, KEY, wifi={})": "there is no option wifi",
+    "Node.from_addresses(1, ADDRESSES, KEY, clock={'timezone': 'CET'})": "a value like",
+    "Node.from_addresses(1, ADDRESSES, KEY, clock={'server': 'pi'})": "a value like",
+    "Node.from_addresses(1, ADDRESSES, KEY, election_ms=1000)": "like [1000, 2000]",
+    "Node.from_addresses(1, ADDRESSES, KEY, heartbeat_ms=0)": "like 100",
+    "Node.from_addresses(1, ADDRESSES, KEY, founders=[2])": "needs an address",
     "Node(dict(config, wifi={})).run()": "'wifi' of the configuration needs board/",
     "Node(config).dict('d').local('k')": "isn't loaded before node.run()",
     "Node(config, device='app.py').run()": "must be a folder",

@@ -5,28 +5,24 @@ The module is the node's default supervisor and guard: see raft/program.py.
 
 import asyncio
 import os
+import sys
 
+from raft.api.addresses import config_of
+from raft.api.log_owner import Owner
 from raft.api.runner import Runner
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
 from raft.server.events import Events
 from raft.storage.compaction import sectors_needed
 from raft.storage.files import FileDevice
-from raft.wire.seal import KEY_BYTES
-from raft.wire.udp import ANY, AUTO, Endpoint, loopback_of
+from raft.wire.udp import ANY, Endpoint, loopback_of
 
-CLIENT_PORTS = 100  # above the ports for peers, as `raftctl init` chooses them
-# A write to a file can take 300 ms on a board, and no heartbeat is sent meanwhile.
-DEFAULTS = {"cluster": "demo", "heartbeat_ms": 100, "election_ms": [1000, 2000]}
-OPTIONS = (
-    "app", "broadcast", "clock", "cluster", "dead", "election_ms", "heartbeat_ms", "lease",
-    "listen", "secrecy", "session_s", "state_kb", "watch_kb",
-)  # fmt: skip
 BOARD_KEYS = "board", "deployed", "wifi"  # of a configuration; only board/ acts on them
 LOCAL_FLASH = "flash.bin"  # the log of a node that `raftctl node` runs
 MIN_SECTORS = 64
-NO_TIME_MS = 15000  # until a node reports that it lacks the time of day
+HINT_MS = 15000  # until a node says that it lacks a leader, or the time of day
 POLL_MS = 50
+EXIT_STATUS = 70  # of a process whose job has outlived its lock
 
 _shared: dict = {}  # by id: the nodes that `from_config` has made
 
@@ -42,37 +38,9 @@ def from_config(node_class):
 
 def from_addresses(node_class, node_id: int, addresses: dict, key: str, device, options: dict):
     """See `Node.from_addresses`."""
-    for name in options:
-        if name not in OPTIONS:
-            raise ConfigError("there is no option %s: use %s" % (name, ", ".join(OPTIONS)))
-    if not all([type(number) is int for number in list(addresses) + [node_id]]):
-        raise ConfigError("ids are whole numbers, such as int(sys.argv[1])")
-    if node_id not in addresses:
-        raise ConfigError("the id %d has no address: use one of %s" % (node_id, sorted(addresses)))
-    key = key.strip() if isinstance(key, str) else ""
-    if len(key) != 2 * KEY_BYTES or key.lower().strip("0123456789abcdef"):
-        raise ConfigError("the key is 64 hexadecimal digits, such as os.urandom(32).hex()")
-    config: dict = {"id": node_id, "keys": [key], "nodes": _nodes(addresses)}
-    config.update(DEFAULTS)
-    config.update(options)
-    node = node_class(config)
+    node = node_class(config_of(node_id, addresses, key, options))
     node.log_device, node.events = device, Events(node_id, _print_unless_routine)
     return node
-
-
-def _nodes(addresses: dict) -> dict:
-    nodes, taken = {}, []
-    for node_id, address in addresses.items():
-        host, _, digits = address.rpartition(":") if isinstance(address, str) else ("", "", "")
-        port = int(digits) if digits.isdigit() else 0
-        if not host or not 0 < port < 65536 - CLIENT_PORTS:
-            raise ConfigError('node %d: an address is "HOST:PORT", not %r' % (node_id, address))
-        for place in (host, port), (host, port + CLIENT_PORTS):
-            if place in taken and host != AUTO:
-                raise ConfigError("two nodes need port %d of %s: choose others" % (place[1], host))
-            taken.append(place)
-        nodes[str(node_id)] = {"host": host, "port": port, "client_port": port + CLIENT_PORTS}
-    return nodes
 
 
 def _print_unless_routine(line: str) -> None:
@@ -110,9 +78,9 @@ async def _serve(node, serve) -> None:
         if not node.core:
             _check(node)
             files = _files(node)
-            node.open(files or node.log_device)
+            node.open(files or node.log_device, files and _owner(node, files))
         node.begin(runner)
-        runner.start("clock", _report_missing_time, node)
+        runner.start("hints", _print_hints, node)
         await serve()
     except Exception as e:
         if not node.is_stopped():  # a caller that never awaits this task must still see it
@@ -120,8 +88,26 @@ async def _serve(node, serve) -> None:
         raise
     finally:
         await runner.stop()
+        node.do = _refuse_calls  # another node may open its log now
         if files:
             files.close()
+        await _end_jobs(node)
+
+
+def _refuse_calls(*arguments) -> None:
+    raise RuntimeError("this node has stopped: make a new one")
+
+
+async def _end_jobs(node) -> None:
+    """A task that ignores its cancellation can't be ended alone, so the program ends with it."""
+    while inside := [one for one in node.takings if one.holder and one.number]:
+        if not all([taking.left_ms() for taking in inside]):
+            print("A job outlives its lock, so the program ends: let CancelledError pass.")
+            if IS_CPYTHON:  # which would wait for the task for ever, and run it meanwhile
+                sys.stdout.flush()
+                os._exit(EXIT_STATUS)  # type: ignore[attr-defined, unused-ignore]
+            sys.exit(EXIT_STATUS)
+        await sleep_ms(POLL_MS)
 
 
 async def _stop(node) -> None:
@@ -165,10 +151,23 @@ def _files(node) -> "FileDevice | None":
         path = "raft-log-%d" % node.id
     if hasattr(path, "readblocks"):
         return None
-    return FileDevice(str(path), max(MIN_SECTORS, 2 * sectors_needed(node.sessions.max_bytes)))
+    path = str(path)
+    if IS_CPYTHON:  # the app may change the working directory
+        path = os.path.abspath(path)  # type: ignore[attr-defined, unused-ignore]
+    elif path[:1] != "/":
+        path = os.getcwd().rstrip("/") + "/" + path
+    return FileDevice(path, max(MIN_SECTORS, 2 * sectors_needed(node.sessions.max_bytes)))
 
 
-async def _report_missing_time(node) -> None:
-    await sleep_ms(NO_TIME_MS)
-    if node.time_of_day and not node.time_of_day.set_at:
+def _owner(node, files: FileDevice) -> Owner:
+    peers = node._given[2]
+    founders = sorted([peer for peer in peers if not peers[peer].get("join")])
+    return Owner(files.path, node.id, node.cluster, founders)
+
+
+async def _print_hints(node) -> None:
+    await sleep_ms(HINT_MS)
+    if not node.core.leader:
+        print("No leader yet: check that most nodes run, with the same addresses, key and cluster.")
+    elif node.time_of_day and not node.time_of_day.set_at:
         print("The time of day is unknown, so at= schedules wait: see clock= and node.set_time().")

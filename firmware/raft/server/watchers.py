@@ -112,10 +112,15 @@ class Watching:
                 self._polls.remove(poll)
         while self._polls and ticks_diff(now, self._polls[0][3]) >= WATCH_MS:
             poll = self._polls.pop(0)
-            if self._node.age_ms() >= DEAF_MS or not self._node.compaction.restored:
+            if self._is_deaf() or not self._node.compaction.restored:
                 self._reply(poll[0], messages.NOT_LEADER)
             elif not self._answer(poll):
                 self._tell(poll, messages.OK, poll[1])
+
+    def _is_deaf(self) -> bool:
+        """The age of a node that hears its leader includes two election timeouts."""
+        core = self._node.core
+        return self._node.age_ms() >= max(DEAF_MS, 3 * (core.election_high + core.heartbeat_ms))
 
     def _answer(self, poll):
         """Whether there is something to tell, and it was told."""

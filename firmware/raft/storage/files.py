@@ -28,17 +28,20 @@ class FileDevice:
     """
 
     def __init__(self, path: str, sectors: int) -> None:
-        self._path = path = path.rstrip("/")
+        self.path = path = path.rstrip("/")
         self._sectors = GROUP * (_count_groups(path) or _create(path, -(-sectors // GROUP)))
         # To open a file takes littlefs hundreds of reads, so the last one stays open.
         self._sector = -1
         self._file: Any = None
 
     def ioctl(self, operation: int, sector: int) -> int:
-        if operation == ERASE and self._opened(sector).seek(0, 2):
-            self.close()
-            with open(self._name(sector), "wb") as file:
-                sync(file)
+        try:
+            if operation == ERASE and self._opened(sector).seek(0, 2):
+                self.close()
+                with open(self._name(sector), "wb") as file:
+                    sync(file)
+        except OSError as e:
+            raise self._unwritable(e)
         return {COUNT: self._sectors, SIZE: SECTOR_BYTES}.get(operation, 0)
 
     def readblocks(self, sector: int, buffer, offset: int = 0) -> None:
@@ -49,28 +52,41 @@ class FileDevice:
 
     def writeblocks(self, sector: int, buffer, offset: int = 0) -> None:
         file = self._opened(sector)
-        start = min(offset, file.seek(0, 2))
-        data = b"\xff" * (offset - start) + bytes(buffer)
-        file.seek(start)
-        if file.write(data) != len(data):
-            raise OSError("the disk of %s is full" % self._path)
-        sync(file)
+        try:
+            start = min(offset, file.seek(0, 2))
+            data = b"\xff" * (offset - start) + bytes(buffer)
+            file.seek(start)
+            if file.write(data) != len(data):
+                raise OSError("a write was cut short")
+            sync(file)
+        except OSError as e:
+            raise self._unwritable(e)
 
     def close(self) -> None:
         """The next call opens a file again."""
         file, self._file, self._sector = self._file, None, -1
-        if file:
-            file.close()
+        try:
+            if file:
+                file.close()
+        except OSError:
+            pass  # only after a write that has failed, and raised
+
+    def _unwritable(self, error: OSError) -> StoreError:
+        """The store would take an OSError for a worn sector, and go on to the next."""
+        return StoreError("the log %s can't be written: is its disk full? %r" % (self.path, error))
 
     def _opened(self, sector: int):
         if sector != self._sector:
             self.close()
-            self._file = open(self._name(sector), "r+b")  # noqa: SIM115 - see `close`
+            try:
+                self._file = open(self._name(sector), "r+b")  # noqa: SIM115 - see `close`
+            except OSError as e:
+                raise StoreError("the log %s can't be opened for writing: %r" % (self.path, e))
             self._sector = sector
         return self._file
 
     def _name(self, sector: int) -> str:
-        return "%s/%d/%d" % (self._path, sector // GROUP, sector % GROUP)
+        return "%s/%d/%d" % (self.path, sector // GROUP, sector % GROUP)
 
 
 def _count_groups(path: str) -> int:
@@ -82,7 +98,7 @@ def _count_groups(path: str) -> int:
         return 0
     groups = _count(path)
     if not groups or any([_count("%s/%d" % (path, group)) != GROUP for group in range(groups)]):
-        raise StoreError("%s is no whole log: give each node a folder of its own" % path)
+        raise StoreError("%s is no whole log: it is another folder, or has lost files" % path)
     return groups
 
 

@@ -67,6 +67,8 @@ class Machine:
     def keep_changes(self) -> None:
         """It has them from the start on."""
 
+    election_high, heartbeat_ms = 300, 50
+
     def age_ms(self) -> int:
         return self.age
 
@@ -282,6 +284,17 @@ def test_a_node_that_hears_no_leader_sends_its_watchers_on() -> None:
     machine.watching.tick()
 
     assert machine.answers() == [("one", NOT_LEADER, b"")]
+
+
+def test_a_node_with_slow_elections_that_hears_its_leader_keeps_its_watchers():
+    machine = Machine()
+    machine.election_high, machine.heartbeat_ms = 2000, 100
+    machine.ask("one", 0)
+    machine.age = 2 * (2000 + 100) + 100
+    machine.now = WATCH_MS
+    machine.watching.tick()
+
+    assert machine.answers() == [("one", OK, (0, []))]
 
 
 def test_an_answer_fits_into_a_datagram_and_the_rest_is_told_next() -> None:
