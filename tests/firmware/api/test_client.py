@@ -473,7 +473,7 @@ def test_a_leader_says_whether_it_knows_a_command() -> None:
     for status in (messages.OK, messages.STATE_FULL, messages.BAD):
         world.answer[0] = lambda kind: (status, 1, b"\1")  # noqa: B023
         try:
-            asyncio.run(opening.check(world, b"\5votesvote"))
+            asyncio.run(opening.check(world, b"\5votesvote", False))
             assert status != messages.BAD
         except NotCommitted:
             assert status == messages.BAD

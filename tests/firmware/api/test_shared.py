@@ -31,10 +31,10 @@ class Cluster:
 
     # A client
 
-    async def query(self, payload):
+    async def query(self, payload, wait=False):
         return self.local(payload)
 
-    async def command(self, payload):
+    async def command(self, payload, wait=False):
         return self.store.apply(payload, 0)
 
     def put(self, key, value):
