@@ -84,6 +84,8 @@ def become_node(
             print(f"warning: {warning}", file=sys.stderr)
     if app and not imitates_board(cluster, member, hardware):
         config["desk"]["computer"] = True
+        if any(board.mac for board in cluster.everyone.values()):
+            config["desk"]["spectator"] = True
     elif app:
         config["desk"]["chip"] = _chip(member, (hardware or cluster.path).parent)
     # A client imitates a board's pins, so it must not take a real cluster's jobs.

@@ -36,6 +36,10 @@ def main() -> None:
         if not desk.chip.is_computer:
             dialect.explain_missing_modules()
         dialect.give_apps(folder, hardware, desk.app_modules(), not desk.chip.is_computer)
+    if settings["desk"].get("spectator"):
+        from host_tools.virtual.spectator import Spectator
+
+        Node.deployed_on = Spectator(Node.deployed_on)
     desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")

@@ -237,3 +237,17 @@ def test_among_boards_only_raftctl_shares_an_unsynchronized_clock(tmp_path):
         old = int(time.time()) - 7 * 3600
         client.put(clock.KEY, clock.packed(clock.CONFIRMED, old, old, "sntp"))
         until(lambda: client.statuses([1])[1]["clock"][2] == "computer")
+
+
+def test_a_computer_among_boards_takes_no_lock_that_has_an_output(tmp_path):
+    source = APP.replace("node.run()", 'node.output(26, lock="pump")\nnode.run()')
+    board = on_free_ports(tmp_path / "unused.toml", 1).nodes[1]
+    with running(tmp_path, [source], A_BOARD.format(board)) as client:
+
+        def states():
+            return [job[:3] for job in client.statuses([1])[1].get("jobs", {}).values()]
+
+        until(lambda: ["running", 0, ""] in states())  # its job without an output
+
+        assert ["declined", 0, "this computer has no real pins"] in states()
+        assert client.get("pump") is None

@@ -1,0 +1,30 @@
+"""Keeps a computer among real boards away from their loads, since its own pins are imitated."""
+
+import asyncio
+
+from raft.jobs.locking import Taking
+
+REASON = "this computer has no real pins"
+
+
+class Spectator:
+    """Stands between the app's node and its board.start.Board. Jobs with outputs never start."""
+
+    def __init__(self, board) -> None:
+        self.config, self.run_node, self.host = board.config, board.run_node, board.host
+        self._board = board
+
+    def make_output(self, *arguments):
+        output = self._board.make_output(*arguments)
+        output.job.guard = self
+        return output
+
+    def guarded_taking(self, job, ttl_s: int) -> Taking:
+        return _Refused(job.node, job.key, ttl_s, job)
+
+
+class _Refused(Taking):
+    async def take(self) -> None:
+        self.observer.state = "declined"
+        self.observer.explain(REASON)
+        await asyncio.Event().wait()
