@@ -3,6 +3,9 @@
 Such a board takes the lock only after it has been free for a pause. So a healthy board always comes
 first, and when the job fails on all boards, nobody runs it for the shortest of their pauses. That
 needs no replicated state, and so works in a full store and beside boards of earlier versions.
+
+Each other board restarts the pause only once, unless it keeps the lock for long. Otherwise one
+that gives way every minute would hold back for ever all that have a longer pause.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
@@ -30,17 +33,38 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
 
 async def pause(job, taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
-    seen: list = [None]
-    changed_at = taken_at = ticks_ms()
+    watch = _Watch()
     while job.pause_s:
         words, now = (await taking.look() or b"").split(), ticks_ms()
-        if words[:1] != seen[:1]:
-            taken_at = now
-        if words != seen:
-            seen, changed_at = words, now
+        watch.note(words, now)
         # A lock that has an owner is free once it wasn't renewed for its time.
-        if ticks_diff(now, changed_at) >= 1000 * (job.pause_s + taking.ttl_s * (len(words) > 1)):
+        expiry_ms = 1000 * taking.ttl_s * (len(words) > 1)
+        is_free = ticks_diff(now, watch.changed_at) >= expiry_ms
+        if is_free and ticks_diff(now, watch.restarted_at) >= 1000 * job.pause_s + expiry_ms:
             return
-        if ticks_diff(now, taken_at) >= 1000 * WELL_S:
+        if ticks_diff(now, watch.taken_at) >= 1000 * WELL_S:
             job.start_over()
         await sleep_ms(POLL_MS)
+
+
+class _Watch:
+    """Follows a lock's value: its fencing number, and its owner and end while it is held."""
+
+    def __init__(self) -> None:
+        self._words: list = [None]
+        self.changed_at = self.taken_at = self.restarted_at = ticks_ms()
+        self._boards: list = []  # that have restarted the pause
+        self._restarts = False  # whether the present holder does
+
+    def note(self, words: list, now: int) -> None:
+        if words[:1] != self._words[:1]:
+            self.taken_at = now
+            # A holder that was gone before the next poll can't have run the load for long.
+            board = len(words) > 1 and words[1].split(b"-")[0]
+            self._restarts = bool(board) and board not in self._boards
+            if self._restarts:
+                self._boards.append(board)
+        if words != self._words:
+            self._words, self.changed_at = words, now
+            if self._restarts or ticks_diff(now, self.taken_at) >= 1000 * FIRST_S:
+                self.restarted_at = now

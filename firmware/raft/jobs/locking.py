@@ -180,7 +180,8 @@ class Taking:
                 elif b" " not in value:
                     seconds = 0
                 elif IS_CLIENT:
-                    pass  # it lacks the cluster's time, and starts the same wait again
+                    # It lacks the cluster's time, and the reply may be about an earlier holder.
+                    seconds = min(seconds, self.ttl_s)
                 elif seen:
                     seconds = int(value.split()[-1]) - self.node.sessions.time
                 seen, began = value, ticks_ms()
