@@ -113,7 +113,7 @@ def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Jo
         result=None if last.result == NEW else last.result,
         last_board=last.board or None,
         last_utc=None if last.result == MISSED else last.due or None,
-        done_s=last.done_s,
+        done_s=last.done_s if last.done_s < ledger.ALL_DONE_S else 0,
         next_utc=None if last.problem == "setting" else last.next or None,
         next_in_s=next(iter(reports[holder][3:]), None) if holder else None,
         missed=last.missed,

@@ -1,4 +1,4 @@
-"""The two apps of firmware/SCHEDULES.md, as a user would test them."""
+"""The apps of firmware/SCHEDULES.md, as a user would test them."""
 
 import re
 
@@ -7,7 +7,7 @@ from host_tools.testing import Project
 from tests.support import projects
 
 PAGE = (FIRMWARE / "SCHEDULES.md").read_text(encoding="utf-8")
-DOSE, IRRIGATION = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+DOSE, IRRIGATION, PROGRAMS = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 CLOCK = '[clock]\ntimezone = "Europe/Berlin"\nserver = "192.0.2.1"\n'
 
 
@@ -42,3 +42,12 @@ def test_the_irrigation_continues_in_the_zone_where_its_board_died(tmp_path):
         project.wait_for(lambda: open_valves() == [32])
         project.wait_for(lambda: not open_valves())
     assert IRRIGATION.count("\n") <= 20
+
+
+def test_two_programs_take_turns_at_one_pump(tmp_path):
+    app = PROGRAMS.replace("06:05", "06:00:03").replace("600)", "8)").replace("300)", "4)")
+    with project_of(tmp_path, app) as project:
+        project.wait_for(lambda: project.driving(26))
+        on_s = sum(project.run(0.5) or len(project.driving(26)) for _ in range(40)) / 2
+
+        assert [run.result for run in project.runs()] == ["done", "done"] and 11 <= on_s <= 12.5

@@ -92,11 +92,11 @@ def test_stalls_and_faults_of_the_chip_repeat_nothing_of_a_run(tmp_path, seed):
         assert ended(pump).result == "done" and 30 <= sum(lengths_s(pump)) <= 60
 
 
-@pytest.mark.parametrize("seconds", ["'5'", "b'5'", "None", "[5]"])
+@pytest.mark.parametrize("seconds", ["'5'", "b'5'", "None", "[5]", "float('nan')", "1e12"])
 def test_a_sleep_that_is_no_number_fails_the_run_and_opens_the_relay(tmp_path, seconds):
     with running(tmp_path, watering("every_s=900", seconds), 1) as pump:
         assert ended(pump).result == "failed" and sum(lengths_s(pump)) < 0.1
-        assert said(pump, "run.sleep()_takes_a_number")
+        assert said(pump, "run.sleep()_takes_")
 
 
 def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):

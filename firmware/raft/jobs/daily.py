@@ -4,7 +4,7 @@ from raft.interpreter import sleep_ms
 from raft.jobs.clock import clock_of
 from raft.jobs.ledger import ASKED, DUE, EVERY_S, MISSED, NEXT, PROBLEM, RESULT, WAIT_S
 from raft.jobs.schedule import Schedule
-from raft.jobs.timetable import next_time, parse
+from raft.jobs.timetable import local_time, next_time, parse
 
 # A clock that is set back repeats no run within this time. Without such a limit, a clock that was
 # once years ahead would stop the schedule for years.
@@ -26,7 +26,7 @@ class Daily(Schedule):
             return None
         # A run that is due stays so, unless the settings no longer have its time.
         if not (0 < due <= now and self._after(record, due - 1) == due):
-            record[NEXT] = self._after(record, now)
+            record[NEXT] = self._moved(record, now) or self._after(record, now)
         return 1000 * (record[NEXT] - now)
 
     async def take_due(self, record: list, wait_ms, is_trusted: bool) -> bool:
@@ -51,6 +51,16 @@ class Daily(Schedule):
 
     def age_s(self, record: list) -> int:
         return clock_of(self.node).seconds() - record[DUE]
+
+    def _moved(self, record: list, now: int) -> int:
+        """If the next run was moved to a time of its day that is over: that time. Otherwise 0."""
+        due, moved = record[NEXT], 0
+        if due and record[RESULT] != "missed" and self._after(record, due - 1) != due:
+            hour, minute, second = local_time(clock_of(self.node).zone, due)[3:6]
+            since = max(record[DUE], due - (hour * 60 + minute) * 60 - second - 1)
+            while (since := self._after(record, since)) <= min(now, due):
+                moved = since
+        return moved
 
     def _after(self, record: list, utc: int) -> int:
         """The first time of the schedule after that one which hasn't had its run."""

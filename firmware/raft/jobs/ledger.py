@@ -23,6 +23,7 @@ ASKED = 11  # 1 if a client wants a run now
 PROBLEM = 12  # "", "time" (unknown), "setting" (bad) or "overdue" (a run delays the next)
 EVERY_S = 13  # the interval from which WAIT_S counts down
 
+ALL_DONE_S = 10**8  # as DONE_S: the run must not be resumed. Any version would skip all of it
 BLANK = (1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0)
 
 

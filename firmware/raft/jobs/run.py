@@ -5,6 +5,7 @@ from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
 
 POLL_MS = 1000
+MAX_SLEEP_S = 366 * 24 * 3600
 
 
 class Run:
@@ -24,17 +25,19 @@ class Run:
         self.done_s = self.booked_s = record[DONE_S]
 
     async def perform(self, function) -> str:
-        """Call the function, and switch the job's outputs off. Returns the result to record."""
+        """Call the function, and switch its outputs off. Returns the result to record."""
+        self.job.is_between_runs = False
         try:
             await function(self)
         finally:
-            for output in self.job.outputs:
-                if output.taking is self.taking:
+            self.job.is_between_runs = True
+            for job in self.job.node.known_jobs.values():  # it may have used another schedule's
+                for output in job.outputs if job.is_between_runs else ():
                     output.rest()
         return "done"
 
     async def sleep(self, seconds: float) -> None:
-        """Wait for that long. Raises TypeError."""
+        """Wait for that long. Raises ValueError."""
         left_ms, before = milliseconds(seconds), ticks_ms()
         await sleep_ms(0)  # a loop of empty sleeps must not block the node
         while left_ms > 0:
@@ -45,6 +48,7 @@ class Run:
 
 def milliseconds(seconds: float) -> int:
     """Of the argument of `Run.sleep`."""
-    if not isinstance(seconds, (int, float)):  # "5" * 1000 would be a number of 1,000 digits
-        raise TypeError("run.sleep() takes a number, not %.20r" % (seconds,))
+    # A text would be repeated 1,000 times, and then be read as a number.
+    if not (isinstance(seconds, (int, float)) and abs(seconds) <= MAX_SLEEP_S):
+        raise ValueError("run.sleep() takes seconds, up to a year: %.20r" % (seconds,))
     return max(0, int(seconds * 1000))

@@ -12,6 +12,7 @@ from raft import requests
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.jobs.job import REASON_CHARACTERS, hold
 from raft.jobs.ledger import (
+    ALL_DONE_S,
     ASKED,
     BLANK,
     BOARD,
@@ -85,7 +86,7 @@ class Schedule:
         if wait_ms is not None:
             record[EPOCH] = epoch
         if record[RESULT] == "running":
-            if is_trusted and self._run_type.IS_RESUMABLE:
+            if is_trusted and self._run_type.IS_RESUMABLE and record[DONE_S] < ALL_DONE_S:
                 if record[PROBLEM] == "time":
                     await self._save(value, record)
                     return await sleep_ms(POLL_MS)
@@ -119,7 +120,8 @@ class Schedule:
         except Exception as e:
             result, error = "failed", e
         finally:
-            self._run = None
+            if not run.taking.is_abandoned:  # else `_follow` has yet to record that
+                self._run = None
         # After a lost lock, the guard may have switched an output off early.
         while run.taking.left_ms() > 0:
             value, record = await self._load()
@@ -144,6 +146,9 @@ class Schedule:
                     record[PROBLEM] = "overdue"
                 if run.IS_RESUMABLE:
                     run.book(record)
+                if run.taking.is_abandoned:  # by an overrun, which no board may resume
+                    record[RESULT] = "cut"
+                    record[CUT] += 1
                 if await self._save(value, record):
                     run.booked_s = record[DONE_S]
 

@@ -1,0 +1,173 @@
+"""Runs and jobs that used to keep a load on for too long, or off for ever. Judged by the pins."""
+
+from textwrap import dedent
+
+import pytest
+
+from host_tools.ops import schedules
+from tests.product.observers import relay_periods
+from tests.product.scenes import SIX, STEADY, running, said, until
+
+pytestmark = pytest.mark.slow
+
+
+def lengths_s(pump):
+    now = pump.simulation.now
+    return [(min(one.end, now) - one.start) / 1000 for one in relay_periods(pump.boards, 0)]
+
+
+def call(pump, method, *arguments):
+    with pump.computer.client() as client:
+        return getattr(client, method)(*arguments)
+
+
+def record(pump, name="pump"):
+    return schedules.record(call(pump, "get", "_jobs/" + name))
+
+
+def resumable(body, every_s=900):
+    return f"""
+    @node.schedule("pump", every_s={every_s}, resume=True)
+    async def water(run):
+        relay.on()
+        {body}
+    """
+
+
+def test_a_run_that_has_overrun_is_not_resumed(tmp_path):
+    with running(tmp_path, resumable("await run.sleep(600)"), 1, max_on_s=25) as pump:
+        pump.simulation.run(80)
+
+        assert lengths_s(pump) == pytest.approx([25], abs=0.2) and record(pump).result == "cut"
+
+
+def test_a_run_that_hangs_holds_up_no_later_one(tmp_path):
+    body = "await run.sleep(2); run.number == 1 and await asyncio.Event().wait()"
+    with running(tmp_path, resumable(body, 90), 1, max_on_s=15) as pump:
+        until(pump, lambda: said(pump, "number=2 result=done"), 150)
+
+        assert len(lengths_s(pump)) == 2 and record(pump).cut == 1
+
+
+def test_a_run_with_parallel_sleeps_is_cut_and_not_resumed(tmp_path):
+    body = "await asyncio.gather(run.sleep(15), run.sleep(30))"
+    with running(tmp_path, resumable(body), 1) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(12)
+        pump.cut_power(pump.holder(), 1000)
+        until(pump, lambda: said(pump, "result=cut"), 60)
+        pump.simulation.run(15)
+
+        assert sum(lengths_s(pump)) < 12.5
+
+
+@pytest.mark.parametrize("function", ["borrow", "lambda run: asyncio.gather(borrow(run))"])
+def test_another_schedules_output_goes_off_with_the_run_that_used_it(tmp_path, function):
+    program = f"""
+    async def borrow(run):
+        await run.sleep(2)
+        relay.on()
+        await run.sleep(3)
+
+    node.schedule("pump", every_s=900)(lambda run: run.sleep(0))
+    node.schedule("beds", every_s=900)({function})
+    """
+    with running(tmp_path, program, 1) as pump:
+        pump.simulation.run(15)
+
+        assert lengths_s(pump) == pytest.approx([3], abs=0.1)
+
+
+@pytest.mark.parametrize(
+    "job", [STEADY, dedent(resumable("await run.sleep(600)"))], ids=["job", "run"]
+)
+def test_the_end_of_a_run_leaves_the_output_of_other_work_on(tmp_path, job):
+    program = job + 'node.schedule("log", every_s=2)(lambda run: run.sleep(0.5))'
+    with running(tmp_path, program, 1) as pump:
+        until(pump, lambda: len(said(pump, "result=done")) > 3)
+
+        assert pump.holder() and len(lengths_s(pump)) == 1
+
+
+def test_runs_that_share_a_lock_follow_each_other(tmp_path):
+    program = """
+    async def water(run):
+        async with node.lock("pump"):
+            relay.on()
+            await run.sleep(6)
+
+    node.schedule("lawn", every_s=900)(water)
+    node.schedule("beds", every_s=900)(water)
+    """
+    with running(tmp_path, program) as pump:
+        until(pump, lambda: len(said(pump, "result=done")) == 2)
+
+        assert lengths_s(pump) == pytest.approx([6, 6], abs=0.1)
+
+
+@pytest.mark.parametrize(
+    "before, after, late_s, runs, missed",
+    [
+        ("6:00", "5:45", 3600, 1, 0),
+        ("6:00", "5:45", 60, 0, 1),
+        ("5:00", "5:45", 3600, 0, 0),  # its next run is tomorrow's
+        ("6:00", "7:00", 3600, 0, 0),
+    ],
+)
+def test_a_run_that_is_moved_into_the_past_happens_or_is_missed(
+    tmp_path, before, after, late_s, runs, missed
+):
+    program = f"""
+    settings = node.dict("settings")
+
+    @node.schedule("pump", at=lambda: settings.local("at", "{before}"), late_s={late_s})
+    async def water(run):
+        relay.on()
+        await run.sleep(1)
+    """
+    with running(tmp_path, program, 1, date=SIX - 600) as pump:
+        pump.simulation.run(12)
+        call(pump, "put", "settings/at", after)
+        pump.simulation.run(8)
+
+        assert (len(lengths_s(pump)), record(pump).missed) == (runs, missed)
+
+
+@pytest.mark.parametrize("delay_s", [0, 2])
+def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay_s):
+    program = f"""
+    import raft.jobs.backoff
+
+    raft.jobs.backoff.MAX_DECLINED_S = 4
+    tries = []
+
+    @node.exclusive("pump")
+    async def heat(number):
+        tries.append(number)
+        if node.id > 10:
+            await asyncio.sleep({delay_s})
+            raise GiveWay("no sensor")
+        if len(tries) <= 5:
+            raise OSError("bad setting")
+        relay.on()
+        await asyncio.sleep(3600)
+    """
+    with running(tmp_path, program, 1, True) as pump:
+        until(pump, lambda: said(pump, "retry_s=16"), 90)
+
+        assert until(pump, pump.holder, 30).id == 1
+
+
+def test_a_client_board_forgets_the_ttl_of_an_earlier_holder(tmp_path):
+    with running(tmp_path, "if node.id > 10:" + STEADY.replace("\n", "\n    "), 1, True) as pump:
+        client = pump.boards[-1]
+        client.cut_power()
+        pump.simulation.run(3)
+        assert call(pump, "lock", "pump", "repair", 600)[0]
+        client.restore_power()
+        pump.simulation.run(6)
+
+        with pump.computer.client() as other:  # it takes over at once, and then dies
+            assert other.unlock("pump", "repair") and other.lock("pump", "other", 10)[0]
+
+        assert until(pump, pump.holder, 25) is client
