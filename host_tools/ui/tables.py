@@ -82,7 +82,8 @@ def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | No
         cells = str(number), client.role, Text(cluster.app_of(client).get("name", UNTOLD))
         if status:
             made.add_row(
-                *cells, "awake", str(status["leader"] or UNTOLD), size(status["heap_free"]),
+                *cells, "awake", str(status["leader"] or UNTOLD),
+                UNTOLD if status["heap_free"] is None else size(status["heap_free"]),  # CPython
                 duration(status["uptime_ms"]), status["deployed"].partition(".")[0],
             )  # fmt: skip
         elif client.sleeps:
