@@ -141,6 +141,7 @@ class Client:
                 client = (answers, id(answers), None)  # see Service
                 node.do(node.service.read, client, bytes((messages.ANY,)) + payload)
             await sleep_ms(LISTEN_MS)
+            wait = wait and not node.is_stopped()
             if answers:
                 status, answer = answers.pop()
                 if status == messages.OK:
@@ -179,6 +180,8 @@ class Client:
         """Wait until the node is open: beside `node.serve()` an app may ask before that."""
         await sleep_ms(0)  # a cluster of one commits at once: a loop of writes must still yield
         while not self.node.core or self.node.is_offline:
+            if self.node.is_stopped():
+                raise NotCommitted("the node has failed to start")
             await sleep_ms(RESEND_MS)
 
     async def _send(self, payload, wait: bool):
@@ -230,6 +233,7 @@ class Client:
                     break
             await sleep_ms(LISTEN_MS)
             passed_ms = ticks_diff(ticks_ms(), began)
+            wait = wait and not node.is_stopped()
             if wait and passed_ms >= self.timeout_ms and (data or not refusal):
                 began, passed_ms, due_ms = ticks_ms(), 0, 0  # in rounds, because the ticks wrap
         if data:

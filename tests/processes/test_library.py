@@ -258,6 +258,28 @@ def test_a_log_that_is_anothers_or_emptied_is_not_trusted(tmp_path):
     assert [text for text, found in zip(expected, results, strict=True) if text not in found] == []
 
 
+@pytest.mark.slow
+def test_no_call_waits_for_a_node_that_has_ended(tmp_path):
+    program = """
+    async def main(log):
+        node = Node.from_addresses(1, {**ADDRESSES, 2: ADDRESSES[1][:-1] + "2"}, KEY, log)
+        node.timeout_ms = 200
+        serving = asyncio.create_task(node.serve())
+        calls = node.counter("n").add(wait=True), node.dict("d").update("k", abs, 0, wait=True)
+        ends = asyncio.gather(serving, *calls, return_exceptions=True)
+        await asyncio.sleep(0.3)
+        serving.cancel()
+        print("result:", *[type(error).__name__ for error in await ends])
+
+    asyncio.run(main("log"))
+    asyncio.run(main("no/such/log"))
+    """
+    assert re.findall("^result: (.*)", output_of(tmp_path, program), re.M) == [
+        "CancelledError NotCommitted NotCommitted",
+        "StoreError NotCommitted NotCommitted",
+    ]
+
+
 MISTAKES = {
     "Node.from_addresses(1, ADDRESSES, KEY).output(4, 'pump')": "needs board/",
     "Node.from_addresses('1', ADDRESSES, KEY)": "ids are whole numbers",
