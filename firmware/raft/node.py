@@ -32,6 +32,7 @@ from raft.runtime.pacing import AWAKE_MS, AWAKE_TURNS
 from raft.wire.messages import APPEND, EMPTY_BYTES
 
 MAX_BURST = 16  # datagrams taken in before anything else has its turn
+APPLY_BURST = 16  # entries applied before anything else has its turn
 
 
 class Node(Lifecycle):
@@ -40,7 +41,7 @@ class Node(Lifecycle):
     runtime/wiring.py describes its arguments and attributes.
     """
 
-    apply_burst = 16  # entries applied before anything else has its turn
+    apply_burst = APPLY_BURST
     apply_bytes = APPLY_BYTES
 
     # The four events: a peer's datagram, a client's request, a tick, and a call of the app
