@@ -298,6 +298,7 @@ def test_off_withdraws_an_on_that_waits_for_the_end_of_a_rest(tmp_path):
         assert not periods(pump)
 
 
+@pytest.mark.slow
 def test_the_relay_stays_closed_through_100_outages_of_two_seconds(tmp_path):
     random = Random(1)
     with running(tmp_path, STEADY) as pump:

@@ -52,6 +52,7 @@ def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
         assert timetable.local_time(rule, utc) == datetime.fromtimestamp(utc, zone).timetuple()[:7]
 
 
+@pytest.mark.slow
 def test_only_a_few_irregular_zones_are_refused():
     refused = {}
     for name in available_timezones() - timezones.NOT_ZONES:
