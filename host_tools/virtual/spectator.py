@@ -2,6 +2,7 @@
 
 import asyncio
 
+from raft.jobs.job import GiveWay
 from raft.jobs.locking import Taking
 
 REASON = "this computer has no real pins"
@@ -27,4 +28,6 @@ class _Refused(Taking):
     async def take(self) -> None:
         self.observer.state = "declined"
         self.observer.explain(REASON)
+        if [one for one in self.node.takings if one.holder is self.holder and one is not self]:
+            raise GiveWay(REASON)  # or it would keep the boards from the job that it is inside
         await asyncio.Event().wait()

@@ -240,7 +240,16 @@ def test_among_boards_only_raftctl_shares_an_unsynchronized_clock(tmp_path):
 
 
 def test_a_computer_among_boards_takes_no_lock_that_has_an_output(tmp_path):
-    source = APP.replace("node.run()", 'node.output(26, lock="pump")\nnode.run()')
+    more = """
+node.output(26, lock="pump")
+node.output(27, lock="valve")
+
+@node.exclusive("beds")
+async def beds(number):
+    async with node.lock("valve"):
+        pass
+"""
+    source = APP.replace("node.run()", more + "node.run()")
     board = on_free_ports(tmp_path / "unused.toml", 1).nodes[1]
     with running(tmp_path, [source], A_BOARD.format(board)) as client:
 
@@ -251,3 +260,4 @@ def test_a_computer_among_boards_takes_no_lock_that_has_an_output(tmp_path):
 
         assert ["declined", 0, "this computer has no real pins"] in states()
         assert client.get("pump") is None
+        until(lambda: client.statuses([1])[1]["jobs"]["beds"][0] == "declined")

@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.ops import schedules
 from tests.product.observers import relay_periods
-from tests.product.scenes import SIX, STEADY, running, said, until
+from tests.product.scenes import SIX, STEADY, running, said, set_date, until
 
 pytestmark = pytest.mark.slow
 
@@ -61,16 +61,24 @@ def test_a_run_with_parallel_sleeps_is_cut_and_not_resumed(tmp_path):
         assert sum(lengths_s(pump)) < 12.5
 
 
-@pytest.mark.parametrize("function", ["borrow", "lambda run: asyncio.gather(borrow(run))"])
-def test_another_schedules_output_goes_off_with_the_run_that_used_it(tmp_path, function):
+@pytest.mark.parametrize(
+    "owner",
+    [
+        'node.schedule("pump", every_s=900)(lambda run: run.sleep(0))',
+        'node.exclusive("pump")(lambda number: asyncio.sleep(3600))',
+    ],
+    ids=["schedule", "job"],
+)
+def test_anothers_output_goes_off_with_the_run_that_used_it_and_no_sooner(tmp_path, owner):
     program = f"""
     async def borrow(run):
         await run.sleep(2)
         relay.on()
         await run.sleep(3)
 
-    node.schedule("pump", every_s=900)(lambda run: run.sleep(0))
-    node.schedule("beds", every_s=900)({function})
+    {owner}
+    node.schedule("beds", every_s=900)(borrow)
+    node.schedule("report", every_s=1)(lambda run: run.sleep(0))
     """
     with running(tmp_path, program, 1) as pump:
         pump.simulation.run(15)
@@ -131,6 +139,27 @@ def test_a_run_that_is_moved_into_the_past_happens_or_is_missed(
         pump.simulation.run(8)
 
         assert (len(lengths_s(pump)), record(pump).missed) == (runs, missed)
+
+
+@pytest.mark.parametrize("after, runs", [("5:40, 5:45", 1), ("5:40", 0)])
+def test_a_missed_run_counts_once_and_hides_no_move(tmp_path, after, runs):
+    program = """
+    settings = node.dict("settings")
+
+    @node.schedule("pump", at=lambda: settings.local("at", "5:40, 6:00"), late_s=400)
+    async def water(run):
+        relay.on()
+        await run.sleep(1)
+    """
+    with running(tmp_path, program, 1, date=SIX - 1800) as pump:
+        pump.simulation.run(12)
+        pump.cut_power(pump.boards[0], 1000)
+        set_date(pump, SIX - 600)
+        until(pump, lambda: said(pump, "run_missed"), 60)
+        call(pump, "put", "settings/at", after)
+        pump.simulation.run(8)
+
+        assert (len(lengths_s(pump)), record(pump).missed) == (runs, 1)
 
 
 @pytest.mark.parametrize("delay_s", [0, 2])

@@ -46,6 +46,7 @@ def test_the_irrigation_continues_in_the_zone_where_its_board_died(tmp_path):
 
 def test_two_programs_take_turns_at_one_pump(tmp_path):
     app = PROGRAMS.replace("06:05", "06:00:03").replace("600)", "8)").replace("300)", "4)")
+    app = app.replace("max_on_s=1800", "min_off_s=3")
     with project_of(tmp_path, app) as project:
         project.wait_for(lambda: project.driving(26))
         on_s = sum(project.run(0.5) or len(project.driving(26)) for _ in range(40)) / 2

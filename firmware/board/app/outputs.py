@@ -1,5 +1,7 @@
 """A guarded output: a pin that leaves its safe level only under a job's lock (guard.py)."""
 
+import asyncio
+
 import machine
 
 from raft.interpreter import sleep_ms
@@ -16,6 +18,7 @@ class Output:
     """
 
     limits = None  # or limited.Limits
+    switched_by = None  # the task that has last switched it on
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
         self._guard = guard
@@ -50,8 +53,10 @@ class Output:
                 "pin %d can be switched on only under the lock %s"
                 % (self.number, self.job.key.decode())
             )
-        if self.limits and not (self.is_active or self.limits.may_switch_on()):
-            return None
+        if not self.is_active:
+            self.switched_by = asyncio.current_task()
+            if self.limits and not self.limits.may_switch_on():
+                return None
         if not self.activate():
             raise LockLost("pin %d stays off: its lock is lost" % self.number)
 

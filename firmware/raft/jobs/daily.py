@@ -16,8 +16,11 @@ MAX_MISSED = 1000  # that are counted at a time
 class Daily(Schedule):
     """when: (at, days)."""
 
+    _timetable: tuple = ()  # by the settings, when this board last planned
+
     def plan(self, record: list):
         at, days = self.when
+        before = self._timetable
         self._timetable = parse(at() if callable(at) else at, days() if callable(days) else days)
         record[WAIT_S] = record[EVERY_S] = 0
         now, due = clock_of(self.node).seconds(), record[NEXT]
@@ -26,7 +29,7 @@ class Daily(Schedule):
             return None
         # A run that is due stays so, unless the settings no longer have its time.
         if not (0 < due <= now and self._after(record, due - 1) == due):
-            record[NEXT] = self._moved(record, now) or self._after(record, now)
+            record[NEXT] = self._moved(record, now, before) or self._after(record, now)
         return 1000 * (record[NEXT] - now)
 
     async def take_due(self, record: list, wait_ms, is_trusted: bool) -> bool:
@@ -52,14 +55,17 @@ class Daily(Schedule):
     def age_s(self, record: list) -> int:
         return clock_of(self.node).seconds() - record[DUE]
 
-    def _moved(self, record: list, now: int) -> int:
+    def _moved(self, record: list, now: int, before: tuple) -> int:
         """If the next run was moved to a time of its day that is over: that time. Otherwise 0."""
-        due, moved = record[NEXT], 0
-        if due and record[RESULT] != "missed" and self._after(record, due - 1) != due:
-            hour, minute, second = local_time(clock_of(self.node).zone, due)[3:6]
+        due, moved, zone = record[NEXT], 0, clock_of(self.node).zone
+        if due and self._after(record, due - 1) != due:
+            hour, minute, second = local_time(zone, due)[3:6]
             since = max(record[DUE], due - (hour * 60 + minute) * 60 - second - 1)
             while (since := self._after(record, since)) <= min(now, due):
                 moved = since
+        if moved and record[RESULT] == "missed":  # the record doesn't say which time that was
+            if not before or next_time(before, zone, moved - 1) == moved:
+                return 0
         return moved
 
     def _after(self, record: list, utc: int) -> int:

@@ -45,5 +45,5 @@ def _free_job(node, key: bytes, late_s: int, ttl_s: int):
     job.new_taking(ttl_s)  # a bad ttl_s is refused here
     if job.is_scheduled:
         raise ValueError("two schedules are named %s: give one of them all times" % key.decode())
-    job.is_scheduled = job.is_between_runs = True
+    job.is_scheduled = True
     return job

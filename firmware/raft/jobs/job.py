@@ -49,7 +49,6 @@ class Job:
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
     is_scheduled = False
-    is_between_runs = False  # of its schedule
     due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
 
     def __init__(self, node, key: bytes) -> None:

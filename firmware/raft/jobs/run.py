@@ -1,5 +1,7 @@
 """A run: one call of a scheduled function, on the board that holds the job's lock."""
 
+import asyncio
+
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
@@ -26,14 +28,14 @@ class Run:
 
     async def perform(self, function) -> str:
         """Call the function, and switch its outputs off. Returns the result to record."""
-        self.job.is_between_runs = False
+        task = asyncio.current_task()
         try:
             await function(self)
         finally:
-            self.job.is_between_runs = True
-            for job in self.job.node.known_jobs.values():  # it may have used another schedule's
-                for output in job.outputs if job.is_between_runs else ():
-                    output.rest()
+            for job in self.job.node.known_jobs.values():  # it may have used another job's
+                for output in job.outputs:
+                    if output.taking is self.taking or output.switched_by is task:
+                        output.rest()
         return "done"
 
     async def sleep(self, seconds: float) -> None:
