@@ -30,9 +30,10 @@ IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (boards/MEMORY.m
 
 # The reserve is for what comes and goes: clients, code that is loaded on demand, and garbage.
 SESSION = 48
+CHANNELS = 19  # of clients; a node keeps up to limits.SMALL_CHANNELS while it has the heap
 RESERVE = (
     2 * limits.SMALL_SESSIONS * SESSION
-    + limits.SMALL_CHANNELS * limits.CHANNEL_BYTES
+    + CHANNELS * limits.CHANNEL_BYTES
     + limits.REVIEW_BYTES  # the largest of that code, and the holes; `logs` gives way to it
 )
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
@@ -51,7 +52,7 @@ STARTING = 19_500
 
 # Of the reserve, the heap holds this much before keys and values get more than the least room.
 # The rest is borrowed from the radio (firmware/board/memory/heap_loan.py).
-OWN_RESERVE = 5_700
+OWN_RESERVE = 4_400
 MAX_LOAN = 13_312
 USUAL_LOAN = 11_264  # the radio can spare that much under every MicroPython
 STACK = 6_200  # of a thread, which comes from the radio's memory too
