@@ -36,10 +36,12 @@ class Node(Driver):
 
     config, machine, events: see runtime/wiring.py. The other arguments have defaults:
 
-    device: for the log; a block device, or the path of a folder (storage/files.py).
-    supervisor: its `run_node(node, serve)` opens the node, calls `begin` with a task runner, and
-        runs `serve()`. Its `host(node, serve)` returns a coroutine that does the same.
-    guard: its `make_output` gets the node and the arguments of `output`.
+    device: for the log; a block device. The default supervisor also takes the path of a folder.
+    supervisor: its `run_node(node, serve)` calls `node.open` with a block device, and `node.begin`
+        with an api.runner.Runner. It then runs `serve()`, and at last the runner's `stop()`. Its
+        `host(node, serve)` returns a coroutine that does the same.
+    guard: its `make_output` gets the node and the arguments of `output`. Only the guard switches an
+        output off: it must join the lock's job, and watch its time, as board/app/guard.py does.
 
     Under main.py those are the board's partition and the board itself (board/start.py). Otherwise
     they are the folder `raft-log-ID` and api/standalone.py, which refuses outputs.

@@ -295,6 +295,7 @@ MISTAKES = {
     "Node.from_addresses(1, ADDRESSES, KEY, founders=[2])": "needs an address",
     "Node(dict(config, wifi={})).run()": "'wifi' of the configuration needs board/",
     "Node(config).dict('d').local('k')": "isn't loaded before node.run()",
+    "Node(config, device=5).run()": "a folder's path, or a block device",
     "Node(config, device='app.py').run()": "must be a folder",
     "open('flash.bin', 'w').close(), Node(config).run()": "run it with `raftctl node`",
     "(first := Node(config)).open(FileDevice('log', 64)), Node(config).run()": "run already?",

@@ -1,7 +1,5 @@
 """A guarded output: a pin that leaves its safe level only under a job's lock (guard.py)."""
 
-import asyncio
-
 import machine
 
 from raft.interpreter import sleep_ms
@@ -18,7 +16,6 @@ class Output:
     """
 
     limits = None  # or limited.Limits
-    switched_by = None  # the task that has last switched it on
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
         self._guard = guard
@@ -53,10 +50,8 @@ class Output:
                 "pin %d can be switched on only under the lock %s"
                 % (self.number, self.job.key.decode())
             )
-        if not self.is_active:
-            self.switched_by = asyncio.current_task()
-            if self.limits and not self.limits.may_switch_on():
-                return None
+        if self.limits and not (self.is_active or self.limits.may_switch_on()):
+            return None
         if not self.activate():
             raise LockLost("pin %d stays off: its lock is lost" % self.number)
 

@@ -151,6 +151,8 @@ def _files(node) -> "FileDevice | None":
         path = "raft-log-%d" % node.id
     if hasattr(path, "readblocks"):
         return None
+    if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):
+        raise ConfigError("device=%.40r: give a folder's path, or a block device" % (path,))
     path = str(path)
     if IS_CPYTHON:  # the app may change the working directory
         path = os.path.abspath(path)  # type: ignore[attr-defined, unused-ignore]
