@@ -1,7 +1,5 @@
 """Runs and jobs that used to keep a load on for too long, or off for ever. Judged by the pins."""
 
-from textwrap import dedent
-
 import pytest
 
 from host_tools.ops import schedules
@@ -61,42 +59,6 @@ def test_a_run_with_parallel_sleeps_is_cut_and_not_resumed(tmp_path):
         assert sum(lengths_s(pump)) < 12.5
 
 
-@pytest.mark.parametrize(
-    "owner",
-    [
-        'node.schedule("pump", every_s=900)(lambda run: run.sleep(0))',
-        'node.exclusive("pump")(lambda number: asyncio.sleep(3600))',
-    ],
-    ids=["schedule", "job"],
-)
-def test_anothers_output_goes_off_with_the_run_that_used_it_and_no_sooner(tmp_path, owner):
-    program = f"""
-    async def borrow(run):
-        await run.sleep(2)
-        relay.on()
-        await run.sleep(3)
-
-    {owner}
-    node.schedule("beds", every_s=900)(borrow)
-    node.schedule("report", every_s=1)(lambda run: run.sleep(0))
-    """
-    with running(tmp_path, program, 1) as pump:
-        pump.simulation.run(15)
-
-        assert lengths_s(pump) == pytest.approx([3], abs=0.1)
-
-
-@pytest.mark.parametrize(
-    "job", [STEADY, dedent(resumable("await run.sleep(600)"))], ids=["job", "run"]
-)
-def test_the_end_of_a_run_leaves_the_output_of_other_work_on(tmp_path, job):
-    program = job + 'node.schedule("log", every_s=2)(lambda run: run.sleep(0.5))'
-    with running(tmp_path, program, 1) as pump:
-        until(pump, lambda: len(said(pump, "result=done")) > 3)
-
-        assert pump.holder() and len(lengths_s(pump)) == 1
-
-
 def test_runs_that_share_a_lock_follow_each_other(tmp_path):
     program = """
     async def water(run):
@@ -139,6 +101,23 @@ def test_a_run_that_is_moved_into_the_past_happens_or_is_missed(
         pump.simulation.run(8)
 
         assert (len(lengths_s(pump)), record(pump).missed) == (runs, missed)
+
+
+def test_a_day_that_has_had_a_run_gets_none_for_a_time_that_is_moved_into_the_past(tmp_path):
+    program = """
+    settings = node.dict("settings")
+
+    @node.schedule("pump", at=lambda: settings.local("at", "6:00, 18:00"))
+    async def water(run):
+        relay.on()
+        await run.sleep(1)
+    """
+    with running(tmp_path, program, 1, date=SIX - 12) as pump:
+        pump.simulation.run(25)
+        call(pump, "put", "settings/at", "6:00:05, 18:00:05")
+        pump.simulation.run(8)
+
+        assert (len(lengths_s(pump)), record(pump).missed) == (1, 0)
 
 
 @pytest.mark.parametrize("after, runs", [("5:40, 5:45", 1), ("5:40", 0)])

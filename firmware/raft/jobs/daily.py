@@ -56,11 +56,13 @@ class Daily(Schedule):
         return clock_of(self.node).seconds() - record[DUE]
 
     def _moved(self, record: list, now: int, before: tuple) -> int:
-        """If the next run was moved to a time of its day that is over: that time. Otherwise 0."""
+        """If a day's first run was moved to a time that is over: that time. Otherwise 0."""
         due, moved, zone = record[NEXT], 0, clock_of(self.node).zone
         if due and self._after(record, due - 1) != due:
             hour, minute, second = local_time(zone, due)[3:6]
-            since = max(record[DUE], due - (hour * 60 + minute) * 60 - second - 1)
+            since = due - (hour * 60 + minute) * 60 - second - 1  # the end of the day before
+            if record[DUE] > since:
+                return 0  # that time may stand for the run which the day has had
             while (since := self._after(record, since)) <= min(now, due):
                 moved = since
         if moved and record[RESULT] == "missed":  # the record doesn't say which time that was

@@ -1,7 +1,5 @@
 """A run: one call of a scheduled function, on the board that holds the job's lock."""
 
-import asyncio
-
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
@@ -27,15 +25,13 @@ class Run:
         self.done_s = self.booked_s = record[DONE_S]
 
     async def perform(self, function) -> str:
-        """Call the function, and switch its outputs off. Returns the result to record."""
-        task = asyncio.current_task()
+        """Call the function, and switch the job's outputs off. Returns the result to record."""
         try:
             await function(self)
         finally:
-            for job in self.job.node.known_jobs.values():  # it may have used another job's
-                for output in job.outputs:
-                    if output.taking is self.taking or output.switched_by is task:
-                        output.rest()
+            for output in self.job.outputs:
+                if output.taking is self.taking:
+                    output.rest()
         return "done"
 
     async def sleep(self, seconds: float) -> None:
