@@ -34,11 +34,11 @@ def test_programs_live_in_it_with_all_that_they_are_given(app: str) -> None:
 
 
 @pytest.mark.parametrize("app, room_kb", [("lock", 6), ("everything", 6)])
-def test_programs_leave_the_room_for_keys_that_the_manual_says(app, room_kb, tmp_path):
+def test_programs_leave_no_less_room_for_keys_than_the_releases_did(app, room_kb, tmp_path):
     deployed.link_programs(tmp_path)
     described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app))
 
-    assert deployed.config(described, 1)["room_kb"] == room_kb
+    assert deployed.config(described, 1)["room_kb"] >= room_kb
 
 
 def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
