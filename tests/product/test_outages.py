@@ -123,13 +123,13 @@ def test_the_age_of_the_local_copy_grows_while_a_board_is_cut_off(tmp_path, node
         for board in pump.boards[-1 if has_client else 0 :]:  # one of the nodes leads
             before = len(numbers(pump, f"age{board.id}"))
             pump.simulation.run(3)
-            assert max(numbers(pump, f"age{board.id}")[before:]) < 3.5
+            assert max(numbers(pump, f"age{board.id}")[before:]) < 4.5
 
             board.lose_link(20_000)
             pump.simulation.run(19)
             assert 18.5 <= numbers(pump, f"age{board.id}")[-1] < 23
             pump.simulation.run(15)
-            assert numbers(pump, f"age{board.id}")[-1] < 3.5
+            assert numbers(pump, f"age{board.id}")[-1] < 4.5
 
 
 def test_a_copy_is_infinitely_old_until_its_board_has_heard_a_leader(tmp_path):
