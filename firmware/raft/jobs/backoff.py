@@ -56,7 +56,7 @@ class _Watch:
         self._boards: list = []  # that have restarted the pause
         self._restarts = False  # whether the present holder does
 
-    def note(self, words: list, now: int) -> None:
+    def note(self, words: list, now) -> None:
         if words[:1] != self._words[:1]:
             self.taken_at = now
             # A holder that was gone before the next poll can't have run the load for long.
