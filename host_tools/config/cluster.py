@@ -231,7 +231,9 @@ def _clock(root: Table) -> Clock:
     try:
         return Clock(name, timezones.rule(name), server)
     except ValueError as e:
-        table.fail("timezone", f"is {name!r}, {e}")
+        # An update of the zone data can cause this, and must not lock the owner out.
+        problem = table.message("timezone", f"is {name!r}, {e}")
+        return Clock(name, timezones.interim_rule(name), server, problem)
 
 
 def _time_server(table: Table) -> tuple[str, int]:

@@ -152,6 +152,12 @@ class Clock:
     timezone: str = ""  # its IANA name
     zone: tuple[int, ...] = ()  # its rule, from timezones.py
     server: tuple[str, int] | None = None  # host and port, for SNTP
+    problem: str = field(default="", compare=False)  # why `zone` is empty, or won't stay right
+
+    def require_rule(self) -> None:
+        """Call it before boards get `zone`. Raises ClusterFileError."""
+        if self.problem:
+            raise ClusterFileError(self.problem)
 
     def config(self) -> dict[str, Any]:
         """The key `clock` of a board's configuration, unless nothing is set."""

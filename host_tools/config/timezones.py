@@ -1,12 +1,14 @@
 """Turns a time zone's name into the rule that firmware/raft/jobs/timetable.py evaluates."""
 
-import difflib
+import math
 import time
 from bisect import bisect_left
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import cache
-from zoneinfo import ZoneInfo, available_timezones
+from zoneinfo import ZoneInfo
 
+from host_tools.config import zone_data
 from host_tools.raftlib import timetable
 
 WEEK = 7 * 24 * 60  # all times here are Unix minutes
@@ -15,8 +17,7 @@ MAX_SHIFT = 120  # between a zone's two offsets; timetable.next_time relies on i
 # date: a deploy would take a different rule for a change.
 SAMPLE_YEARS = range(2071, 2099)
 CHECKED_YEARS = 20
-# Files in the database's folder that differ between computers, or stand for no place.
-NOT_ZONES = {"localtime", "posixrules", "Factory"}
+PAST_YEARS = 12  # in which a date falls on each weekday
 
 
 @cache
@@ -25,10 +26,15 @@ def rule(name: str) -> tuple[int, ...]:
 
     Raises ValueError, whose text continues the sentence "timezone is NAME, ...".
     """
-    zone = _zone(name)
-    derived = _derive(zone)
+    zone = zone_data.zone(name)
+    if zone is None:
+        advice = 'give an IANA name, such as "Europe/Berlin", "America/New_York" or "UTC"'
+        if meant := zone_data.suggestion(name):
+            advice = f'did you mean "{meant}"?'
+        raise ValueError(f"which is not a known time zone: {advice}")
+    derived = _derive(zone, SAMPLE_YEARS)
     now = int(time.time()) // 60
-    if not _agrees(zone, derived, now):
+    if _right_until(zone, derived, now) < math.inf:
         # The signs in these names are the opposite of the usual ones.
         hours = round(_offset(zone, now) / 60)
         raise ValueError(
@@ -39,24 +45,18 @@ def rule(name: str) -> tuple[int, ...]:
     return derived
 
 
-def _zone(name: str) -> ZoneInfo:
-    try:
-        if name not in NOT_ZONES:
-            return ZoneInfo(name)
-    except (KeyError, ValueError, OSError, ImportError, TypeError):
-        pass  # zoneinfo tries the name as a path, and as a package within tzdata
-    spellings = {
-        spelling.lower(): known
-        for known in sorted(available_timezones() - NOT_ZONES)
-        for spelling in (known, known.rpartition("/")[2])
-    }
-    # Suggest nothing for an offset: "Etc/GMT+2" resembles "GMT+2" and is four hours from it.
-    is_offset = any(c.isdigit() for c in name)
-    close = [] if is_offset else difflib.get_close_matches(name.lower(), spellings, 1, 0.8)
-    advice = 'give an IANA name, such as "Europe/Berlin", "America/New_York" or "UTC"'
-    if close:
-        advice = f'did you mean "{spellings[close[0]]}"?'
-    raise ValueError(f"which is not a known time zone: {advice}")
+@cache
+def interim_rule(name: str) -> tuple[int, ...]:
+    """For a zone that `rule` refuses: one that is right now, and for as long as possible.
+
+    Empty if the zone is unknown.
+    """
+    zone = zone_data.zone(name)
+    if zone is None:
+        return ()
+    now, year = int(time.time()) // 60, time.gmtime(time.time()).tm_year
+    rules = (_offset(zone, now),), _derive(zone, range(year - PAST_YEARS, year + 1))
+    return max(rules, key=lambda one: _right_until(zone, one, now))
 
 
 def _offset(zone: ZoneInfo, minute: int) -> int:
@@ -74,20 +74,20 @@ def _change(zone: ZoneInfo, start: int, end: int) -> int:
     return start + bisect_left(range(start, end), True, key=lambda m: _offset(zone, m) != before)
 
 
-def _derive(zone: ZoneInfo) -> tuple[int, ...]:
+def _derive(zone: ZoneInfo, years: Sequence[int]) -> tuple[int, ...]:
     """Assume one change from March to June and one from July to November, or none."""
-    numbers = [_offset(zone, _first_of(SAMPLE_YEARS[-1], month)) for month in (3, 7)]
+    numbers = [_offset(zone, _first_of(years[-1], month)) for month in (3, 7)]
     if not 0 < abs(numbers[0] - numbers[1]) <= MAX_SHIFT:
         return (numbers[0],)
     for start, end in (3, 7), (7, 12):
-        changes = {y: _change(zone, _first_of(y, start), _first_of(y, end)) for y in SAMPLE_YEARS}
+        changes = {y: _change(zone, _first_of(y, start), _first_of(y, end)) for y in years}
         numbers.append(min(minute - _first_of(year, 3) for year, minute in changes.items()))
-        numbers.append(changes[SAMPLE_YEARS[-1]] % WEEK)
+        numbers.append(changes[years[-1]] % WEEK)
     return tuple(numbers)
 
 
-def _agrees(zone: ZoneInfo, derived: tuple[int, ...], now: int) -> bool:
-    """Compare once a week, and on both sides of every change."""
+def _right_until(zone: ZoneInfo, derived: tuple[int, ...], now: int) -> float:
+    """Infinite if it stays right. Compares once a week, and on both sides of every change."""
     before = _offset(zone, now)
     for minute in range(now, now + CHECKED_YEARS * 53 * WEEK, WEEK):
         expected = {minute: _offset(zone, minute)}
@@ -95,6 +95,6 @@ def _agrees(zone: ZoneInfo, derived: tuple[int, ...], now: int) -> bool:
             change = _change(zone, minute - WEEK, minute)
             expected |= {change - 1: before, change: expected[minute]}
         if any(timetable.offset_at(derived, m) != offset for m, offset in expected.items()):
-            return False
+            return minute
         before = expected[minute]
-    return True
+    return math.inf

@@ -53,9 +53,12 @@ class Table:
         self._text = text
 
     def fail(self, key: str, problem: str) -> NoReturn:
+        raise self._error(self.message(key, problem))
+
+    def message(self, key: str, problem: str) -> str:
         line = _line_of(self._text, self.title, key)
         where = f"{self.path}: line {line}" if line else str(self.path)
-        raise self._error(f"{where}: {self.title}: {key} {problem}")
+        return f"{where}: {self.title}: {key} {problem}"
 
     def known(self, *keys: str) -> None:
         for key in self.values:

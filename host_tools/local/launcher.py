@@ -79,9 +79,13 @@ def become_node(
     config = _config(cluster, member, app, hardware or cluster.path.parent / FOLDER)
     if app:
         declared = outputs.Declared(app, config["app"], member.id)
+        if timing.needs_zone(declared) and not cluster.clock.zone:
+            cluster.clock.require_rule()  # the app would take UTC for local time
         warnings = declared.warnings(imitates_board(cluster, member, hardware))
         for warning in (*warnings, *timing.errors(declared, cluster.clock)):
             print(f"warning: {warning}", file=sys.stderr)
+    if cluster.clock.problem:
+        print(f"warning: {cluster.clock.problem}", file=sys.stderr)
     if app and not imitates_board(cluster, member, hardware):
         config["desk"]["computer"] = True
         if any(board.mac for board in cluster.everyone.values()):

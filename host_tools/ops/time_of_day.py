@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
-from zoneinfo import ZoneInfo
 
 from host_tools.client import Client, NotCommitted
+from host_tools.config import zone_data
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
 from host_tools.raftlib import clock
@@ -109,7 +109,7 @@ def _publish(client: Client) -> int | None:
 
 def shown(cluster: Cluster, utc: int) -> str:
     """In the cluster's zone, such as "Mon 2027-01-04 06:00:00 CET"."""
-    zone = ZoneInfo(cluster.clock.timezone) if cluster.clock.timezone else UTC
+    zone = zone_data.zone(cluster.clock.timezone) or UTC
     try:
         return f"{datetime.fromtimestamp(utc, zone):%a %Y-%m-%d %H:%M:%S %Z}"
     except (OverflowError, ValueError, OSError):

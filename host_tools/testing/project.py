@@ -57,6 +57,7 @@ class Project:
     ) -> None:
         file = Path(path, DEFAULT_FILE) if Path(path).is_dir() else Path(path)
         config, folder = cluster.load(file), file.resolve().parent
+        config.clock.require_rule()
         apps = {id: _app_file(config, one, folder) for id, one in config.everyone.items()}
         types = {id: _board_type(one, folder) for id, one in config.everyone.items()}
         start_utc = to_utc(date, config)

@@ -108,7 +108,8 @@ def _apps(described: Cluster) -> dict[int, Declared]:
 
 
 def refuse_bad_schedules(described: Cluster) -> None:
-    """Raises Failure."""
+    """Raises Failure, or ClusterFileError for the time zone."""
+    described.clock.require_rule()
     with suppress(BuildError):  # the build reports it
         apps = _apps(described).values()
         if errors := [error for app in apps for error in timing.errors(app, described.clock)]:

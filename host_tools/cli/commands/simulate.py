@@ -100,6 +100,7 @@ def simulate(
     those that are doubled or lost.
     """
     config = cluster.load(cluster_file)
+    config.clock.require_rule()
     try:
         clocks.to_utc(date, config)
     except ValueError as e:

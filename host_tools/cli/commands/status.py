@@ -106,6 +106,8 @@ def status(
         if not flash:
             click.echo(found.text)
         _show(cluster, statuses, clients, lagging, flash)
+    if cluster.clock.problem and not check:
+        click.echo(f"warning: {cluster.clock.problem}", err=True)
     _require_service(client, statuses)
     if check and not found.healthy:
         raise Failure(f"{found.text} `raftctl status` shows more.", NEGATIVE)

@@ -64,6 +64,10 @@ def _is_daily(call: NodeCall) -> bool:
     return call.values.get("at") is not None or _given(call) & {"at", "every_s"} == {"at"}
 
 
+def needs_zone(app: Declared) -> bool:
+    return any(map(_is_daily, app.node_calls("schedule"))) or bool(app.node_calls("local_time"))
+
+
 def notes(cluster: Cluster, member: Member, apps: dict[int, Declared]) -> Iterator[str]:
     """Warnings for that board. apps: of all boards that have one, by id."""
     app = apps[member.id]

@@ -2,13 +2,13 @@
 
 import json
 import time
+import zoneinfo
 from datetime import datetime, timedelta
 from itertools import pairwise
-from zoneinfo import ZoneInfo, available_timezones
 
 import pytest
 
-from host_tools.config import app_settings, cluster, keys, timezones
+from host_tools.config import app_settings, cluster, keys, timezones, zone_data
 from host_tools.config.cluster import ClusterFileError
 from raft import config
 from raft.jobs import timetable
@@ -37,7 +37,7 @@ def load(folder, text):
     ],
 )
 def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
-    zone, rule, plan = ZoneInfo(name), timezones.rule(name), timetable.parse(at, days)
+    zone, rule, plan = zone_data.zone(name), timezones.rule(name), timetable.parse(at, days)
     dates = [datetime.now().date() + timedelta(days=n) for n in range(2, 12 * 366)]
     expected = {
         int(datetime.fromisoformat(f"{date} {clock}").replace(tzinfo=zone).timestamp())
@@ -55,7 +55,7 @@ def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
 @pytest.mark.slow
 def test_only_a_few_irregular_zones_are_refused():
     refused = {}
-    for name in available_timezones() - timezones.NOT_ZONES:
+    for name in zoneinfo.available_timezones() - zone_data.NOT_ZONES:
         try:
             timezones.rule(name)
         except ValueError as e:
@@ -115,10 +115,57 @@ def test_what_is_unset_is_absent(tmp_path):
 )
 def test_mistakes_are_refused_with_line_and_advice(tmp_path, text, advice):
     with pytest.raises(ClusterFileError, match=rf"line \d+: .*{advice}"):
-        load(tmp_path, text)
+        load(tmp_path, text).clock.require_rule()
 
 
 def test_an_app_gets_a_toml_time_as_text_and_may_have_its_own_timezone(tmp_path):
     app = load(tmp_path, '[app]\nname = "lock"\nstart = 06:00:00\ntimezone = 2').app
 
     assert app_settings.config(app)["app"] == {"name": "lock", "start": "06:00:00", "timezone": 2}
+
+
+@pytest.mark.parametrize(
+    "file, text, offset",
+    [
+        ("tzdata.zi", "# version 2020a\n", 540),
+        ("tzdata.zi", "# version 2999a-dirty\n", 330),
+        ("+VERSION", "2999a\n", 330),
+        ("README", "", 540),
+    ],
+)
+def test_the_newer_zone_data_are_used(tmp_path, monkeypatch, file, text, offset):
+    (tmp_path / "Asia").mkdir()
+    (tmp_path / file).write_text(text)
+    for name in "Tokyo", "Home":
+        (tmp_path / "Asia" / name).write_bytes((zone_data.PACKAGE / "Asia/Kolkata").read_bytes())
+    monkeypatch.setattr(zoneinfo, "TZPATH", (str(tmp_path),))
+    find = zone_data.zone.__wrapped__
+
+    assert find("Asia/Tokyo").utcoffset(datetime.now()) == timedelta(minutes=offset)
+    assert find("Asia/Home")
+
+
+@pytest.mark.parametrize("name", ["Asia/Gaza", "Mars/Olympus"])
+def test_a_zone_without_a_rule_loads_and_is_refused_for_boards(tmp_path, name):
+    clock = load(tmp_path, f'[clock]\ntimezone = "{name}"').clock
+
+    with pytest.raises(ClusterFileError, match=name):
+        clock.require_rule()
+    if zone := zone_data.zone(name):
+        offset = timetable.offset_at(clock.zone, int(time.time()) // 60)
+        assert timedelta(minutes=offset) == datetime.now(zone).utcoffset()
+
+
+@pytest.mark.parametrize(
+    "typed, meant",
+    [
+        ("new york", "America/New_York"), ("us/eastern", "US/Eastern"), ("utc", "UTC"),
+        ("Europe/Berln", "Europe/Berlin"), ("Europe/Lodnon", "Europe/London"),
+        *((typed, "") for typed in (
+            "CEST", "est", "IST", "Ireland", "Portland", "Asia/Mumbai", "America/Rome", "Central",
+            "America/London", "Cordoba", "West", "Austria", "etc/gmt+2", "",
+        )),
+    ],
+)  # fmt: skip
+def test_only_the_zone_that_was_meant_is_suggested(typed, meant):
+    assert zone_data.suggestion(typed) == meant
