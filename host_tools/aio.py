@@ -17,11 +17,11 @@ import math
 import os
 import socket
 import time
-from collections.abc import AsyncIterator, Awaitable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
 from typing import Any
 
-from host_tools.client import connection, expiring, operations, pending
+from host_tools.client import connection, expiring, operations, pending, settings
 from host_tools.client.limiter import Turns
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
@@ -105,7 +105,8 @@ class AsyncClient(HasExchange):
             await asyncio.wait([self._receiver])
 
     async def put(self, key: str | bytes, value: str | bytes, ttl_s: int | None = None) -> None:
-        await self._command(operations.put(key, value, ttl_s))
+        command = operations.put(key, value, ttl_s)
+        await self._write(key, command, partial(settings.put, self._asks, key, value, ttl_s))
 
     async def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         deadline = self._asks.now() + self.timeout
@@ -118,16 +119,17 @@ class AsyncClient(HasExchange):
 
     async def cas(self, key: str | bytes, expected: str | bytes | None, new: str | bytes) -> bool:
         command = operations.cas(key, expected, new)
-        return await self._command(command) == b"\1"
+        checked = partial(settings.cas, self._asks, key, expected, new)
+        return await self._write(key, command, checked) == b"\1"
 
     async def add(self, key: str | bytes, delta: int = 1) -> int:
-        result = await self._command(requests.add(as_bytes(key), operations.whole(delta)))
+        result = await self._write(key, requests.add(as_bytes(key), operations.whole(delta)))
         sum_: int = requests.add_result(result)
         return sum_
 
     async def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
-        result = await self._command(
-            requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
+        result = await self._write(
+            key, requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
         )
         number, seconds = requests.lock_result(result)
         return number, seconds
@@ -170,6 +172,20 @@ class AsyncClient(HasExchange):
 
     async def recover(self, node: int, survivors: Iterable[int]) -> None:
         await self._run(operations.recover(self._asks, node, survivors))
+
+    async def _write(
+        self,
+        key: str | bytes,
+        payload: bytes,
+        checked: Callable[[float], Steps[bytes]] | None = None,
+    ) -> bytes:
+        """See `Client._write`."""
+        if not settings.is_setting(key):
+            return await self._command(payload)
+        deadline = self._asks.now() + self.timeout
+        checked = checked or partial(settings.unchecked, self._asks, key, payload)
+        payload = await self._run(self._turns.read(checked(deadline), deadline))
+        return await self._run(self._turns.command(payload, deadline))
 
     def _command(self, payload: bytes) -> Awaitable[bytes]:
         return self._run(self._turns.command(payload))

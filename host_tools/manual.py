@@ -26,6 +26,7 @@ GUIDES = {
 }
 REFERENCE = {
     "apps": "firmware/PROGRAMS.md",
+    "settings": "firmware/SETTINGS.md",
     "schedules": "firmware/SCHEDULES.md",
     "locks": "firmware/LOCKS.md",
     "outputs": "firmware/OUTPUTS.md",

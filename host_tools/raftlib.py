@@ -15,6 +15,9 @@ from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
 from raft.jobs import clock, ledger, schedule, timetable
 from raft.server import admin, capacity, watchers
+from raft.settings import entry as setting_entry
+from raft.settings import form as setting_form
+from raft.settings import rules as setting_rules
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
@@ -60,6 +63,9 @@ __all__ = [
     "sector",
     "sectors_needed",
     "sessions",
+    "setting_entry",
+    "setting_form",
+    "setting_rules",
     "shared",
     "timetable",
     "udp",

@@ -45,6 +45,7 @@ RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
 MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
+MAY_DECLARE = True  # the linker knows whether the app declares settings
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: is a majority connected?"
 FULL = "the store is full: delete some keys"
@@ -80,6 +81,8 @@ class Client:
 
     async def put(self, key, value, ttl_s=None, wait=False):
         """Store `value` under `key`. ttl_s: delete it after so many seconds of cluster time."""
+        if MAY_DECLARE:
+            value = self._admitted(key, value)
         await self.command(requests.put(key, value, ttl_s), wait)
 
     async def delete(self, key, wait=False):
@@ -88,6 +91,8 @@ class Client:
 
     async def cas(self, key, expected, new, wait=False):
         """Store `new` if the value of `key` is `expected` (None: there is none); whether it was."""
+        if MAY_DECLARE:
+            new = self._admitted(key, new)
         return await self.command(requests.cas(key, expected, new), wait) == b"\1"
 
     async def add(self, key, delta=1, wait=False):
@@ -124,6 +129,11 @@ class Client:
         if IS_CLIENT:
             return Watch(self.node, prefix, after)
         return Watch(self.node, prefix, self.node.applied if after is None else after)
+
+    def _admitted(self, key, value):
+        """The value as a declared setting takes it. Raises ValueError."""
+        declared = getattr(self.node, "declared", None)  # a node without an app has none
+        return declared.admitted(bytes(key), value) if declared else value
 
     # What any state machine is asked (machines.py)
 

@@ -53,6 +53,7 @@ class Node(Driver):
     # Apps call `from_config()` without arguments, so main.py leaves its board.start.Board here.
     deployed_on: "Any" = None
     is_served = False  # whether the app has called `serve`
+    declared: "Any" = ()  # settings.declared.Declared, once the app has a setting
     known_jobs = None  # jobs.job.Job by key, once the app has one
     _shared: "Any" = None  # what `from_config` has returned
     _failures = 0  # of leader-only tasks, in a row
@@ -113,6 +114,14 @@ class Node(Driver):
         from raft.shared import Dict
 
         return Dict(self, _checked(name) + "/")
+
+    def setting(self, name, default, *, min=None, max=None, unit=None, options=None):
+        """Declare the key `settings/NAME` (settings/setting.py, SETTINGS.md). Raises ValueError."""
+        if self.runner or self.is_served:
+            raise RuntimeError("node.setting() must come before node.run()")
+        from raft.settings.declared import declare
+
+        return declare(self, name, default, min, max, unit, options)
 
     def counter(self, name):
         """The counter of that name (shared.Counter)."""

@@ -12,6 +12,7 @@ from raft import requests
 from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
 from raft.interpreter import IS_CLIENT
 
+MAY_DECLARE = True  # the linker knows whether the app declares settings
 JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
 
 
@@ -87,6 +88,8 @@ class Dict:
 
     async def set(self, key, value, ttl_s=None, wait=False):
         """Store what JSON can say under `key`. ttl_s: delete it after so many seconds."""
+        if MAY_DECLARE:
+            value = self._admitted(key, value)
         await self._node.client().command(requests.put(self._key(key), encoded(value), ttl_s), wait)
 
     async def delete(self, key, wait=False):
@@ -120,8 +123,15 @@ class Dict:
         return requests.get_answer(await self._node.client().query(query, wait))
 
     async def _cas(self, key, value, new, wait):
+        if MAY_DECLARE:
+            new = self._admitted(key, new)
         command = requests.cas(self._key(key), value, encoded(new))
         return await self._node.client().command(command, wait) == b"\1"
+
+    def _admitted(self, key, value):
+        """The value as a declared setting takes it. Raises ValueError."""
+        declared = getattr(self._node, "declared", None)
+        return declared.admitted(self._key(key), value) if declared else value
 
     def _key(self, key):
         return (self._prefix + key).encode()

@@ -23,13 +23,15 @@ PHRASES = {
     "setting": "is stopped by a bad setting",
     "blocked": "can't record its runs",
     "overdue": "is overdue",
+    "misfit": "has a value that its app doesn't allow",
 }
 
 
 def summary(status) -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
-    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs).
+    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
+    settings whose values don't fit).
     """
     fault = ""
     if status.get("doubt"):
@@ -38,7 +40,8 @@ def summary(status) -> tuple:
         fault = "overfull"
     elif status.get("behind") or status.get("log_full"):
         fault = "lagging"
-    return fault, status["leader"], "left_out" in status, status.get("jobs", {})
+    misfits = status.get("settings", ())[1:]
+    return fault, status["leader"], "left_out" in status, status.get("jobs", {}), misfits
 
 
 def member_ids(members) -> list:
@@ -64,7 +67,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     jobs: dict = {}
     voting = fit = 0
     for board in member_ids(members) + list(clients):
-        fault, follows, is_disabled, own = summaries.get(board, ("unreachable", 0, False, {}))
+        fault, follows, is_disabled, own = summaries.get(board, ("unreachable", 0, False, {}))[:4]
         if leader and not follows:
             fault = fault or "lagging"
         if board in voters:
@@ -85,6 +88,8 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         )
     if last + 1 >= LAST_INDEX:
         problems.append(("cluster", "last_index"))
+    for name in sorted({name for found in summaries.values() for name in found[4]}):
+        problems.append(("setting " + name, "misfit"))
     for name in sorted(jobs):
         fault = _job_fault(jobs[name], *runs.get(name, ("", "")))
         if fault:

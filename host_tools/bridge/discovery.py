@@ -96,6 +96,15 @@ def job_configs(
     return _encoded(devices, topics, presence)
 
 
+def setting_configs(
+    cluster: Cluster, entities: Iterable[Entity], topics: Topics, presence: str
+) -> dict[str, bytes]:
+    """The same of declared settings: one device, if there are any."""
+    device = {"name": f"{cluster.name} settings", "model": "settings", "via_device": topics.device}
+    parts = {f"{e.type}--{escaped(e.key)}": _component(e, topics, presence) for e in entities}
+    return _encoded({topics.settings_device: (device, parts)} if parts else {}, topics, presence)
+
+
 def job_sensors(job: Job) -> dict[str, Config]:
     return SCHEDULE_SENSORS if job.is_schedule else JOB_SENSORS
 

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from host_tools.aio import AsyncClient, ClusterError
 from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import Topics
+from host_tools.client import settings
 from host_tools.client.status import leader_of
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, schedules, verdict
@@ -45,7 +46,9 @@ class Health:
                 nodes = {**nodes, **await self._client.statuses(unlisted)}
             for key in verdict.record_keys(nodes, clients):
                 records[key] = await self._client.get(key) or b""
-            found = verdict.judge(nodes, clients, self._clients, records)
+            steps = settings.misfits(self._client._asks, verdict.sleepers(cluster))
+            misfits = await self._client._run(steps)
+            found = verdict.judge(nodes, clients, self._clients, records, misfits)
         except ClusterError:
             found = verdict.judge(nodes, clients, self._clients, None)
         is_absent = any(type_ in ("unreachable", "disabled") for _, type_ in found.problems)

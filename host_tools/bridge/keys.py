@@ -28,12 +28,16 @@ class Keys:
         self._client = client
         self._show = show
         self._report = report
-        self._entities = defaultdict[bytes, list[Entity]](list)
-        for entity in entities:
-            self._entities[entity.key.encode()].append(entity)
+        self.use(entities)
         self._misfits: set[Entity] = set()  # reported, until their value fits again
         self._commands: dict[str, bytes] = {}  # key -> the latest value that waits
         self._has_commands = asyncio.Event()
+
+    def use(self, entities: Iterable[Entity]) -> None:
+        """Serve these from now on. `follow` must then be started again."""
+        self._entities = defaultdict[bytes, list[Entity]](list)
+        for entity in entities:
+            self._entities[entity.key.encode()].append(entity)
 
     async def follow(self, on_current: Callable[[], None]) -> None:
         """Show all keys, call `on_current`, then show each change; until cancelled."""
@@ -79,6 +83,8 @@ class Keys:
                     await self._client.put(key, value)
             except ClusterError as e:
                 self._report(f"{key}: the command {_shown(value)} failed: {e}")
+            except ValueError as e:  # an app declares the key
+                self._report(f"{key}: refused the command {_shown(value)}: {e}")
             if not self._commands:
                 self._has_commands.clear()
             await asyncio.sleep(WRITE_PAUSE_S)

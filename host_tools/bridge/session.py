@@ -13,7 +13,7 @@ from contextlib import suppress
 from functools import partial
 
 from host_tools.aio import ClusterError
-from host_tools.bridge import discovery, values
+from host_tools.bridge import declared, discovery, values
 from host_tools.bridge.button import Button
 from host_tools.bridge.connection import Connection, Message
 from host_tools.bridge.election import Election, LeaderClient
@@ -21,6 +21,7 @@ from host_tools.bridge.health import Health
 from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
+from host_tools.client import settings as declarations
 from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
 from host_tools.ops.health import Statuses
@@ -61,15 +62,11 @@ class Session:
         self._retained = Retained(topics, connection.publish)
         self._election = Election(client, name, mqtt.lock_s)
         self._buttons = {e: Button(cluster.path, e, report) for e in entities if e.type == BUTTON}
-        keys = [e for e in entities if e.type != BUTTON]
+        self._own = keys = [e for e in entities if e.type != BUTTON]
+        self._declared: list[Entity] | None = None  # None until the cluster has told them
         self._keys = Keys(client, keys, self._show_entity, report)
         self._health = Health(client, topics, self._presence)
-        self._commands: dict[str, Callable[[bytes], None]] = {
-            topics.command(e): partial(self._keys.command, e)
-            for e in keys
-            if e.type not in READ_ONLY
-        }
-        self._commands |= {topics.command(e): one.command for e, one in self._buttons.items()}
+        self._commands = self._commands_of(keys)
         self._configs = discovery.configs(cluster, entities, topics, self._presence)
         # Topic -> payload; None while this bridge doesn't know it.
         self._states: dict[str, bytes | None] = dict.fromkeys(map(topics.state, keys))
@@ -106,6 +103,14 @@ class Session:
             await self._election.resign()
 
     # From the broker
+
+    def _commands_of(self, keys: list[Entity]) -> dict[str, Callable[[bytes], None]]:
+        """By topic, with those of the buttons."""
+        topic, write = self._topics.command, self._keys.command
+        commands: dict[str, Callable[[bytes], None]] = {
+            topic(e): partial(write, e) for e in keys if e.type not in READ_ONLY
+        }
+        return commands | {topic(e): button.command for e, button in self._buttons.items()}
 
     async def _listen(self) -> None:
         topics = self._topics
@@ -175,10 +180,14 @@ class Session:
         """Each tenure reads the keys anew: the cluster may have been wiped in between."""
         if tenure == self._tenure:
             return
-        self._tenure, self._tenure_since, self._is_current = tenure, self._now(), False
+        self._tenure, self._tenure_since = tenure, self._now()
+        self._follow()
+
+    def _follow(self) -> None:
+        self._is_current = False
         if self._following:
             self._following.cancel()
-        if tenure:
+        if self._tenure:
             self._following = self._tasks.create_task(self._keys.follow(self._on_current))
 
     def _on_current(self) -> None:
@@ -196,9 +205,30 @@ class Session:
     async def _survey(self) -> None:
         members = enumerate(self._client.cluster.nodes.values())
         replies = await asyncio.gather(*(self._poll_status(m, i * STAGGER_S) for i, m in members))
-        if await self._health.update({node: one[node] for one in replies for node in one}):
+        statuses = {node: one[node] for one in replies for node in one}
+        if await self._health.update(statuses):
             self._statuses_due.set()  # an election or a restart may be over by the next round
+        if self._leader:
+            await self._read_declared(statuses)
         self._publish()
+
+    async def _read_declared(self, statuses: Statuses) -> None:
+        asks, topics = self._client._asks, self._topics
+        try:
+            recorded = await self._client._run(declarations.read(asks))
+        except ClusterError:
+            return
+        if not all(status.get("settings", [True])[0] for status in statuses.values()):
+            self._statuses_due.set()  # a board has yet to store its declarations
+        entities = declared.entities(declarations.current(asks, recorded, statuses), self._own)
+        before, self._declared = self._declared or [], entities
+        if repr(entities) != repr(before):  # a default of 1 differs from one of 1.0
+            for entity in before:
+                del self._states[topics.state(entity)]
+            self._states |= dict.fromkeys(map(topics.state, entities))
+            self._commands = self._commands_of(self._own + entities)
+            self._keys.use(self._own + entities)
+            self._follow()
 
     async def _poll_status(self, member: Member, delay_s: float) -> Statuses:
         await asyncio.sleep(delay_s)
@@ -248,10 +278,16 @@ class Session:
             topics.keys: ONLINE if self._is_current else OFFLINE,
             **self._configs,
             **self._health.configs,
+            **discovery.setting_configs(
+                self._client.cluster, self._declared or (), topics, self._presence
+            ),
             **dict.fromkeys([self._presence, *self._rivals]),
         }
         if not self._health.knows_all_jobs:
             for topic in filter(topics.is_of_job, self._retained.topics()):
+                wanted.setdefault(topic, None)
+        if self._declared is None:
+            for topic in filter(topics.is_of_setting, self._retained.topics()):
                 wanted.setdefault(topic, None)
         self._retained.set_all(wanted, again)
         self._retained.set(self._presence, ONLINE, again=True)

@@ -24,6 +24,7 @@ class Topics:
         self.majority = self.base + "majority"
         self.keys = self.base + "keys"  # ONLINE while entities' states are current
         self.bridges = self.base + "bridge/"  # followed by a bridge's name
+        self.settings_device = f"{self.device}--settings"
         self.birth = f"{mqtt.discovery_prefix}/status"
         self._devices = f"{mqtt.discovery_prefix}/device/"
 
@@ -52,6 +53,11 @@ class Topics:
     def is_of_job(self, topic: str) -> bool:
         """Whether it has a job's state or description."""
         return topic.startswith((self.base + "job/", self._devices + self.job_device("")))
+
+    def is_of_setting(self, topic: str) -> bool:
+        """Whether it may have a declared setting's state or description."""
+        is_state = topic.rpartition("/")[2].startswith(escaped("settings/"))
+        return is_state or topic == self.config(self.settings_device)
 
     def config(self, device: str) -> str:
         return f"{self._devices}{device}/config"

@@ -7,7 +7,7 @@ import sys
 from decimal import Decimal
 
 from host_tools.config.bridge_settings import BINARY_SENSOR, NUMBER, SELECT, SWITCH, TEXT, Entity
-from host_tools.raftlib import kv
+from host_tools.raftlib import kv, setting_entry, setting_rules
 from raft.shared import decoded  # raftlib has put it on the path
 
 ON, OFF = b"ON", b"OFF"
@@ -24,6 +24,15 @@ def unknown(entity: Entity) -> bytes:
 def to_state(entity: Entity, stored: bytes | None) -> bytes:
     """The payload that shows a stored value. Raises ValueError if the entity can't show it."""
     value = None if stored is None else decoded(stored)
+    if row := entity.row:
+        value = row[setting_rules.DEFAULT] if stored is None else setting_rules.fitting(row, value)
+        if value is None:
+            raise ValueError(f"it must be {setting_rules.allowed(row)}")
+        return (
+            (ON if value else OFF)
+            if entity.type == SWITCH
+            else str(value).encode("utf-8", "replace")
+        )
     if stored is None or value is None:
         return unknown(entity)
     if entity.type in (SWITCH, BINARY_SENSOR):
@@ -44,6 +53,8 @@ def to_state(entity: Entity, stored: bytes | None) -> bytes:
 
 def to_stored(entity: Entity, command: bytes) -> bytes:
     """The value that a command writes. Raises ValueError if the entity doesn't allow it."""
+    if entity.row:
+        return bytes(setting_entry.stored(setting_entry.entered(entity.row, _text(command))))
     if entity.type == SWITCH:
         if command not in (ON, OFF):
             raise ValueError("it must be ON or OFF")

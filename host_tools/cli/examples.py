@@ -18,6 +18,7 @@ EXAMPLES = {
     ),
     "logs": ("raftctl logs", "raftctl logs 2 --follow"),
     "jobs": ("raftctl jobs", "raftctl jobs --run pump"),
+    "settings": ("raftctl settings", "raftctl settings --json"),
     "time": ("raftctl time", "raftctl time --set"),
     "members": ("raftctl members",),
     "add": ("raftctl add 4 --wait",),

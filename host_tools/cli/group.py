@@ -25,7 +25,13 @@ SECTIONS = {
         "manual": "manual",
     },
     "Cluster": {"node": "node", "view": "view", "demo": "demo"},
-    "Apps": {"simulate": "simulate", "logs": "logs", "jobs": "jobs", "time": "clock"},
+    "Apps": {
+        "simulate": "simulate",
+        "logs": "logs",
+        "jobs": "jobs",
+        "settings": "settings",
+        "time": "clock",
+    },
     "Members": {
         "members": "members",
         "add": "members",

@@ -55,9 +55,9 @@ class Turns:
         finally:
             self._give()
 
-    def command(self, payload: bytes) -> Steps[bytes]:
+    def command(self, payload: bytes, deadline: float = 0.0) -> Steps[bytes]:
         """The machine's result. Raises NotCommitted or Unknown."""
-        deadline = self._asks.now() + self._asks.timeout
+        deadline = deadline or self._asks.now() + self._asks.timeout
         yield from self._take(deadline)
         try:
             if self._doubtful or self._settling:

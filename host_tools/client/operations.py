@@ -79,7 +79,7 @@ def get(asks: Exchange, key: str | bytes, node: int, deadline: float = 0.0) -> S
     return found
 
 
-def keys(asks: Exchange, prefix: str | bytes) -> Steps[list[Any]]:
+def keys(asks: Exchange, prefix: str | bytes, deadline: float = 0.0) -> Steps[list[Any]]:
     start = as_bytes(prefix)
     if len(start) > kv.MAX_KEY:
         raise ValueError(f"a prefix has at most {kv.MAX_KEY} bytes, this one {len(start)}")
@@ -87,7 +87,7 @@ def keys(asks: Exchange, prefix: str | bytes) -> Steps[list[Any]]:
     more = True
     while more:
         after = found[-1] if found else b""
-        answer = yield from _read(asks, listing.keys_query(start, after))
+        answer = yield from _read(asks, listing.keys_query(start, after), deadline)
         page, more = listing.keys_answer(answer)
         found += page
     if isinstance(prefix, bytes):

@@ -13,14 +13,15 @@ many copies of it are sent: each carries the client's session and its number in 
 # mypy: allow-untyped-calls
 
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
-from host_tools.client import expiring, operations, pending
+from host_tools.client import expiring, operations, pending, settings
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
-from host_tools.client.pending import as_bytes
+from host_tools.client.pending import Steps, as_bytes
 from host_tools.client.session import Session
 from host_tools.client.watch import Watch
 from host_tools.config.cluster import DEFAULT_FILE, Member
@@ -61,9 +62,11 @@ class Client(Asking):
         """Store `value` under `key`.
 
         ttl_s: delete it after so many seconds of the cluster's time, unless it is written again.
-        Raises Refused then if a member runs an earlier version.
+        Raises Refused then if a member runs an earlier version. A setting that an app declares is
+        read by its type, and raises ValueError if it isn't allowed (firmware/SETTINGS.md).
         """
-        self._command(operations.put(key, value, ttl_s))
+        command = operations.put(key, value, ttl_s)
+        self._write(key, command, partial(settings.put, self._asks, key, value, ttl_s))
 
     def get(self, key: str | bytes, node: int = 0) -> bytes | None:
         """The value of `key`, None if there is none: the latest one, whoever wrote it.
@@ -81,16 +84,17 @@ class Client(Asking):
 
         Whether it was stored.
         """
-        return self._command(operations.cas(key, expected, new)) == b"\1"
+        command = operations.cas(key, expected, new)
+        checked = partial(settings.cas, self._asks, key, expected, new)
+        return self._write(key, command, checked) == b"\1"
 
     def add(self, key: str | bytes, delta: int = 1) -> int:
         """Add `delta` to the number at `key` (decimal text; 0 if there is none); the sum.
 
         Raises ValueError if the value is no number, or the sum is beyond 64 bits.
         """
-        sum_: int = requests.add_result(
-            self._command(requests.add(as_bytes(key), operations.whole(delta)))
-        )
+        command = requests.add(as_bytes(key), operations.whole(delta))
+        sum_: int = requests.add_result(self._write(key, command))
         return sum_
 
     def lock(self, key: str | bytes, owner: str | bytes, ttl_s: int) -> tuple[int, int]:
@@ -100,8 +104,8 @@ class Client(Asking):
         `owner` (at most 32 bytes) should be no one else's, not even one's own before a restart.
         Raises ValueError if the value at `key` is no lock.
         """
-        result = self._command(
-            requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
+        result = self._write(
+            key, requests.lock(as_bytes(key), as_bytes(owner), operations.whole(ttl_s))
         )
         number, seconds = requests.lock_result(result)
         return number, seconds
@@ -178,6 +182,19 @@ class Client(Asking):
         """
         self._run(operations.recover(self._asks, node, survivors))
 
-    def _command(self, payload: bytes) -> bytes:
+    def _write(
+        self,
+        key: str | bytes,
+        payload: bytes,
+        checked: Callable[[float], Steps[bytes]] | None = None,
+    ) -> bytes:
+        """checked: gets the deadline, and gives the payload for a key that may be declared."""
+        if not settings.is_setting(key):
+            return self._command(payload)
         deadline = self._asks.now() + self.timeout
+        checked = checked or partial(settings.unchecked, self._asks, key, payload)
+        return self._command(self._run(checked(deadline)), deadline)
+
+    def _command(self, payload: bytes, deadline: float = 0.0) -> bytes:
+        deadline = deadline or self._asks.now() + self.timeout
         return self._run(self._session.command(self._asks, payload, deadline))

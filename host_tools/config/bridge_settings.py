@@ -6,6 +6,7 @@ import math
 import re
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from host_tools.config import cluster, tomlfile
 from host_tools.config.cluster import ClusterFileError
@@ -52,7 +53,10 @@ class Mqtt:
 
 @dataclass(frozen=True)
 class Entity:
-    """A key of the store as Home Assistant shows it. A text's `max` is its length."""
+    """A key of the store as Home Assistant shows it. A text's `max` is its length.
+
+    row: the declaration that it was made from (raft/settings/rules.py), if any.
+    """
 
     key: str
     type: str
@@ -64,6 +68,7 @@ class Entity:
     step: float = 1
     options: tuple[str, ...] = ()
     state_class: str = ""
+    row: tuple[Any, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,6 @@
 """Sentences about what needs attention in a cluster, from the statuses of its nodes."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -154,3 +154,18 @@ def key_changes(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     if len(held) <= 1 and all(len(keys) == 1 for keys in held):
         return []
     return ["the cluster's key is being changed: `raftctl key show` shows the next step"]
+
+
+def bad_settings(
+    statuses: Mapping[int, Mapping[str, Any]], with_misfits: bool = True
+) -> Iterator[str]:
+    """Of the settings that apps declare."""
+    told = {board: status["settings"] for board, status in statuses.items() if "settings" in status}
+    for board, (is_published, *_) in told.items():
+        if not is_published and statuses[board]["leader"]:
+            yield (
+                f"board {board} hasn't stored its app's declarations yet, so writes of its "
+                "settings may go unchecked: if the store is full, delete some keys"
+            )
+    for name in sorted({name for fields in told.values() for name in fields[1:] if with_misfits}):
+        yield f"settings/{name} has a value that the app can't read: see `raftctl settings`"

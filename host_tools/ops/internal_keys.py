@@ -1,14 +1,18 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
+from host_tools.client import settings
 from host_tools.ops import schedules
 from host_tools.raftlib import clock
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
-    """Whether it is the time of day or a schedule's record. Users may have such keys of their own.
+    """Whether it is the time of day, a schedule's record or a board's declaration of settings.
 
-    An old record would start a run again that was done since.
+    Users may have such keys of their own. An old record would start a run again that was done
+    since.
     """
     if key == clock.KEY:
         return len(value) == clock.SIZE and clock.unpacked(value)[0] is not None
+    if settings.is_record(key, value):
+        return True
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None

@@ -1,9 +1,9 @@
 """Reads an export; and imports one: compares it with the cluster, and writes the differences."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from host_tools.client import Client, NotCommitted, Refused, snapshot
+from host_tools.client import Client, NotCommitted, Refused, settings, snapshot
 from host_tools.client.locks import marked
 from host_tools.client.status import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
@@ -33,6 +33,22 @@ def exported(client: Client, prefix: bytes) -> Contents:
 
 def _without_internal(entries: dict[bytes, Entry]) -> dict[bytes, Entry]:
     return {key: entry for key, entry in entries.items() if not is_internal(key, entry.value)}
+
+
+def _as_declared(client: Client, entries: dict[bytes, Entry]) -> dict[bytes, Entry]:
+    """With the values of settings read by their types. Raises Refused."""
+    if not any(map(settings.is_setting, entries)):
+        return entries
+    declared, problems = client._run(settings.in_force(client._asks)), []
+    for key in sorted(entries.keys() & {one.key for one in declared}):
+        try:
+            value = settings.entered(declared, key, entries[key].value)
+            entries[key] = replace(entries[key], value=value)
+        except ValueError as e:
+            problems.append(str(e))
+    if problems:
+        raise Refused(f"{'; '.join(problems[:MAX_NAMED])}. Nothing was changed: correct the file")
+    return entries
 
 
 @dataclass(frozen=True)
@@ -67,7 +83,8 @@ class Import:
         self, client: Client, contents: Contents, prune: bool, locks: Iterable[bytes], force: bool
     ) -> None:
         self._client = client
-        self._entries = _without_internal(contents.entries)  # earlier versions export them
+        entries = _without_internal(contents.entries)  # earlier versions export them
+        self._entries = _as_declared(client, entries)
         self._force = force
         self._is_format_1 = contents.is_export and contents.locks is None
         if prune and not (self._entries or contents.prefix or force):
@@ -145,7 +162,8 @@ class Import:
         internal = {key for key, value in values.items() if value and is_internal(key, value)}
         if taken := internal & self._entries.keys():
             raise Refused(
-                f"the boards keep their time or a schedule in {named(taken)}, and the file has "
+                f"the boards keep their time, a schedule or their declarations in "
+                f"{named(taken)}, and the file has "
                 "something else there: rename that in the file, or remove it"
             )
         return {

@@ -28,19 +28,27 @@ def judge(
     clients: Statuses,
     expected: Collection[int],
     records: Mapping[bytes, bytes] | None,
+    misfits: Collection[str] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
-    records: the values of `record_keys`; None if no leader has served that read.
+    records: the values of `record_keys`; None if no leader has served that read. misfits: those
+    of the `sleepers`.
     """
     leader = 0 if records is None else leader_of(nodes)
     jobs = schedules.jobs({**nodes, **clients}, records or {})
     runs = {job.name: (job.result or "", job.problem) for job in jobs}
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
+    summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
     last = max((status["last"] for status in nodes.values()), default=0)
     found = rules.judge(members_of(nodes), leader, last, summaries, runs, expected)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
     return Verdict(**found)
+
+
+def sleepers(cluster: Cluster) -> list[int]:
+    """The client boards that send no status. The store tells which of their settings don't fit."""
+    return [client.id for client in cluster.clients.values() if client.sleeps]
 
 
 def record_keys(nodes: Statuses, clients: Statuses) -> list[bytes]:

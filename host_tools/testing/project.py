@@ -9,7 +9,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, NoReturn, Self, TypeVar
 
-from host_tools.client import Client
+from host_tools.client import Client, operations
 from host_tools.config import boards, cluster
 from host_tools.config.model import DEFAULT_FILE, WIFI, Cluster, Member
 from host_tools.device import heaps
@@ -63,6 +63,7 @@ class Project:
         start_utc = to_utc(date, config)
         self.has_router = True
         self._check = check
+        self._folder = folder
         self._journal = Journal()
         self._simulation = simulation = Simulation(_on_boards(config, types.values()), seed)
         self.boards = {id: Board(inner, self._journal) for id, inner in simulation.boards.items()}
@@ -207,8 +208,9 @@ class Project:
         return default if value is None else shared.decoded(value)  # type: ignore[no-untyped-call]
 
     def set(self, key: str, value: Any, ttl_s: int | None = None) -> None:
-        """value: anything that JSON can hold."""
-        self._client.put(key, shared.encoded(value), ttl_s)  # type: ignore[no-untyped-call]
+        """value: anything that JSON can hold. It is stored even if its setting doesn't allow it."""
+        data = shared.encoded(value)  # type: ignore[no-untyped-call]
+        self._client._command(operations.put(key, data, ttl_s))
 
     def delete(self, key: str) -> bool:
         """Returns whether it was there."""

@@ -3,12 +3,13 @@
 import math
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from random import Random
 
 from host_tools.config.model import WIFI
+from host_tools.testing import extremes
 from host_tools.testing.board import Board
 from host_tools.testing.clocks import DEFAULT_DATE
 from host_tools.testing.findings import Finding
@@ -84,6 +85,7 @@ class Run:
         self._inputs = Inputs(project, seed, has_faults and options.moves_inputs)
         self._outputs = Outputs(project, options.pins)
         self._jobs = Jobs(project)
+        self._varied = ""  # the settings that this seed has changed
         self._schedule = Schedule(project, Random(seed), 60 * options.minutes, self._check)
 
     def complete(self, trace: Callable[[str], None] | None = None) -> Outcome:
@@ -91,8 +93,8 @@ class Run:
         with self.project as project:
             if trace:
                 project._journal.on_entry = lambda entry: trace(str(entry))
-            for key, value in self._options.values:
-                project._client.put(key, value)
+            given, varies = self._options.values, self._options.moves_inputs
+            self._varied = extremes.store(project, self._seed, given, varies)
             self._schedule.run(self._has_faults)
             self._jobs.add_warnings(self._has_faults)
             return self.outcome()
@@ -109,12 +111,13 @@ class Run:
                 observer.warn(finding.subject, finding.message)  # the limit is there for such cases
             else:
                 observer.report(finding)
+        note = f" (with {self._varied})" if self._varied else ""
         return Outcome(
             seed=self._seed,
             has_faults=self._has_faults,
             seconds=project.now,
             faults=self._schedule.faults + inputs.sensor_faults,
-            findings=project.findings,
+            findings=[replace(one, message=one.message + note) for one in project.findings],
             jobs=sorted(job.name for job in observer.jobs.values()),
             driven={pin: bool(observer.periods(*pin)) for pin in outputs.loads()},
             warnings=observer.warnings,

@@ -46,7 +46,7 @@ class Client:
 
     def put(self, key, value, ttl_s=None) -> None:
         """ttl_s: delete the key after so many seconds of cluster time."""
-        self.command(requests.put(_bytes(key), _bytes(value), ttl_s))
+        self.command(requests.put(_bytes(key), self._admitted(key, value), ttl_s))
 
     def delete(self, key) -> bool:
         """Whether the key existed."""
@@ -54,7 +54,8 @@ class Client:
 
     def cas(self, key, expected, new) -> bool:
         """Store `new` if the value is `expected` (None: there is none); whether it was."""
-        return self.command(requests.cas(_bytes(key), _bytes(expected), _bytes(new))) == b"\1"
+        new = self._admitted(key, new)
+        return self.command(requests.cas(_bytes(key), _bytes(expected), new)) == b"\1"
 
     def add(self, key, delta: int = 1) -> int:
         """Add to a counter; the sum."""
@@ -76,6 +77,18 @@ class Client:
 
     def close(self) -> None:
         self._connection.endpoint.close()
+
+    def _admitted(self, key, value) -> bytes:
+        """The value as the apps' declarations take it (settings/rules.py). Raises ValueError."""
+        key, value = _bytes(key), _bytes(value)
+        if key.startswith(b"settings/") and self.get(b"_settings") == b"1":
+            from raft.settings.entry import entered, stored
+
+            for page in self.keys(b"_settings/"):
+                for row in json.loads(self.get(page) or b"[]")[1:]:
+                    if key == b"settings/" + row[0].encode():
+                        value = stored(entered(row, value))
+        return value
 
     async def _pause(self, ms: int) -> None:
         poller = select.poll()

@@ -13,6 +13,7 @@ from raft.requests import ClusterError
 from raft.server.events import Events
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
+MAY_DECLARE = True  # the linker knows whether the app declares settings
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events
 AGENT_MS = 90000  # without a word from raftctl, until the code that answers it is unloaded
@@ -187,6 +188,10 @@ class Driver:
         }  # fmt: skip
         for facts in [self.about] + self.facts:
             status.update(facts)
+        if MAY_DECLARE:
+            declared = getattr(self, "declared", None)
+            if declared:
+                status.update(declared.status_fields())
         if self.known_jobs:
             status["jobs"] = {key.decode(): job.as_list() for key, job in self.known_jobs.items()}
         return status

@@ -9,6 +9,7 @@ from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
+MAY_DECLARE = True  # the linker knows whether the app declares settings
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
@@ -16,7 +17,7 @@ LEADER_ITSELF = 255
 SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
-    "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs",
+    "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
 )  # fmt: skip
 
 
@@ -38,6 +39,9 @@ def status(node):
 def parts(node) -> list:
     """The same as a list of dicts."""
     found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
+    if MAY_DECLARE:
+        if getattr(node, "declared", None):
+            found.append(node.declared.status_fields())
     return found + [node.about, _jobs(node)] + node.facts
 
 

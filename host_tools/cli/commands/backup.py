@@ -136,8 +136,8 @@ def import_(
     first. Then the keys that differ are written and listed, one at a time. After
     an interruption, run the same command again.
 
-    Values are written exactly as in the file. Only locks differ: their fencing numbers are raised,
-    and --prune keeps them.
+    Values are written exactly as in the file. Only declared settings are checked and read by
+    their types, and locks differ: their fencing numbers are raised, and --prune keeps them.
     """
     contents = _load(file)
     with connected(cluster_file, timeout) as client:

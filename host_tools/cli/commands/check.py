@@ -17,7 +17,9 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import plan
+from host_tools.ops.deploy import settings as stored_settings
 from host_tools.toolchain import budget, building, machines, symbols
+from host_tools.toolchain.analysis import settings as app_settings
 from host_tools.toolchain.analysis import timing, tls
 from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.apps.usage import Need
@@ -34,6 +36,7 @@ def warn(described: Cluster, is_flashing: bool = False) -> None:
     with suppress(BuildError, FileError):
         if any(map(described.app_of, described.everyone.values())):
             notes = [note for *_, own in _builds(described, is_flashing) for note in own]
+            notes += stored_settings.warnings(described, _apps(described).values())
             for note in dict.fromkeys(notes):
                 click.echo(f"warning: {note}", err=True)
 
@@ -48,6 +51,11 @@ def report(described: Cluster, as_json: bool) -> None:
     except BuildError as e:
         raise Failure(f"{e}: correct it, and check again", NOT_POSSIBLE) from e
     rows = [_as_object(*build) for build in builds]
+    # Boards that have never been deployed to store nothing, so none is looked for.
+    if any(
+        not n.mac or symbols.exist(described.path.parent, n.id) for n in described.nodes.values()
+    ):
+        rows[0]["warnings"] += stored_settings.warnings(described, _apps(described).values())
     if as_json:
         click.echo(json.dumps(rows))
     else:
@@ -112,8 +120,16 @@ def refuse_bad_schedules(described: Cluster) -> None:
     described.clock.require_rule()
     with suppress(BuildError):  # the build reports it
         apps = _apps(described).values()
-        if errors := [error for app in apps for error in timing.errors(app, described.clock)]:
+        errors = [error for app in apps for error in timing.errors(app, described.clock)]
+        if errors := errors + [error for app in apps for error in app_settings.errors(app)]:
             raise Failure("\n".join(dict.fromkeys(errors)), NOT_POSSIBLE)
+
+
+def tidy_settings(described: Cluster, deployed: list[int]) -> None:
+    """After a deployment to those boards."""
+    with suppress(BuildError):
+        apps = _apps(described)
+        stored_settings.tidy(described, {board: apps.get(board) for board in deployed})
 
 
 def _assumed_kind(described: Cluster, member: Member, is_flashing: bool) -> Board:

@@ -16,6 +16,7 @@ from host_tools.config import cluster
 from host_tools.config.model import DEFAULT_FILE
 from host_tools.raftlib import kv
 from host_tools.testing import clocks, report, seeds
+from host_tools.testing.extremes import RefusedValue
 from host_tools.testing.schedule import Options, Outcome
 from host_tools.testing.summary import Summary
 from host_tools.toolchain import building
@@ -75,7 +76,7 @@ def _values(ctx: click.Context, param: object, given: Iterable[str]) -> tuple[tu
 )  # fmt: skip
 @click.option("--seed", type=int, help="Replay this seed alone, and print its whole timeline.")
 @click.option("--no-faults", is_flag=True, help="Only move the inputs.")
-@click.option("--fixed-inputs", is_flag=True, help="Move no input, and let no sensor fail.")
+@click.option("--fixed-inputs", is_flag=True, help="Vary no input or setting; fail no sensor.")
 @json_option
 def simulate(
     cluster_file: Path,
@@ -97,7 +98,7 @@ def simulate(
     drives a --pin. Also shows how long each output was on, and the lines that never ran.
 
     For an app with schedules, it jumps from run to run, aims the faults at the runs, and finds
-    those that are doubled or lost.
+    those that are doubled or lost. Seeds after the first give declared settings their extremes.
     """
     config = cluster.load(cluster_file)
     config.clock.require_rule()
@@ -120,7 +121,7 @@ def simulate(
         _warn(config)
         with closing(seeds.outcomes(options, chosen, trace)) as outcomes:
             summary = _gather(options, outcomes, len(chosen), as_json)
-    except (BuildError, seeds.WorkerError) as e:
+    except (BuildError, RefusedValue, seeds.WorkerError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     if as_json:
         click.echo(json.dumps(_as_json(options, summary), indent=2))

@@ -17,7 +17,7 @@ from host_tools.cli.options import (
     cluster_option,
     json_option,
 )
-from host_tools.client import Client, ClusterError
+from host_tools.client import Client, ClusterError, settings
 from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
@@ -25,6 +25,7 @@ from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import client_boards, health, jobs, time_of_day, verdict
 from host_tools.ops.findings import (
+    bad_settings,
     doubts,
     failures,
     key_changes,
@@ -86,7 +87,8 @@ def status(
         clients = {} if flash else client_boards.statuses(cluster, ask_s)
         heard = {board: fields for board, fields in clients.items() if fields}
         records = {} if flash else _records(client, verdict.record_keys(statuses, heard))
-    found = verdict.judge(statuses, heard, client_boards.expected(cluster), records)
+        misfits = _misfits(client) if leader_of(statuses) and not flash else []
+    found = verdict.judge(statuses, heard, client_boards.expected(cluster), records, misfits)
     if as_json:
         shown: dict[int, Any] = dict(statuses)
         if flash:
@@ -134,6 +136,8 @@ def _show(
     ):  # fmt: skip
         for sentence in sentences(statuses):
             click.echo(sentence)
+    for sentence in bad_settings({**statuses, **heard}):
+        click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     summaries = jobs.summaries({**statuses, **heard})
     ghosts = verdict.ghosts(cluster, statuses)
     for trouble in (*ghosts, *health.troubles(statuses), *lagging, *summaries):
@@ -190,6 +194,13 @@ def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
         return {key: client.get(key) or b"" for key in keys}
     except ClusterError:
         return None
+
+
+def _misfits(client: Client) -> list[str]:
+    try:
+        return client._run(settings.misfits(client._asks, verdict.sleepers(client.cluster)))
+    except ClusterError:
+        return []
 
 
 def _time(cluster: Cluster, statuses: health.Statuses) -> Iterator[str]:

@@ -97,7 +97,7 @@ def up(
 @ports_option
 @force_option
 @click.option(
-    "--check", "only_check", is_flag=True, help="Build, print the memory budget, touch no board."
+    "--check", "only_check", is_flag=True, help="Build, print the memory budget, change no board."
 )
 @prompts.options
 @at_once_option
@@ -127,7 +127,8 @@ def deploy(
     board also leads for a moment if the app has a leader_only job. At the end, the app's jobs are
     watched; if one keeps failing, the exit status is 2.
 
-    A change of an output's lock or safe level is refused if it could close two relays at once.
+    A change of an output's lock or safe level is refused if it could close two relays at once. A
+    stored value that a new declaration of its setting doesn't allow gets a warning.
     """
     if only_check:
         return check.report(cluster.load(cluster_file), as_json)
@@ -171,6 +172,8 @@ def _roll_out(
         rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
         jobs = rollout.run(nodes, found)
     failed = [job for job in jobs if job.problem]
+    changed = [job for job in jobs if job.written and job.address and not job.problem]
+    check.tidy_settings(described, [job.member.id for job in changed])
     for job in jobs:
         for note in job.notes:
             click.echo(f"warning: {job.member.title}: {note}", err=True)

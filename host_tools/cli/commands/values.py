@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from host_tools.cli import completion, lock_warnings
+from host_tools.cli import completion, lock_warnings, text_warnings
 from host_tools.cli.options import (
     NEGATIVE,
     NOT_POSSIBLE,
@@ -64,11 +64,16 @@ def about(key: str) -> Iterator[None]:
 @cluster_option
 @timeout_option
 def put(key: str, value: str, ttl: int | None, cluster_file: Path, timeout: float) -> None:
-    """Store VALUE under KEY; `-` reads the value from stdin."""
+    """Store VALUE under KEY; `-` reads the value from stdin.
+
+    A setting that an app declares is read by its type, and refused if it isn't allowed: see
+    `raftctl settings`.
+    """
     with connected(cluster_file, timeout) as client:
         data = value_bytes(value)
         warning = lock_warnings.for_write(client, key)
         client.put(key, data, ttl)
+        warning = warning or text_warnings.for_write(client, key, data)
     lock_warnings.show(warning)
 
 
@@ -267,7 +272,9 @@ def cas(
     expected = None if absent else value_bytes(values[0])
     with connected(cluster_file, timeout) as client:
         warning = lock_warnings.for_write(client, key)
-        stored = client.cas(key, expected, value_bytes(values[-1]))
+        new = value_bytes(values[-1])
+        stored = client.cas(key, expected, new)
+        warning = warning or text_warnings.for_write(client, key, new)
     if not stored:
         answer_no(f"{key} exists" if absent else f"{key} has another value")
     lock_warnings.show(warning)

@@ -26,11 +26,15 @@ class Output(NamedTuple):
 
 
 class NodeCall(NamedTuple):
-    """A call of one of the node's methods. values: by keyword; None for one that is computed."""
+    """A call of one of the node's methods. values: by keyword; None for one that is computed.
+
+    arguments: the same of those before the keywords.
+    """
 
     path: str
     tree: ast.Call
     values: dict[str | None, Any]
+    arguments: list[Any]
 
     def place(self, part: ast.expr | ast.keyword) -> str:
         return f"{APPS}/{self.path}, line {part.lineno}"
@@ -63,10 +67,20 @@ class Declared:
         """Not those of other objects, such as `micropython.schedule`."""
         value, is_node = self._evaluator.value, self._evaluator.is_node
         return [
-            NodeCall(path, call, {k.arg: value(path, k.value, scope) for k in call.keywords})
+            NodeCall(
+                path,
+                call,
+                {k.arg: value(path, k.value, scope) for k in call.keywords},
+                [value(path, argument, scope) for argument in call.args],
+            )
             for path, call, scope in self._calls(*methods)
             if isinstance(call.func, ast.Attribute) and is_node(path, call.func.value)
         ]
+
+    def names(self, attribute: str) -> bool:
+        """Whether it asks any object for that."""
+        nodes = (node for tree in self._trees.values() for node in ast.walk(tree))
+        return any(getattr(node, "attr", "") == attribute for node in nodes)
 
     def warnings(self, is_for_board: bool = True) -> list[str]:
         """is_for_board: False for an app on a computer, which may use all of CPython."""

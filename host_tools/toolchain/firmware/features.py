@@ -39,6 +39,7 @@ PARTS = {
         "key value ttl_s default expected new function call wait",
     ),
     "counter": Part("raft.shared", "value", "get add", "delta wait"),
+    "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.jobs.job", "", "", ""),
     "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds"),
@@ -69,7 +70,8 @@ LIMITING = {"max_on_s", "min_off_s"}
 LOCKING = {"lock", "exclusive", "schedule"}
 TIMING = {"at", "every_s", "resume"}  # the arguments of `schedule` that decide what is linked
 CLOCK = {"utc", "local_time", "set_time"}
-COSTLY = {"schedule", "from_addresses"}  # like CLOCK, kept only if the app names them
+# Like CLOCK, these are kept only if the app names them.
+COSTLY = {"schedule", "from_addresses", "setting", "declared", "declaration"}
 # Attributes by which the firmware's parts reach each other; they are no API.
 PLUMBING = {
     "deployed_on", "known_jobs", "log_device", "runner", "takings", "time_of_day",
@@ -124,7 +126,11 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         named.discard("schedule")
     # A driver of a clock chip may have methods of the same names.
     has_clock = "at" in timing or bool(CLOCK & named - usage.functions - usage.own - usage.stored)
+    if "setting" in usage.own | usage.stored and ("setting", "") not in usage.passed:
+        named.discard("setting")  # it is an attribute of the app's own
     parts = [name for name in PARTS if name in named]
+    if "setting" in parts and "setting" in usage.functions:
+        parts.remove("setting")  # probably the app's own method; if not, the first call loads it
     if "output" in parts and not LOCKING & named:
         parts.remove("output")  # it is an attribute of the app's own
     if "health" in parts and "health" not in usage.awaited:
@@ -146,7 +152,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     keywords |= usage.texts & _arguments(imported, goes_inside)
 
     asking = {name for part in parts for name in PARTS[part].asking.split()}
-    asks = bool(asking & usage.awaited or {*LOCKING, "client"} & set(parts) or has_clock)
+    asks = bool(asking & usage.awaited or {*LOCKING, "client", "setting"} & set(parts) or has_clock)
     return Features(
         tuple(parts),
         asks,

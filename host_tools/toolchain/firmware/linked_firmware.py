@@ -43,6 +43,8 @@ FOR_PROGRAMS = (
     "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
     "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME,
     TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
+    "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
+    "raft.settings.rules",
 )  # fmt: skip
 NODE_BASES = [f"raft.runtime.{file.stem}" for file in FIRMWARE.glob("raft/runtime/[a-z]*.py")]
 # These use an app's node too.
@@ -113,7 +115,7 @@ class Public:
     """The globals that keep their names: those asked for by texts, and classes that apps see."""
 
     MODULES = (INTERPRETER, PROGRAM)
-    CLASSES = ("Client", "Counter", "Dict", "Events", "Feed", "Lock", "Machine", "Watch")
+    CLASSES = ("Client", "Counter", "Dict", "Events", "Feed", "Lock", "Machine", "Setting", "Watch")
 
     def __contains__(self, name: object) -> bool:
         module, _, own = str(name).partition(":")
@@ -161,6 +163,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     circles["raft.jobs.job:as_list"] = ("raft.server.status", DRIVER)
+    circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}
     if features:
@@ -172,6 +175,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
+    known |= {"MAY_DECLARE": "setting" in used.attributes}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

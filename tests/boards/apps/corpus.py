@@ -522,6 +522,37 @@ API = {
         1 running
         """,
     ),
+    "settings": (
+        """
+        seconds = node.setting("seconds", 30, min=1, max=600, unit="s")
+        mode = node.setting(name="mode", default="eco", options=("eco", "off"))
+        shared = node.dict("settings")
+        @node.schedule("check", every_s=seconds)
+        async def check(run):
+            print([one.name for one in node.declared], seconds.declaration["max"], mode.value)
+            await seconds.set("050", wait=True)
+            await shared.set("mode", "OFF")
+            print(seconds.value, await mode.get())
+            for write in shared.cas("seconds", 50, 0), node.client().put(b"settings/mode", b"x"):
+                try:
+                    await write
+                except ValueError as e:
+                    print(e)
+            while not node.status()["settings"][0]:
+                await run.sleep(0.1)
+            await node.client().add(b"settings/seconds", 1000)
+            print(node.status()["settings"], len(await node.client().get(b"_settings/1/0")))
+            print("done")
+        node.run()
+        """,
+        """
+        ['seconds', 'mode'] 600 eco
+        50 off
+        settings/seconds must be a whole number from 1 to 600 s, not 0
+        settings/mode must be one of eco, off, not 'x'
+        [True, 'seconds'] 95
+        """,
+    ),
 }
 
 SETTINGS = """

@@ -118,6 +118,7 @@ def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     # given the card, on which the watering is turned on while the soil is wet
     site.until_shown("Soil", "wet")
     site.until_shown("Result", "done")
+    site.until_shown("Every min", "720")
     ids = {
         f"{config['p']}.{device['dev']['name']} {config['name']}".lower().replace(" ", "_")
         for topic, payload in site.dashboard.latest.items()
@@ -125,9 +126,9 @@ def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
         for config in device["cmps"].values()
     }
     assert len(worked_example.card()) == 6 and set(worked_example.card()) <= ids
-    site.dashboard.command("Interval", "1")
-    site.dashboard.command("Watering", "ON")
-    site.until_shown("Watering", "ON")
+    site.dashboard.command("Every min", "1")
+    site.dashboard.command("Enabled", "ON")
+    site.until_shown("Enabled", "ON")
     site.until_shown("Runs", "2")
     site.pass_time(2)
     assert site.runs == []
@@ -158,10 +159,10 @@ def test_the_greenhouse_waters_without_its_sensor_a_board_and_the_router(site):
     site.until_shown("Majority", "ON")
     site.until(lambda: site.dashboard.state("Holder") in ("1", "2", "3"))
     saved = site.file.with_name("schedule.json")
-    export = Caller(site.world, raftctl, site.file, "export", "schedule/", "--output", saved)
+    export = Caller(site.world, raftctl, site.file, "export", "settings/", "--output", saved)
     site.until(lambda: export.is_done)
     assert json.loads(saved.read_text())["keys"] == {
-        "schedule/enabled": "true",
-        "schedule/every_min": "1",
+        "settings/enabled": "true",
+        "settings/every_min": "1",
     }
     assert not any("Traceback" in site.said(number) for number in site.boards)

@@ -3,6 +3,8 @@
 from tests.host_tools.home_assistant.home import running
 from tests.support import worked_example
 
+INTERVAL = "number.greenhouse_settings_every_min"
+
 
 def test_the_card_has_its_entities_and_a_reading_expires(tmp_path):
     with running(tmp_path, "--name", worked_example.NAME) as home:
@@ -13,6 +15,9 @@ def test_the_card_has_its_entities_and_a_reading_expires(tmp_path):
 
         home.assistant.until(lambda states: set(worked_example.card()) <= states.keys())
         home.assistant.until(lambda states: states["sensor.greenhouse_job_pump_holder"].isdigit())
+        home.assistant.until(lambda states: states[INTERVAL] == "720")
+        home.client.put("settings/enabled", "on")
+        home.assistant.until(lambda states: states["switch.greenhouse_settings_enabled"] == "on")
         home.client.put("soil/state", '"wet"', ttl_s=5)
         for state in "wet", "unknown":
             home.assistant.until(lambda states, s=state: states["sensor.greenhouse_soil"] == s)

@@ -59,8 +59,8 @@ def test_the_greenhouse_waters_by_its_sensor_and_without_its_router(tmp_path):
         project.boards[21].set_input(34, 0)
         project.wait_for(lambda: project.get("soil/state"))
         project.jump(hours=1)
-        project.set("schedule/enabled", True)
-        project.set("schedule/every_min", 1)
+        project.set("settings/enabled", True)
+        project.set("settings/every_min", 1)
         project.run(minutes=2)
         assert project.get("soil/state") == "wet" and not project._observer.periods(26, 1)
 

@@ -19,8 +19,8 @@ def move_the_relay(browser, address, folder):
     """In the greenhouse. Returns the boards whose relays have closed."""
     browser.driver.get(address)
     with Client(next(folder.glob("raft-view-*/cluster.toml")), timeout=60) as client:
-        client.put("schedule/enabled", "true")
-        client.put("schedule/every_min", "720")
+        client.put("settings/enabled", "true")
+        client.put("settings/every_min", "720")
         browser.wait(lambda: browser.all(CLOSED) or request_a_run(client))
         first = browser.one(CLOSED).get_attribute("data-board")
         browser.one(f".card[data-board='{first}'] .plug").click()

@@ -1,0 +1,1 @@
+"""Settings that an app declares (SETTINGS.md)."""

@@ -1,0 +1,121 @@
+"""All settings of one board's app. It keeps their declarations in the store, for the tools."""
+
+import json
+
+from raft import requests
+from raft.interpreter import IS_CLIENT, forget, sleep_ms
+from raft.requests import ClusterError
+from raft.settings.entry import entered, stored
+from raft.settings.rules import FORMAT, FORMAT_KEY, PAGES, PREFIX
+from raft.settings.setting import Setting
+from raft.wire.messages import MAX_NUMBER
+
+PAGE_BYTES = 400  # a longer row has a page to itself
+START_MS = 100  # between two checks whether the node has caught up
+RETRY_MS = 5000
+REVIEW_MS = 60000  # the records may have been deleted since
+MAX_MISFITS = 3  # that a status names
+
+
+def declare(node, *arguments) -> Setting:
+    """arguments: see `form.row_of`. Raises ValueError."""
+    from raft.settings.form import check_new, row_of
+
+    row = row_of(*arguments)
+    node.declared = node.declared or Declared(node)
+    settings = node.declared.all
+    for setting in settings:
+        if setting.row == row:
+            return setting
+    check_new(settings, row)
+    settings.append(Setting(node, row))
+    return settings[-1]
+
+
+class Declared:
+    """An iterable of them, in the order of their declaration."""
+
+    def __init__(self, node) -> None:
+        self.all: list = []
+        self._node = node
+        self._is_published = False
+        if IS_CLIENT:
+            node.follow(PREFIX)
+        node.beside("settings", self._keep_published)
+
+    def __iter__(self):
+        return iter(self.all)
+
+    def admitted(self, key: bytes, value):
+        """What to write for that value: bytes if it is bytes. Raises ValueError."""
+        for setting in self.all if key.startswith(PREFIX) else ():
+            if setting.store_key() == key:
+                is_raw = isinstance(value, (bytes, bytearray, memoryview))
+                value = entered(setting.row, value)
+                return stored(value) if is_raw else value
+        return value
+
+    def status_fields(self) -> dict:
+        """`settings`: whether the store has the declarations, then names whose values don't fit."""
+        fields: list = [self._is_published]
+        for setting in self.all:
+            try:
+                setting()
+            except ValueError:
+                fields.append(setting.row[0])
+            except RuntimeError:  # a client that sleeps has no copy
+                break
+        return {"settings": fields[: 1 + MAX_MISFITS]}
+
+    async def _keep_published(self) -> None:
+        forget("raft.settings", "form")
+        while True:
+            if not IS_CLIENT:
+                while self._node.age_ms() >= MAX_NUMBER:
+                    await sleep_ms(START_MS)
+            try:
+                await self._publish()
+            except (ClusterError, MemoryError):  # such as a full store; the settings work anyway
+                self._is_published = False
+            await sleep_ms(REVIEW_MS if self._is_published else RETRY_MS)
+
+    async def publish_once(self) -> None:
+        """For a client that sleeps, which may do so before its task has published them."""
+        try:
+            if not self._is_published:
+                await self._publish()
+        except ClusterError as e:
+            if e.is_outage:
+                raise
+
+    async def _publish(self) -> None:
+        count = sum(1 for _ in self._pages())
+        key, number = PAGES + b"%d/" % self._node.id, 0
+        for rows in self._pages():
+            await self._write(key + b"%d" % number, b"[%d" % count + rows + b"]")
+            number += 1
+        while await self._write(key + b"%d" % number, None):
+            number += 1
+        await self._write(FORMAT_KEY, FORMAT)
+        self._is_published = True
+
+    def _pages(self):
+        rows = b""
+        for setting in self.all:
+            row = b"," + json.dumps(setting.row, separators=(",", ":")).encode()
+            if rows and len(rows) + len(row) > PAGE_BYTES:
+                yield rows
+                rows = b""
+            rows += row
+        yield rows
+
+    async def _write(self, key: bytes, value) -> bool:
+        """value: None deletes the key. Returns whether the store had something else."""
+        node = self._node
+        if IS_CLIENT:
+            old = requests.get_answer(await node.client().query(requests.get_query(key)))
+        else:
+            old = requests.own_value(node, key)
+        if old != value:
+            await node.client().command(requests.put(key, value) if value else requests.delete(key))
+        return old != value

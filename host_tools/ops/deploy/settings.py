@@ -1,0 +1,44 @@
+"""What a deployment means for declared settings. A cluster that doesn't answer is no obstacle."""
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+
+from host_tools.client import Client, ClusterError, settings
+from host_tools.config.cluster import Cluster
+from host_tools.config.tomlfile import FileError
+from host_tools.ops import quorum
+from host_tools.ops.restore import shown
+from host_tools.raftlib import setting_rules
+from host_tools.toolchain.analysis.outputs import Declared
+from host_tools.toolchain.analysis.settings import rows
+
+SHOWN_BYTES = 40  # of a value
+
+
+def warnings(described: Cluster, apps: Iterable[Declared]) -> list[str]:
+    """One for each stored value that the new apps won't be able to read."""
+    declared = {repr(row): settings.Declaration(row, ()) for app in apps for row in rows(app)}
+    if not declared:
+        return []
+    found = []
+    with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
+        for one in declared.values():
+            stored = client.get(one.key)
+            if stored is not None and one.value_of(stored) is None:
+                key = one.key.decode()
+                found.append(
+                    f"{key} is {shown(stored[:SHOWN_BYTES])}, but the new app needs {one.allowed}, "
+                    f"and will raise when it reads that: `raftctl put {key} VALUE`"
+                )
+    return found
+
+
+def tidy(described: Cluster, deployed: Mapping[int, Declared | None]) -> None:
+    """Delete the declarations of those boards that now have an app without any, or no app."""
+    boards = {board for board, app in deployed.items() if not (app and app.names("setting"))}
+    if not boards:
+        return
+    with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
+        for key in client.keys(setting_rules.PAGES) if client.get(setting_rules.FORMAT_KEY) else ():
+            if (match := settings.PAGE_KEY.fullmatch(key)) and int(match[1]) in boards:
+                client.delete(key)
