@@ -18,6 +18,7 @@ MAGIC = b"doze"
 FIRST_MS = 15000  # awake after any start that is no wake-up, so that a cable can reach the board
 WANTED_MS = 5000  # awake after raftctl was heard
 POLL_MS = 100
+MAX_MS = 0x7FFFFFFF  # machine.deepsleep takes a signed word
 
 
 def woken() -> tuple:
@@ -39,6 +40,8 @@ def follow_again(node, tasks) -> None:
 
 async def deep_sleep(node, tasks, ms: int) -> None:
     """Never returns. tasks: the board's; a deployment among their parts is completed first."""
+    if not (isinstance(ms, int) and 0 <= ms <= MAX_MS):
+        raise ValueError("deep_sleep() takes whole ms, up to 24 days: %.20r" % (ms,))
     while (
         node.is_wanted(WANTED_MS)
         or not _has_slept() and node.events.uptime() < FIRST_MS

@@ -149,8 +149,9 @@ class Node(Driver):
         return start
 
     def schedule(
-        self, name, *, at=None, days=None, every_s=None, resume=False, late_s=3600, ttl_s=10
-    ):
+        self, name, *, at=None, days=None, every_s=None, resume=False, late_s=3600, ttl_s=10,
+        lock=None,
+    ):  # fmt: skip
         """A decorator: one board runs the coroutine function at those times.
 
         firmware/SCHEDULES.md describes the arguments. Raises ValueError for a bad one.
@@ -158,7 +159,8 @@ class Node(Driver):
         from raft.jobs.declare import declare
 
         forget("raft.jobs", "declare")
-        return declare(self, _checked(name), at, days, every_s, resume, late_s, ttl_s)
+        lock = _checked(lock or name)
+        return declare(self, _checked(name), lock, at, days, every_s, resume, late_s, ttl_s)
 
     def utc(self):
         """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""

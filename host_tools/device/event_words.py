@@ -78,6 +78,7 @@ TROUBLES = {
     "blocked": "the app's task {task} has blocked the node for {ms} ms: use node.in_thread",
     "safe_mode": ("no node runs on it for {retry_s} s: {reason}", "no node runs on it: {reason}"),
     "sntp_failed": "it got no time from the SNTP server: {error}",
+    "run_cut": "it has cut run {number} of {name}: {reason}",
     "run_missed": "it is too late for a run of {name}; runs missed: {count}",
     "schedule_stopped": "the schedule {name} can't run: {reason}",
 }

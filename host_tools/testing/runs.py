@@ -13,6 +13,7 @@ from host_tools.simulation.boot import Boot
 RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
 RESULTS = DONE, CUT, FAILED, MISSED
 POLL_MS = 1000
+MODULES = "locking", "job", "run"
 MAX_MISSED = 10_000  # that are listed at a time
 
 Function = Callable[..., Awaitable[object]]
@@ -116,7 +117,7 @@ class Runs:
         new = Scheduled(self._simulation, name, is_daily, instance._ttl_s, instance.late_s)
         schedule = self.schedules.setdefault(name, new)
         schedule.add(boot, instance)
-        lock, jobs = map(boot.importer.module, ("raft.jobs.locking", "raft.jobs.job"))
+        lock, jobs, run = (boot.importer.module(f"raft.jobs.{name}") for name in MODULES)
 
         @wraps(function)
         async def watched(argument: Any) -> None:
@@ -124,10 +125,12 @@ class Runs:
             result = CUT
             try:
                 await function(argument)
-                if argument.taking.state == lock.HELD and argument.job.deferred is None:
+                is_whole = argument.state == run.RUNNING and not argument.shortfall
+                if argument.taking.state == lock.HELD and is_whole:
                     result = DONE
             except Exception as e:
-                result = CUT if isinstance(e, lock.LockLost | jobs.GiveWay) else FAILED
+                is_cut = isinstance(e, lock.LockLost | jobs.GiveWay) or argument.state == run.ENDED
+                result = CUT if is_cut else FAILED
                 raise
             finally:
                 call.is_over = True

@@ -373,7 +373,7 @@ MUTANTS = {
     "resumed-run-skips-nothing": Mutant(
         45,
         "on for too long",
-        (("raft.jobs.resume", "end_ms - 1000 * self.done_s)", "end_ms)"),),
+        (("raft.jobs.resume", "length_ms - skipped_ms\n", "length_ms\n"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(

@@ -65,7 +65,7 @@ class GuardedTaking(Taking):
     def disarm(self) -> None:
         for output in self.observer.outputs:
             if output.taking is self:
-                output.rest()
+                output.take_away(output.jobs_in(self.holder))
                 output.taking = None
         self._guard.enforce()
         super().disarm()
@@ -170,7 +170,7 @@ class Guard:
                 for former in output.taking.formers:
                     left_ms = min(left_ms, former.left_ms())
                 if left_ms <= 0 or self.tasks.is_stopped:
-                    output.rest()
+                    output.take_away()
                 else:
                     ms = min(ms, left_ms + GRACE_MS)
         if ms >= LEAST_MS:  # else it is about to bite, and to set it again would feed it

@@ -45,6 +45,9 @@ class Limits:
             self._is_resting = False
         return self._is_resting
 
+    def exceeds(self, on_ms: int) -> bool:
+        return 0 < self._max_on_ms < on_ms
+
     def shorten(self, left_ms: int) -> int:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
         output = self._output

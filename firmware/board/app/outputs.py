@@ -1,5 +1,7 @@
 """A guarded output: a pin that leaves its safe level only under a job's lock (guard.py)."""
 
+import asyncio
+
 import machine
 
 from raft.interpreter import sleep_ms
@@ -13,9 +15,11 @@ class Output:
 
     job: whose lock guards it (raft/jobs/job.py). taking: of that lock, while a task is inside it.
     former: the name that its lock had in the deployment before, if that was another (renamed.py).
+    owners: the jobs that want it on. It goes off when the last of them ends its work.
     """
 
     limits = None  # or limited.Limits
+    skipped_ms = 0  # for which it would have been on, while a resumed run is replayed
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
         self._guard = guard
@@ -26,32 +30,55 @@ class Output:
         self.job = job
         self.former = b""
         self.taking = None
+        self.owners: list = []
         self.is_active = False
 
     def value(self, level=None):
         """Put out that level, or return the present one. With `active_low`, 1 stands for low.
 
         For any but the safe level, raises LockLost if the lock has just been lost, and
-        RuntimeError if this board doesn't hold it.
+        RuntimeError if this board doesn't hold it, or if the lock is a schedule's and no run is on.
         """
-        deferred = self.job.deferred
-        if deferred is not None:
-            if level is not None:
-                deferred[self] = 1 if level else 0
-                return None
-            if self in deferred:
-                return deferred[self]
         if level is None:
-            return self._safe ^ self._off ^ self.is_active
+            return self._safe ^ self._off ^ bool(self.is_active or self.owners and self._waits())
+        try:
+            callers = self.jobs_in(asyncio.current_task())
+        except RuntimeError:  # in an interrupt or a thread
+            callers = []
         if bool(level) == self._safe ^ self._off:
-            return self.rest()
+            return self.take_away(callers) if callers and callers[0].run else self.rest()
         if not self.taking:
             raise RuntimeError(
                 "pin %d can be switched on only under the lock %s"
                 % (self.number, self.job.key.decode())
             )
+        for job in callers or self.jobs_in(self.taking.holder) or self._unknown_callers():
+            if job not in self.owners:
+                self.owners.append(job)
+        if not self._waits():
+            self.switch_on()
+
+    def jobs_in(self, task) -> list:
+        """The job that works in that task, if there is one."""
+        return [job for job in self.job.node.known_jobs.values() if task and job.task is task]
+
+    def _unknown_callers(self) -> list:
+        """The owners if the caller is a task that a job has started, or a callback."""
+        if not self.job.is_scheduled:
+            return [self.job]
+        jobs = [job for job in self.job.node.known_jobs.values() if job.run]
+        if not jobs:
+            raise RuntimeError("pin %d can be switched on only during a run" % self.number)
+        return jobs
+
+    def _waits(self) -> bool:
+        """Whether a resumed run keeps it off for now (raft/jobs/resume.py)."""
+        return all([job.run and job.run.defers(self) for job in self.owners])
+
+    def switch_on(self) -> None:
+        """Now, or when `min_off_s` allows it. Raises LockLost."""
         if self.limits and not (self.is_active or self.limits.may_switch_on()):
-            return None
+            return
         if not self.activate():
             raise LockLost("pin %d stays off: its lock is lost" % self.number)
 
@@ -83,8 +110,16 @@ class Output:
             self.rest()
         return self.is_active
 
+    def take_away(self, callers=()) -> None:
+        """Switch it off. The runs that want it on, other than the caller's, can't count as done."""
+        for job in self.owners:
+            if job.run and job not in callers:
+                job.run.shortfall = "pin %d was switched off under it" % self.number
+        self.rest()
+
     def rest(self) -> None:
         self._pin.value(self._safe)
+        self.owners, self.skipped_ms = [], 0
         if self.limits:
             self.limits.switched_off(self.is_active)
         self.is_active = False

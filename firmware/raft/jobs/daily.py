@@ -53,7 +53,7 @@ class Daily(Schedule):
         return False
 
     def age_s(self, record: list) -> int:
-        return clock_of(self.node).seconds() - record[DUE]
+        return (clock_of(self.node).seconds() or 0) - record[DUE]
 
     def _moved(self, record: list, now: int, before: tuple) -> int:
         """If a day's first run was moved to a time that is over: that time. Otherwise 0."""

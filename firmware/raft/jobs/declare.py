@@ -9,11 +9,12 @@ from raft.kv import MAX_KEY
 MAY_USE_CLOCK = True  # the linker knows what the app names
 
 
-def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s: int) -> Schedule:
+def declare(node, name: str, lock: str, at, days, every_s, resume, late_s, ttl_s) -> Schedule:
     """Raises ValueError."""
     if (at is None) == (every_s is None) or at is None and days is not None:
         raise ValueError("a schedule takes either at= and perhaps days=, or every_s=")
     job = _free_job(node, name.encode(), late_s, ttl_s)
+    shared = None if lock == name else _shared_job(node, lock, ttl_s)
     run_type = Run
     if resume:
         from raft.jobs.resume import BOOKINGS, ResumableRun
@@ -24,7 +25,7 @@ def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s
     if at is None:
         if not callable(every_s):
             interval(every_s)
-        return Schedule(job, every_s, run_type, late_s, ttl_s)
+        return Schedule(job, shared, every_s, run_type, late_s, ttl_s)
     if MAY_USE_CLOCK:
         from raft.jobs.clock import clock_of
         from raft.jobs.daily import Daily
@@ -32,7 +33,7 @@ def declare(node, name: str, at, days, every_s, resume: bool, late_s: int, ttl_s
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
         clock_of(node)
-        return Daily(job, (at, days), run_type, late_s, ttl_s)
+        return Daily(job, shared, (at, days), run_type, late_s, ttl_s)
     raise ValueError("write at= in the app")
 
 
@@ -45,5 +46,20 @@ def _free_job(node, key: bytes, late_s: int, ttl_s: int):
     job.new_taking(ttl_s)  # a bad ttl_s is refused here
     if job.is_scheduled:
         raise ValueError("two schedules are named %s: give one of them all times" % key.decode())
+    if job.is_shared:
+        raise _name_is_lock(key.decode())
     job.is_scheduled = True
     return job
+
+
+def _shared_job(node, lock: str, ttl_s: int):
+    job = job_of(node, lock.encode())
+    job.new_taking(ttl_s)
+    if job.is_scheduled:
+        raise _name_is_lock(lock)
+    job.is_shared = True
+    return job
+
+
+def _name_is_lock(name: str) -> ValueError:
+    return ValueError("lock=%r is a schedule's name: give the shared lock its own" % name)

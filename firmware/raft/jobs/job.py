@@ -1,5 +1,7 @@
 """A job: work that one board of the cluster does, under the lock of the same name (LOCKS.md)."""
 
+import asyncio
+
 from raft.jobs.locking import HELD, LOST, LockLost, Taking
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -19,7 +21,11 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
     while True:
         try:
             async with job.new_taking(ttl_s) as number:
-                await function(number)
+                job.task = None if job.is_scheduled else asyncio.current_task()
+                try:
+                    await function(number)
+                finally:
+                    job.end_work()
                 job.state = "done"
                 return
         except LockLost as e:
@@ -45,10 +51,12 @@ class Job:
 
     outputs: tuple = ()  # that its lock guards
     guard: "Any" = None  # of those outputs
-    deferred: "Any" = None  # or a dict, which gets the outputs' levels in place of their pins
+    task: "Any" = None  # while it works: of a schedule, only during a run
+    run: "Any" = None  # or the run.Run that is going on
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
     is_scheduled = False
+    is_shared = False  # whether schedules take its lock for each run
     due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
 
     def __init__(self, node, key: bytes) -> None:
@@ -67,6 +75,19 @@ class Job:
     def as_list(self) -> list:
         """As the status has it."""
         return [self.state, self.pause_s, self.reason] + [self.due_s] * self.is_scheduled
+
+    def owned(self) -> list:
+        """The outputs that it has switched on, whichever lock guards them."""
+        jobs = self.node.known_jobs.values()
+        return [output for job in jobs for output in job.outputs if self in output.owners]
+
+    def end_work(self) -> None:
+        """Switch its outputs off, except those that another job wants too."""
+        self.run = self.task = None
+        for output in self.owned():
+            output.owners.remove(self)
+            if not output.owners:
+                output.rest()
 
     def new_taking(self, ttl_s: int) -> Taking:
         """Raises ValueError for a bad ttl_s."""

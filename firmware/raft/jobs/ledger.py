@@ -1,12 +1,17 @@
 """The record of a schedule, at the key `_jobs/NAME`: a JSON list, changed only by compare-and-set.
 
 It is padded to a fixed size, because a full store refuses a value that grows.
+
+A run that can be resumed (resume.py) also has its place at `_step/NAME`, as the list
+[1, run number, step number, trail, the progress at the step's end in ms, the step's length in ms].
 """
 
 import json
 
 PREFIX = b"_jobs/"
 SIZE = 96
+PLACE_PREFIX = b"_step/"
+PLACE_SIZE = 64
 
 FORMAT = 0  # always 1
 EPOCH = 1  # of the cluster in which it was written; 0 if that had none yet
@@ -27,17 +32,21 @@ ALL_DONE_S = 10**8  # as DONE_S: the run must not be resumed. Any version would 
 BLANK = (1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0)
 
 
-def pack(record: list) -> bytes:
+def pack(record: list, size: int = SIZE) -> bytes:
     text = json.dumps(record).replace(" ", "")
-    return (text + " " * (SIZE - len(text))).encode()
+    return (text + " " * (size - len(text))).encode()
 
 
-def unpack(value: "bytes | None"):
+def unpack(value: "bytes | None", blank: tuple = BLANK):
     """The record (a list) in that value of the store; None if it is absent or malformed."""
     try:
         record = json.loads(value or b"")
-        if list(map(type, record)) == list(map(type, BLANK)) and record[FORMAT] == 1:
+        if list(map(type, record)) == list(map(type, blank)) and record[FORMAT] == 1:
             return record
     except (TypeError, ValueError, RuntimeError):
         pass
     return None
+
+
+def unpack_place(value: "bytes | None"):
+    return unpack(value, (0,) * 6)

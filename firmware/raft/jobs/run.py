@@ -1,8 +1,28 @@
-"""A run: one call of a scheduled function, on the board that holds the job's lock."""
+"""The state machine of a run: one call of a scheduled function, on the board that holds its lock.
+
+    state      meanwhile                        ends when                      next     result
+    STARTING   its start is being recorded      that is done in time           RUNNING
+                                                the same, if it is resumed     REPLAYING
+                                                it is too late by then         ENDED    cut
+    REPLAYING  its sleeps return at once, and   it is at the recorded place    RUNNING
+               its outputs stay off (resume.py) it comes to another place      ENDED    cut
+    RUNNING    its outputs may be on            the function returns           ENDED    done
+                                                the same, after a `shortfall`  ENDED    cut
+                                                the function raises            ENDED    failed
+                                                an output exceeds max_on_s     ENDED    cut
+                                                its lock is lost               ENDED    (none)
+
+Its outputs go off on the way to ENDED, and no state follows that. A run without a result is left to
+the next holder of the lock, which resumes it or records it as cut.
+"""
+
+import asyncio
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
+
+STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
 MAX_SLEEP_S = 366 * 24 * 3600
@@ -11,37 +31,69 @@ MAX_SLEEP_S = 366 * 24 * 3600
 class Run:
     """What a scheduled function gets. job: its job.Job. record: its schedule's (ledger.py).
 
-    number: counts the schedule's runs. done_s: the time that a resumed run skips, otherwise 0.
-    booked_s: the progress that the store has for it.
+    taking: of the lock that guards its outputs. number: counts the schedule's runs. done_s: the
+    time that a resumed run skips, otherwise 0. booked_s: the progress that the store has for it.
     """
 
     IS_RESUMABLE = False
-    INTERRUPTIONS: tuple = (LockLost,)  # exceptions that cut it; any other is its failure
+    INTERRUPTIONS: tuple = (LockLost,)  # exceptions that leave it without a result
 
-    def __init__(self, job, record: list) -> None:
+    shortfall = ""  # why it can't count as done any more
+    error: "Exception | None" = None  # that made it fail
+
+    def __init__(self, job, record: list, taking) -> None:
         self.job = job
-        self.taking = job.taking
+        self.taking = taking
+        self.state = STARTING
         self.number = record[NUMBER]
         self.done_s = self.booked_s = record[DONE_S]
 
     async def perform(self, function) -> str:
-        """Call the function, and switch the job's outputs off. Returns the result to record."""
+        """From STARTING to ENDED. Returns the result to record, or raises an interruption."""
+        job = self.job
         try:
-            await function(self)
+            if self.state == STARTING:
+                self.state = REPLAYING if self.done_s else RUNNING
+                job.run, job.task = self, asyncio.current_task()
+                await function(self)
+                if self.state == REPLAYING:  # its end may never have run
+                    self.cut("nothing was left to resume")
+        except Exception as e:
+            if self.state != ENDED:
+                if isinstance(e, self.INTERRUPTIONS):
+                    raise
+                self.error = e
         finally:
-            for output in self.job.outputs:
-                if output.taking is self.taking:
-                    output.rest()
-        return "done"
+            self.state = ENDED
+            job.end_work()
+        return "failed" if self.error else "cut" if self.shortfall else "done"
 
-    async def sleep(self, seconds: float) -> None:
-        """Wait for that long. Raises ValueError."""
+    def cut(self, reason: str) -> None:
+        """From any state to ENDED. Its function gets LockLost from its next sleep."""
+        if self.state != ENDED:
+            self.state, self.shortfall = ENDED, reason
+            self.job.end_work()
+
+    def defers(self, output) -> bool:
+        """Whether that output, which it wants on, has to stay off for now."""
+        return False
+
+    async def sleep(self, seconds: float, repeat: bool = False) -> None:
+        """Wait for that long. repeat: see resume.py. Raises ValueError."""
         left_ms, before = milliseconds(seconds), ticks_ms()
-        await sleep_ms(0)  # a loop of empty sleeps must not block the node
+        await self._pause(0)  # a loop of empty sleeps must not block the node
         while left_ms > 0:
-            await sleep_ms(min(left_ms, POLL_MS))  # in steps, because the ticks wrap
+            await self._pause(min(left_ms, POLL_MS))  # in steps, because the ticks wrap
             now = ticks_ms()
             left_ms, before = left_ms - ticks_diff(now, before), now
+
+    async def _pause(self, ms: int) -> None:
+        for output in self.job.owned() if ms else ():
+            if not output.is_active and output.is_resting():
+                self.shortfall = "min_off_s kept pin %d off" % output.number
+        await sleep_ms(ms)
+        if self.state == ENDED and self.shortfall:
+            raise LockLost(self.shortfall)
 
 
 def milliseconds(seconds: float) -> int:

@@ -6,13 +6,14 @@ board takes the lock belongs to a run that was cut.
 
 An interval needs no common clock. Each board counts from when it first saw the last start, which
 is never too early. The holder logs the remaining time each minute, for boards that restart.
+
+Schedules that share outputs take the lock of those for each run, before they decide to start it.
 """
 
 from raft import requests
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.jobs.job import REASON_CHARACTERS, hold
 from raft.jobs.ledger import (
-    ALL_DONE_S,
     ASKED,
     BLANK,
     BOARD,
@@ -35,6 +36,7 @@ from raft.requests import ClusterError
 
 POLL_MS = 1000
 CHECKPOINT_S = 60
+START_S = 7  # beside `late_s`, within which the record of a start is in time
 OVERDUE_MS = 60000
 MAX_EVERY_S = 366 * 24 * 3600
 FOREIGN = 1  # no cluster has this epoch
@@ -43,11 +45,13 @@ FOREIGN = 1  # no cluster has this epoch
 class Schedule:
     """See `Node.schedule`. daily.py overrides the last three methods.
 
-    job: the job.Job that has its name. when: the interval. run_type: run.Run, or a subclass.
+    job: the job.Job that has its name. shared: that of its `lock=`, or None. when: the interval.
+    run_type: run.Run, or a subclass.
     """
 
-    def __init__(self, job, when, run_type, late_s: int, ttl_s: int) -> None:
+    def __init__(self, job, shared, when, run_type, late_s: int, ttl_s: int) -> None:
         self.job = job
+        self._shared = shared
         self.node = job.node
         self.name = job.key.decode()
         self.when = when
@@ -74,10 +78,18 @@ class Schedule:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()
             else:
                 epoch = self.node.epoch
-            await self._step(int.from_bytes(epoch, "little"), takes_requests)
+            number = int.from_bytes(epoch, "little")
+            taking = None if self._shared else self.job.taking
+            is_waiting = await self._step(number, takes_requests, taking)
             takes_requests = True
+            if is_waiting and self._shared:
+                taking = self._shared.new_taking(self._ttl_s)
+                async with taking:
+                    while await self._step(number, True, taking):
+                        pass
 
-    async def _step(self, epoch: int, takes_requests: bool) -> None:
+    async def _step(self, epoch: int, takes_requests: bool, taking):
+        """Returns True if a run waits for its outputs. taking: of their lock, if that is held."""
         value, record = await self._load()
         record[ASKED] *= takes_requests
         wait_ms = self._check(record)
@@ -86,54 +98,61 @@ class Schedule:
         if wait_ms is not None:
             record[EPOCH] = epoch
         if record[RESULT] == "running":
-            if is_trusted and self._run_type.IS_RESUMABLE and record[DONE_S] < ALL_DONE_S:
+            has_overrun = self._run and self._is_own(record, self._run)
+            if is_trusted and self._run_type.IS_RESUMABLE and not has_overrun:
                 if record[PROBLEM] == "time":
                     await self._save(value, record)
                     return await sleep_ms(POLL_MS)
                 if (wait_ms or 0) > 0 and self.age_s(record) - record[DONE_S] <= self.late_s:
-                    return await self._perform(value, record)
+                    return await self._perform(value, record, taking)
             record[RESULT] = "cut"
             record[CUT] += 1
         if await self.take_due(record, wait_ms, is_trusted):
             record[NUMBER] += 1
             record[DONE_S] = 0
-            return await self._perform(value, record)
+            return await self._perform(value, record, taking)
         record[ASKED] = 0
         await self._save(value, record)
         await sleep_ms(wait_ms if wait_ms and 0 < wait_ms < POLL_MS else POLL_MS)
 
-    async def _perform(self, value, record: list) -> None:
-        for output in self.job.outputs:
-            if output.is_resting():  # the run would count as done, and switch nothing on
-                return await sleep_ms(POLL_MS)
+    async def _perform(self, value, record: list, taking):
+        if not taking:
+            return True
+        for output in self.job.outputs + taking.observer.outputs:
+            if output.is_resting():  # the run would switch nothing on
+                await sleep_ms(POLL_MS)
+                return True
         record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
-        run = self._run_type(self.job, record)
+        run = self._run_type(self.job, record, taking)
+        if run.done_s:
+            await run.find_place()
         if not await self._save(value, record):
             return
-        self.node.events("run_started", name=self.name, number=run.number, done_s=run.done_s)
-        self._run, error = run, None
+        # The write may have waited for a leader, or the board may have stood still.
+        if not self._has_locks(run):
+            raise LockLost(taking.loss)
+        if self.age_s(record) - run.done_s > self.late_s + START_S:
+            run.cut("its start was recorded too late")
+        if not run.shortfall:
+            self.node.events("run_started", name=self.name, number=run.number, done_s=run.done_s)
+        self._run = run
         try:
             result = await run.perform(self._function)
-            self.job.pause_s = 0
-        except run.INTERRUPTIONS:
-            raise
-        except Exception as e:
-            result, error = "failed", e
         finally:
-            if not run.taking.is_abandoned:  # else `_follow` has yet to record that
+            if not self._overrun(run):  # else `_follow` has yet to record that
                 self._run = None
+        if not run.error:
+            self.job.pause_s = 0
         # After a lost lock, the guard may have switched an output off early.
-        while run.taking.left_ms() > 0:
+        while self._has_locks(run):
             value, record = await self._load()
             if not self._is_own(record, run):
                 break
-            record[RESULT] = result
-            record[CUT] += result != "done"
-            await self._save(value, record)
+            await self._record_end(value, record, result, run.shortfall)
         else:
-            raise error or LockLost(run.taking.loss)
-        if error:
-            raise error
+            raise run.error or LockLost(taking.loss)
+        if run.error:
+            raise run.error
 
     async def _follow(self) -> None:
         """On all boards, notice each start. During a run, keep its record current."""
@@ -144,13 +163,29 @@ class Schedule:
             if run and self._is_own(record, run):
                 if (self._check(record) or 0) < -OVERDUE_MS:
                     record[PROBLEM] = "overdue"
+                if reason := self._overrun(run):
+                    await self._record_end(value, record, "cut", reason)
+                    continue
                 if run.IS_RESUMABLE:
-                    run.book(record)
-                if run.taking.is_abandoned:  # by an overrun, which no board may resume
-                    record[RESULT] = "cut"
-                    record[CUT] += 1
+                    await run.book(record)
                 if await self._save(value, record):
                     run.booked_s = record[DONE_S]
+
+    async def _record_end(self, value, record: list, result: str, reason: str) -> None:
+        record[RESULT] = result
+        record[CUT] += result != "done"
+        if await self._save(value, record) and result == "cut":
+            self.node.events("run_cut", name=self.name, number=record[NUMBER], reason=reason)
+
+    def _has_locks(self, run) -> bool:
+        return run.taking.left_ms() > 0 and self.job.taking.left_ms() > 0
+
+    def _overrun(self, run) -> str:
+        """Why one of the run's locks was abandoned, after which no board may resume it; or ""."""
+        for taking in run.taking, self.job.taking:
+            if taking.is_abandoned:
+                return taking.loss
+        return ""
 
     def _is_own(self, record: list, run) -> bool:
         return record[NUMBER : BOARD + 1] == [run.number, "running", self.node.id]
@@ -238,7 +273,7 @@ class Schedule:
         return is_trusted
 
     def age_s(self, record: list) -> int:
-        """The seconds by which `late_s` judges a cut run: here, those since its start."""
+        """The seconds by which `late_s` judges a run: here, those since it was seen to start."""
         return (self.node.events.uptime() - self._started_ms) // 1000
 
 

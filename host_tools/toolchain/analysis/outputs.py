@@ -61,7 +61,8 @@ class Declared:
             self._evaluator.value(path, _arguments(call, ("name",)).get("name"), scope)
             for path, call, scope in self._calls(*methods or ("lock", "exclusive", "schedule"))
         )
-        return {name for name in names if isinstance(name, str)}
+        shared = [call.values.get("lock") for call in self.node_calls("schedule") if not methods]
+        return {name for name in (*names, *shared) if isinstance(name, str)}
 
     def node_calls(self, *methods: str) -> list[NodeCall]:
         """Not those of other objects, such as `micropython.schedule`."""

@@ -42,7 +42,7 @@ PARTS = {
     "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.jobs.job", "", "", ""),
-    "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds"),
+    "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds repeat"),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
     "machine": Part("raft.custom", "local", "command query", "payload wait"),
     "members": Part("raft.api.roster", "", "", ""),

@@ -152,8 +152,8 @@ BUGS = {
     "doubled: .* after the run before": (HOURLY, "1000 * every_s", "500 * every_s"),
     "doubled: .* same time": (
         DAILY,
-        "        return False",
-        "        return record[RESULT] == 'cut'",
+        "        return False\n\n    def age_s",
+        "        return record[RESULT] == 'cut'\n\n    def age_s",
     ),
     "doubled: .* repeats": (
         DAILY + RESUME,
