@@ -4,6 +4,7 @@ python -m tests.product --seeds 1-2000       on all cores
 python -m tests.product --seed 17 --trace    one seed, and all that happens
 python -m tests.product --minutes 10         fresh seeds
 python -m tests.product --pump --seeds 1-1000   a relay, and a job that misbehaves
+python -m tests.product --generated --seeds 1-1000   generated apps, judged by their pins
 """
 
 import argparse
@@ -17,6 +18,8 @@ from pathlib import Path
 
 from host_tools.folders import FIRMWARE
 from tests.product import pump_seeds, reach, seeds
+from tests.product.generated import seeds as generated_seeds
+from tests.product.generated.mutants import GENERATED_MUTANTS
 from tests.product.mutants import MUTANTS, PUMP_MUTANTS
 from tests.support.options import at_least_1, range_of_seeds, write_figures
 from tests.support.pool import processes
@@ -33,21 +36,27 @@ def arguments():
     which.add_argument("--minutes", type=float, help="run fresh seeds for that long")
     parser.add_argument("--trace", action="store_true", help="with --seed: print what happens")
     parser.add_argument("--keep-going", action="store_true", help="also after a seed has failed")
-    parser.add_argument("--pump", action="store_true", help="simulate pump.py instead")
+    apps = parser.add_mutually_exclusive_group()
+    apps.add_argument("--pump", action="store_true", help="simulate pump.py instead")
+    apps.add_argument("--generated", action="store_true", help="generate an app for each seed")
     parser.add_argument("--schedule", action="store_true", help="give every seed a schedule")
-    parser.add_argument("--mutant", choices=MUTANTS | PUMP_MUTANTS, help="put that fault back")
+    mutants = MUTANTS | PUMP_MUTANTS | GENERATED_MUTANTS
+    parser.add_argument("--mutant", choices=mutants, help="put that fault back")
     parser.add_argument("--firmware", type=Path, default=FIRMWARE, help="of another checkout")
     parser.add_argument("--jobs", type=at_least_1, default=os.cpu_count(), help="processes")
     parser.add_argument("--json", type=Path, help="write the figures to this file")
     options = parser.parse_args()
-    if options.mutant and options.pump != (options.mutant in PUMP_MUTANTS):
-        parser.error(f"{options.mutant} goes {'without' if options.pump else 'with'} --pump")
+    for flag, own in ("pump", PUMP_MUTANTS), ("generated", GENERATED_MUTANTS):
+        if options.mutant and getattr(options, flag) != (options.mutant in own):
+            word = "with" if options.mutant in own else "without"
+            parser.error(f"{options.mutant} goes {word} --{flag}")
     return options
 
 
 def results(options):
     whole = partial(seeds.simulate, has_schedule=options.schedule)
     simulate = pump_seeds.simulate if options.pump else whole
+    simulate = generated_seeds.simulate if options.generated else simulate
     one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
     if not (options.seeds or options.minutes):
         yield one(options.seed, print if options.trace else None)
@@ -76,7 +85,7 @@ def main():
         happened += result.happened
         if result.failure:
             more = " --pump" * options.pump + f" --mutant {options.mutant}" * bool(options.mutant)
-            more += " --schedule" * options.schedule
+            more += " --schedule" * options.schedule + " --generated" * options.generated
             print(f"seed {result.seed} failed {result.failure}")
             print(f"replay: python -m tests.product --seed {result.seed} --trace{more}", flush=True)
             if not options.keep_going:
@@ -91,14 +100,14 @@ def main():
         f"{speed:.0f} times as fast as real time"
     )
     print("happened:", ", ".join(f"{n:,} {what}" for what, n in sorted(happened.items())))
-    is_whole = len(done) >= reach.SEEDS and not (options.pump or options.schedule)
+    subject = "pump" if options.pump else "generated" if options.generated else "product"
+    is_whole = len(done) >= reach.SEEDS and subject == "product" and not options.schedule
     missed = reach.missed(happened) if is_whole else []
     if missed:
         print("never happened, so the simulation has lost its reach:", ", ".join(missed))
     print(f"{failed} failed" if failed else "no violation")
     figures = {"seeds": len(done), "violations": failed, "virtual_per_real": round(speed, 1)}
     figures |= {f"happened.{what.replace(' ', '_')}": n for what, n in happened.items()}
-    subject = "pump" if options.pump else "product"
     write_figures({f"{subject}.{name}": n for name, n in figures.items()}, options.json)
     return bool(failed or missed)
 

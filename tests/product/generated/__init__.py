@@ -1,0 +1,5 @@
+"""Apps that a seed generates, under faults and edits, judged as their owner would judge them.
+
+apps.py generates an app. seeds.py runs it, and notes in a diary.Diary what the owner did and what
+could be seen from outside. owner.py judges that diary; it imports nothing of the product.
+"""

@@ -1,0 +1,52 @@
+"""What the owner of a generated app did, and what could be seen from outside. Times are true."""
+
+import math
+from dataclasses import dataclass, field
+
+
+@dataclass
+class Run:
+    """As its schedule's record shows it. resumptions: that boards have announced."""
+
+    number: int
+    start_s: float
+    end_s: float = math.inf
+    result: str = "running"
+    resumptions: int = 0
+
+
+@dataclass
+class Fault:
+    """holds_pins: the board may be unable to switch an output off meanwhile."""
+
+    board: int
+    start_s: float
+    end_s: float
+    holds_pins: bool
+
+
+@dataclass
+class Diary:
+    """runs, missed: by schedule. settings: by name, each (time, value) that was written.
+
+    periods: by pin, each (start, end, board) in which it was on. calm_s: since when nothing was
+    disturbed. skew: the share by which a board's clock may be off.
+    """
+
+    runs: dict = field(default_factory=dict)
+    missed: dict = field(default_factory=dict)
+    settings: dict = field(default_factory=dict)
+    faults: list = field(default_factory=list)
+    periods: dict = field(default_factory=dict)
+    calm_s: float = 0
+    end_s: float = 0
+    skew: float = 0
+
+    def values(self, name, default, start_s, end_s):
+        """All that the setting may have had in that time."""
+        written = self.settings.get(name, [])
+        before = [default, *(value for at, value in written if at < start_s)]
+        return [before[-1], *(value for at, value in written if start_s <= at <= end_s)]
+
+    def faults_in(self, start_s, end_s):
+        return [one for one in self.faults if one.start_s <= end_s and start_s <= one.end_s]

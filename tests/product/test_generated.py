@@ -1,0 +1,65 @@
+"""Generated apps: a few seeds, the proof that their judge can fail, and runs across versions."""
+
+from random import Random
+
+import pytest
+
+from host_tools.folders import FIRMWARE
+from tests.product.generated.apps import App, Program, Step
+from tests.product.generated.mutants import GENERATED_MUTANTS
+from tests.product.generated.seeds import Garden, plan, simulate
+from tests.support.release import checked_out
+
+REPLAY = "python -m tests.product --generated --seed %d --trace"
+ZONES = {4: 25, 5: 25, 13: 25}
+
+
+def has(seed, needs):
+    return all(part in repr(plan(Random(seed))) for part in needs.split("&"))
+
+
+@pytest.mark.parametrize("seed", range(1, 4))
+def test_a_few_seeds_pass(seed):
+    result = simulate(seed)
+
+    assert not result.failure, REPLAY % seed
+    assert any(what.startswith("runs") and count for what, count in result.happened.items())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4, 24))
+def test_more_seeds_pass(seed):
+    assert not simulate(seed).failure, REPLAY % seed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", GENERATED_MUTANTS)
+def test_a_fault_that_is_put_back_is_found(name):
+    mutant = GENERATED_MUTANTS[name]
+    seeds = (seed for seed in range(mutant.seed, mutant.seed + 1000) if has(seed, mutant.needs))
+
+    assert any(mutant.says in simulate(seed, mutant=name).failure for seed in seeds)
+
+
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    return checked_out(tmp_path_factory.mktemp("released"), "f0dcf43c") / "firmware"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("after_s", [1, 30])
+@pytest.mark.parametrize("is_rollback", [False, True])
+def test_a_change_of_version_during_a_run_starts_nothing_twice(released, is_rollback, after_s):
+    steps = tuple(Step("zone", (pin,), (seconds,)) for pin, seconds in ZONES.items())
+    app = App((Program("p1", steps, 120, resume=True),), defaults=ZONES)
+    before, after = (FIRMWARE, released) if is_rollback else (released, FIRMWARE)
+    with Garden(1, app, 3, 0, firmware=before) as garden:
+        garden.start()
+        assert garden.run(30, garden.holder)
+        garden.run(after_s)
+        garden.deploy_in_turn(app, after)
+
+        assert not garden.recover() and not garden.judge()
+        # The release doesn't record its step, so only its first seconds can be placed.
+        is_resumed = is_rollback or after_s == 1
+        assert garden.diary.runs["p1"][0].result == ("done" if is_resumed else "cut")
