@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 MAY_USE_CLOCK = True  # the linker knows whether the app does
+MAY_DECLARE = True  # and whether it declares settings
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
 # A leader hands over after so many failures of leader-only tasks in a row, then ever more seldom.
@@ -53,7 +54,6 @@ class Node(Driver):
     # Apps call `from_config()` without arguments, so main.py leaves its board.start.Board here.
     deployed_on: "Any" = None
     is_served = False  # whether the app has called `serve`
-    declared: "Any" = ()  # settings.declared.Declared, once the app has a setting
     known_jobs = None  # jobs.job.Job by key, once the app has one
     _shared: "Any" = None  # what `from_config` has returned
     _failures = 0  # of leader-only tasks, in a row
@@ -65,6 +65,8 @@ class Node(Driver):
         if MAY_USE_CLOCK:
             self.clock_config = config.get("clock", {})
             self.time_of_day = None  # jobs.clock.Clock, once the app uses it
+        if MAY_DECLARE:
+            self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.takings = []  # of locks, all that aren't over (jobs/locking.py)

@@ -75,8 +75,10 @@ class Declared:
                     await sleep_ms(START_MS)
             try:
                 await self._publish()
-            except (ClusterError, MemoryError):  # such as a full store; the settings work anyway
+            except ClusterError:  # such as a full store; the settings work anyway
                 self._is_published = False
+            except MemoryError:  # a fragmented heap may lack a piece for a page
+                pass
             await sleep_ms(REVIEW_MS if self._is_published else RETRY_MS)
 
     async def publish_once(self) -> None:
@@ -89,25 +91,20 @@ class Declared:
                 raise
 
     async def _publish(self) -> None:
-        count = sum(1 for _ in self._pages())
+        pages = [b""]
+        for setting in self.all:
+            row = b"," + json.dumps(setting.row, separators=(",", ":")).encode()
+            if pages[-1] and len(pages[-1]) + len(row) > PAGE_BYTES:
+                pages.append(b"")
+            pages[-1] += row
         key, number = PAGES + b"%d/" % self._node.id, 0
-        for rows in self._pages():
-            await self._write(key + b"%d" % number, b"[%d" % count + rows + b"]")
+        for rows in pages:
+            await self._write(key + b"%d" % number, b"[%d" % len(pages) + rows + b"]")
             number += 1
         while await self._write(key + b"%d" % number, None):
             number += 1
         await self._write(FORMAT_KEY, FORMAT)
         self._is_published = True
-
-    def _pages(self):
-        rows = b""
-        for setting in self.all:
-            row = b"," + json.dumps(setting.row, separators=(",", ":")).encode()
-            if rows and len(rows) + len(row) > PAGE_BYTES:
-                yield rows
-                rows = b""
-            rows += row
-        yield rows
 
     async def _write(self, key: bytes, value) -> bool:
         """value: None deletes the key. Returns whether the store had something else."""

@@ -28,7 +28,7 @@ def row_of(name, default, low=None, high=None, unit=None, options=None) -> tuple
 
 def check_new(settings: list, row: tuple) -> None:
     """Raises ValueError if the app, which has those settings, can't have this one too."""
-    if any([setting.name == row[0] for setting in settings]):
+    if any([setting.row[0] == row[0] for setting in settings]):
         raise ValueError("setting %s is declared twice, and differently: remove one" % row[0])
     if len(settings) == MAX_SETTINGS:
         raise ValueError("an app has at most %d settings: use a dict for more" % MAX_SETTINGS)

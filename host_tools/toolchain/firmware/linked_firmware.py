@@ -163,6 +163,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     circles["raft.jobs.job:as_list"] = ("raft.server.status", DRIVER)
+    for name in "get", "set", "name":
+        circles[f"raft.settings.setting:{name}"] = (BESIDE,)
     circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}
@@ -175,7 +177,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
-    known |= {"MAY_DECLARE": "setting" in used.attributes}
+    known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

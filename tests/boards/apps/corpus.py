@@ -522,7 +522,7 @@ API = {
         1 running
         """,
     ),
-    "settings": (
+    "declared settings": (
         """
         seconds = node.setting("seconds", 30, min=1, max=600, unit="s")
         mode = node.setting(name="mode", default="eco", options=("eco", "off"))

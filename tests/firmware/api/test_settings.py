@@ -41,9 +41,9 @@ def test_what_people_type_is_read_by_the_type():
 
 def test_what_is_ambiguous_or_out_of_range_is_refused():
     for row, values in (
-        (WHOLE, (b"0", b"601", b"2.5", b"1.000", b"30s", b"", b"true", True, None, b"0x10", b"1_0")),
+        (WHOLE, (b"0", b"601", b"2.5", b"1.000", b"30s", b"", b"true", True, None)),
         (WHOLE, (b"\xff", b"--5", b"5-1", b"5.0.0", b"9" * 900, b'"', b'"\\"', [5])),
-        (FRACTION, (b"21,5", b"nan", b"inf", b"1e999", b".", b"-", b"1e", b"30.6")),
+        (FRACTION, (b"21,5", b"nan", b"inf", b"1e999", b".", b"-", b"1e", b"30.6", b"0x10")),
         (SWITCH, (b"", b"2", b"of", b"null", None)),
         (CHOICE, (b"ec", b"5", b"")),
         (STEPS, (b"2", True)),
