@@ -15,6 +15,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.toolchain import budget
 from host_tools.toolchain.analysis import chip_check, conflicts, jobs, outputs, pins, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
+from host_tools.toolchain.analysis.settings import heap_bytes
 from host_tools.toolchain.apps import sharing, short_names
 from host_tools.toolchain.apps.app import App, compile_app
 from host_tools.toolchain.apps.app_folder import APPS
@@ -160,6 +161,8 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
             board,
             used.parts,
         )
+        if "setting" in used.parts:
+            estimated = replace(estimated, node=estimated.node + heap_bytes(app.sources))
         if "small_heap" not in board or not estimated.missing:
             break
     files = {**node.files, **added, **app.files}

@@ -3,15 +3,27 @@
 # mypy: allow-untyped-calls
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from host_tools.raftlib import node_parameters, setting_form
+from host_tools.toolchain.analysis import conflicts
+from host_tools.toolchain.analysis.expressions import Evaluator
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 
 PARAMETERS = node_parameters("setting")
 POSITIONAL = 2
+SETTING_BYTES = 180  # of heap, with its name and its declaration; measured on a virtual board
+
+
+def heap_bytes(sources: Mapping[str, Path]) -> int:
+    """What the settings in those files take when they are made. A constant loop is unrolled."""
+    trees = {path: conflicts.parsed(file) for path, file in sources.items()}
+    evaluator = Evaluator(trees, {})
+    calls = (call for path, tree in trees.items() for call, _ in evaluator.calls(path, tree, {}))
+    return SETTING_BYTES * sum(getattr(call.func, "attr", "") == "setting" for call in calls)
 
 
 def rows(app: Declared) -> Iterator[tuple[Any, ...]]:
