@@ -95,8 +95,8 @@ def first_app(raftctl, folder):
     with running([raftctl, *view[1:], "--no-browser", "--port", "0"], folder) as until:
         until("http://")
 
-    function = block(text, "async def pump")
-    app.write_text(re.sub(r"async def pump.*\n(    .*\n)+", function, source), "utf-8")
+    lines = block(text, "paused =").rstrip() + "\n"
+    app.write_text(re.sub(r"@node.schedule.*\nasync def.*\n", lines, source), "utf-8")
     tests.write_text(tests.read_text("utf-8") + block(text, "def test_"), "utf-8")
     assert test == ["pytest"]
     run_test(raftctl, folder)
