@@ -36,6 +36,7 @@ APP_CREATES_TASKS = True  # the linker knows better (host_tools/toolchain/firmwa
 # Likewise, by the keys `espnow` and `offline` of the configuration's `board`
 MAY_USE_ESPNOW = True
 MAY_JOIN = True
+MAY_USE_CLOCK = True  # and by the app
 REPLAYED_ENTRIES = 1700  # at most, after a start: a ring that is due has as many of 64 bytes
 BACKLOG = 100  # entries, which a board applies in a fifth of a second
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
@@ -244,6 +245,9 @@ class Board:
             self._lives.checkpoint = save_commits(node)
             node.facts.append(wifi.facts)
             wifi.on_address = node.greeter.look
+        if MAY_USE_CLOCK:
+            if has_app and node.time_of_day:
+                keep_time(node.time_of_day, tasks)
         if has_app:
             node.begin(tasks)
         settings.clear()
@@ -299,6 +303,21 @@ def open_node(node):
 
     node.open(getattr(node, "log_device", None) or raft_partition(), identity)
     identity.restore_commit(node)
+
+
+def keep_time(clock, tasks) -> None:
+    """Take the time over from before a restart, and pass it on at the next."""
+    from board.storage.kept_time import restore
+
+    restore(clock, tasks.lives.cause not in (None, "crash"))
+    unload("board.storage", "kept_time")
+
+    def save() -> None:
+        from board.storage import kept_time
+
+        kept_time.save(clock)
+
+    tasks.after_stop = save
 
 
 def recall_failure(node) -> None:

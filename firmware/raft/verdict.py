@@ -23,15 +23,18 @@ PHRASES = {
     "setting": "is stopped by a bad setting",
     "blocked": "can't record its runs",
     "overdue": "is overdue",
+    "clock": "disagree",
     "misfit": "has a value that its app doesn't allow",
 }
+
+UNREACHABLE: tuple = "unreachable", 0, False, {}, (), ()  # as a `summary`
 
 
 def summary(status) -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
     Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit).
+    settings whose values don't fit, the sources of time that disagree).
     """
     fault = ""
     if status.get("doubt"):
@@ -41,7 +44,8 @@ def summary(status) -> tuple:
     elif status.get("behind") or status.get("log_full"):
         fault = "lagging"
     misfits = status.get("settings", ())[1:]
-    return fault, status["leader"], "left_out" in status, status.get("jobs", {}), misfits
+    doubted = tuple(status.get("doubted", ())[:2])
+    return fault, status["leader"], "left_out" in status, status.get("jobs", {}), misfits, doubted
 
 
 def member_ids(members) -> list:
@@ -67,7 +71,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     jobs: dict = {}
     voting = fit = 0
     for board in member_ids(members) + list(clients):
-        fault, follows, is_disabled, own = summaries.get(board, ("unreachable", 0, False, {}))[:4]
+        fault, follows, is_disabled, own, _, doubted = summaries.get(board, UNREACHABLE)
         if leader and not follows:
             fault = fault or "lagging"
         if board in voters:
@@ -78,6 +82,9 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
             problems.append((subject, fault))
         if is_disabled:
             problems.append((subject, "disabled"))
+        if doubted:
+            sources = doubted[0], subject, doubted[1]
+            problems.append(("the time from %s on %s and that from %s" % sources, "clock"))
         for name in own:
             jobs.setdefault(name, []).append(own[name])
     needed = len(voters) // 2 + 1

@@ -68,6 +68,7 @@ TROUBLES = {
     "failure": "the task {task} has failed: {error}",
     "lock_failed": "it can't take the lock {name}, and keeps trying: {error}",
     "clock_refused": "it ignores an implausible time from {source}: {utc}",
+    "clock_doubted": "the time from {source} differs by {step_s} s from that from {against}",
     "clock_withheld": "this computer's clock isn't synchronized, so the boards don't get its time",
     "lock_kept": "it couldn't release the lock {name}, which will expire",
     "lock_lost": "it has lost the lock {name}, and stopped that job: {error}",

@@ -39,6 +39,17 @@ def doubts(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     return found
 
 
+def doubted_times(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
+    """A sentence for each board whose source of time disagrees with the cluster's time."""
+    return [
+        f"board {board} doubts the time from {source}, which is {duration(1000 * abs(step_s))} "
+        f"{'ahead of' if step_s > 0 else 'behind'} that from {against}: correct the source that "
+        "is wrong, or run `raftctl time --set`"
+        for board, status in statuses.items()
+        for source, against, step_s, *_ in filter(None, [status.get("doubted")])
+    ]
+
+
 def silences(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     """A sentence for each voter that the leader hasn't heard for long."""
     return [

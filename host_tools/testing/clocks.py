@@ -50,6 +50,7 @@ class Clocks:
         self._simulation = simulation
         self._zone = zone_of(simulation.cluster)
         self._offered_at = -math.inf
+        self._has_had_time = False
         for board in simulation.boards.values():
             board.on_import[MODULE] = self._watch
 
@@ -77,7 +78,7 @@ class Clocks:
 
         def note_offer(state: int, *fields: object) -> Any:
             if state == module.OFFERED:
-                self._offered_at = boot.loop.now()
+                self._offered_at, self._has_had_time = boot.loop.now(), True
             return packed(state, *fields)
 
         module.packed = note_offer
@@ -85,12 +86,17 @@ class Clocks:
             boot.loop.call_later(SUPPLY_S, self._supply, boot)
 
     def _supply(self, boot: Boot) -> None:
-        """Stand in for the user or computer that would set the time, unless an app does."""
+        """Stand in for a computer that is a member, or for one `raftctl time --set` at the start.
+
+        An app that sets the time comes first.
+        """
         clock = clock_of(boot)
-        if not clock or clock.set_at:
+        has_computer = not all(node.mac for node in self._simulation.cluster.nodes.values())
+        if not clock or clock.set_at or self._has_had_time and not has_computer:
             return
         if any(other.set_at and other.source != SOURCE for other in self._all()):
             boot.loop.call_later(SUPPLY_S, self._supply, boot)
         else:
             self.was_supplied = True
             clock.correct(round(1000 * self._simulation.timeline.utc()), SOURCE)
+            clock.is_settled = True

@@ -59,12 +59,6 @@ def blackout(pump, seconds=1):
         pump.cut_power(board, 1000 * seconds)
 
 
-def set_clock(pump, utc):
-    board = pump.boards[0]
-    board.boot.loop.call_soon(board.node.set_time, utc)
-    pump.simulation.run(8)
-
-
 @BOARDS
 def test_an_interval_is_kept_through_outages_of_the_router(tmp_path, nodes, has_client):
     with running(tmp_path, watering("every_s=50", 5, has_client), nodes, has_client) as pump:
@@ -190,27 +184,6 @@ def test_only_the_latest_run_is_made_up_within_its_window(tmp_path, late_s, runs
 
         assert (len(periods(pump)), record(pump).missed) == (runs, missed)
         assert record(pump).result == ("done" if runs else "missed")
-
-
-def test_a_wrong_clock_neither_repeats_a_run_nor_stops_the_schedule(tmp_path):
-    with running(tmp_path, watering("at='6:00'", 1), 1, date=SIX - 8) as pump:
-        ended(pump)
-        for utc in SIX - 4, SIX - 86404, *[SIX - 30 * 86400 - 99, SIX + 60] * 2:
-            set_clock(pump, utc)
-        assert len(periods(pump)) == 1
-
-        set_clock(pump, SIX + 3650 * 86400)
-        set_clock(pump, SIX + 86400 - 4)
-        assert (len(periods(pump)), record(pump).due) == (3, SIX + 86400)
-
-
-def test_a_clock_that_was_a_day_ahead_costs_no_run(tmp_path):
-    with running(tmp_path, watering("at='6:00'", 1), 1, date=SIX - 80000) as pump:
-        pump.simulation.run(8)
-        set_clock(pump, SIX + 6000)
-        set_clock(pump, SIX - 4)
-
-        assert len(periods(pump)) == 1
 
 
 def test_a_bad_setting_is_reported_and_runs_nothing(tmp_path):

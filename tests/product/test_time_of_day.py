@@ -64,7 +64,9 @@ def test_a_clock_chip_on_one_board_serves_all_even_one_that_was_cut_off(tmp_path
         assert len(said(pump, "clock_refused")) == 2
         assert not first.node.set_time((2027, 2, 29, 0, 0, 0))
 
-        last.lose_link(12000)
+        last.lose_link(24000)
+        assert not first.node.set_time(SIX - 11), "a jump needs a second reading"
+        pump.simulation.run(11)
         first.node.set_time(SIX)
         until(pump, lambda: abs(last.node.utc() - first.node.utc()) < 3, 40)
         assert first.node.utc() < SIX + 40

@@ -15,7 +15,7 @@ class Runner:
     excused_ms: the node adds the time that it works inside a call of the app.
     """
 
-    node = on_stop = None
+    node = on_stop = after_stop = None
     is_stopped = False
     excused_ms = 0
 
@@ -54,11 +54,13 @@ class Runner:
             self.is_stopped = True
             for task in self._running:
                 task.stop()
-            if self.on_stop:
-                try:
+            try:
+                if self.on_stop:
                     await self.on_stop(self.node)
-                except Exception:  # such as no memory: it must not hide why the node stops
-                    pass
+                if self.after_stop:
+                    self.after_stop()
+            except Exception:  # such as no memory: it must not hide why the node stops
+                pass
         await sleep_ms(LET_GO_MS)
 
     def failed(self, name: str, error) -> None:

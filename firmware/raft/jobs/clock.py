@@ -1,7 +1,6 @@
 """The time of day, in Unix seconds, which boards pass to each other through the key `_clock`.
 
-A board counts it from its ticks and forgets it at any reset, since an ESP32's own clock can be
-hours off after a panic. Locks never use it.
+A board counts it from its ticks and corrects it by its sources (timekeeper.py). Locks never use it.
 
 The key's value is the JSON list [state, utc, set_at, source]. A stored time is right only at the
 moment of its write, and both writes and reads can be delayed, so it is passed on in two steps:
@@ -17,6 +16,7 @@ import json
 
 from raft import requests
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.timekeeper import CHIP, OWNER, Timekeeper
 from raft.jobs.timetable import local_time
 from raft.requests import ClusterError
 
@@ -34,9 +34,7 @@ GAP_MS = 2500  # between the two reads around it, at most
 CONFIRM_MS = 3000  # after the offer
 STALE_POLLS = 6  # until an offer is abandoned, or a board with an older time answers
 ASK_POLLS = 15  # between two requests of a board
-STEP_MS = 2000  # a smaller difference is no news to the other boards
-REFRESH_S = 3600  # unless their time is so old
-EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
+SETTLE_POLLS = 8  # until a request counts as unanswered
 
 
 def clock_of(node):
@@ -74,19 +72,17 @@ def unpacked(value) -> list:
     return [None, 0, 0, ""]
 
 
-class Clock:
-    """zone: see timetable.py. set_at: when `source` gave the time; 0 while that is unknown."""
+class Clock(Timekeeper):
+    """zone: see timetable.py."""
 
     def __init__(self, node) -> None:
+        super().__init__(node)
         config = node.clock_config
-        self.node = node
         self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see release.py
         self._offer: tuple | None = None  # (its utc, the time in ms, the ticks then)
         self._value: bytes | None = None
         self._read_at: Any = None  # ticks
-        self.set_at = self._given = self._utc_ms = self._same_polls = self._ask_in = 0
-        self._ticks = ticks_ms()
-        self._has_news = False
+        self._same_polls = self._ask_in = 0
         node.about["clock"] = None
         node.beside("clock", self._share)
         if "server" in config:
@@ -94,38 +90,10 @@ class Clock:
 
             node.beside("sntp", keep_time, self, *config["server"])
 
-    def seconds(self):
-        """The time, or None. It must be called more often than the ticks wrap."""
-        now = ticks_ms()
-        self._utc_ms += ticks_diff(now, self._ticks)
-        self._ticks = now
-        return self._utc_ms // 1000 if self.set_at else None
-
     def in_zone(self):
         """See `Node.local_time`."""
         utc = self.seconds()
         return utc and local_time(self.zone, utc)
-
-    def correct(self, utc_ms: int, source: str) -> bool:
-        """Take the time from a source of this board. Returns whether it is plausible."""
-        utc = utc_ms // 1000
-        has_stopped, self._given = utc == self._given and self._differs(utc_ms), utc
-        if has_stopped and source == "app" or not EARLIEST_DAY <= utc // 86400 < LATEST_DAY:
-            self.node.events("clock_refused", source=source, utc=utc)
-            return False
-        if self._differs(utc_ms) or utc - self.set_at >= REFRESH_S:
-            self._adopt(utc_ms, utc, source)
-            self._has_news = True
-        return True
-
-    def _differs(self, utc_ms: int) -> bool:
-        return not self.seconds() or abs(utc_ms - self._utc_ms) >= STEP_MS
-
-    def _adopt(self, utc_ms: int, set_at: int, source: str) -> None:
-        if self._differs(utc_ms):
-            step_s = (utc_ms - self._utc_ms) // 1000 if self.set_at else 0
-            self.node.events("clock_set", source=source, utc=utc_ms // 1000, step_s=step_s)
-        self._utc_ms, self.set_at, self.source = utc_ms, set_at, source
 
     async def _share(self) -> None:
         while True:
@@ -136,7 +104,11 @@ class Clock:
             await self._pause()
 
     async def _pause(self) -> None:
-        self.node.about["clock"] = self.seconds() and [self.seconds(), self.set_at, self.source]
+        about, utc = self.node.about, self.seconds()
+        about["clock"] = [utc, self.set_at, self.source] if self.is_settled else None
+        about.pop("doubted", None)
+        if self.doubt:
+            about["doubted"] = self.doubt
         await sleep_ms(POLL_MS)
 
     async def _read(self) -> tuple:
@@ -144,7 +116,7 @@ class Clock:
         before, self._read_at = self._read_at, ticks_ms()
         value = requests.get_answer(await self.node.client().query(requests.get_query(KEY)))
         state, utc, set_at, source = unpacked(value)
-        self._same_polls = min(self._same_polls + 1, STALE_POLLS)
+        self._same_polls = min(self._same_polls + 1, SETTLE_POLLS)
         if value != self._value:
             now, offer = ticks_ms(), self._offer
             self._value, self._same_polls, self._offer = value, 0, None
@@ -153,17 +125,25 @@ class Clock:
                 self._offer = utc, 1000 * utc + 500 + ticks_diff(now, before) // 2, now
             elif state == CONFIRMED and offer and offer[0] == utc:
                 utc_ms = offer[1] + ticks_diff(now, offer[2])
-                self._has_news &= self._differs(utc_ms)
-                if not self._has_news and (set_at != self.set_at or self._differs(utc_ms)):
-                    self._adopt(utc_ms, set_at, source)
+                # News that this board has yet to offer yields to a source of a higher rank.
+                is_outranked = source == OWNER or self.source == CHIP != source
+                self._has_news &= self.is_settled and self._differs(utc_ms) and not is_outranked
+                is_known = self.is_settled and set_at == self.set_at and not self._differs(utc_ms)
+                if not (self._has_news or is_known):
+                    self.adopt(utc_ms, set_at, source)
         return state, set_at
 
     async def _act(self, state, set_at: int) -> None:
-        is_current, is_stale = 0 < set_at == self.set_at, self._same_polls == STALE_POLLS
+        # Without `set_at`, no board has ever had the time.
+        is_unanswered = not set_at or state == ASKED and self._same_polls == SETTLE_POLLS
+        if self.set_at and not self.is_settled and is_unanswered:
+            self.settle(set_at)
+        is_current = self.is_settled and set_at == self.set_at
+        is_stale = self._same_polls >= STALE_POLLS
         self._ask_in -= self._ask_in > 0
         if state == OFFERED and not is_stale:
             return
-        if self._has_news or state == ASKED and self.set_at and (is_current or is_stale):
+        if self.is_settled and (self._has_news or state == ASKED and (is_current or is_stale)):
             await self._publish()
         elif state != ASKED and not is_current and not self._ask_in:
             self._ask_in = ASK_POLLS  # also if the write is refused

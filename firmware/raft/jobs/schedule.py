@@ -43,7 +43,7 @@ FOREIGN = 1  # no cluster has this epoch
 
 
 class Schedule:
-    """See `Node.schedule`. daily.py overrides the last three methods.
+    """See `Node.schedule`. daily.py overrides the last four methods.
 
     job: the job.Job that has its name. shared: that of its `lock=`, or None. when: the interval.
     run_type: run.Run, or a subclass.
@@ -222,6 +222,7 @@ class Schedule:
         if not is_same_run or started_ms < self._started_ms:
             self._started_ms = started_ms
         self._seen = record[EPOCH : NUMBER + 1]
+        self.note(record)
         return value, record
 
     async def _save(self, value, record: list) -> bool:
@@ -246,6 +247,9 @@ class Schedule:
                 events("run_missed", name=self.name, count=record[MISSED] - old[MISSED])
             break
         return True
+
+    def note(self, record: list) -> None:
+        """Called on each board with each record that it reads."""
 
     def plan(self, record: list):
         """Note in the record when the next run is due, and return the ms until then.

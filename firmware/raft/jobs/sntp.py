@@ -14,11 +14,12 @@ TIMEOUT_MS = 2000  # a reply is wrong by at most half its round trip
 LOOKUP_POLLS = 500
 # Each pause is between one and two times these, so nine boards ask three times an hour.
 FIRST_RETRY_S, MAX_RETRY_S, INTERVAL_S, DENIED_S = 15, 900, 7200, 86400
+CONFIRM_S = 60  # doubled for each doubted reading, up to 16 minutes
 
 
 async def keep_time(clock, host: str, port: int) -> None:
     """clock: a clock.Clock."""
-    names, failures = None, 0
+    names, failures, doubts = None, 0, 0
     if not host.replace(".", "").isdigit():
         from raft.wire.resolver import Names
 
@@ -28,7 +29,7 @@ async def keep_time(clock, host: str, port: int) -> None:
         pause_s = INTERVAL_S
         try:
             address = resolve(await _look_up(names, host) if names else host, port)
-            if not clock.correct(await _query(address), "sntp"):
+            if not (clock.correct(await _query(address), "sntp") or _is_doubted(clock)):
                 raise OSError("the server's time is implausible")
             failures = 0
         except OSError as e:
@@ -39,7 +40,20 @@ async def keep_time(clock, host: str, port: int) -> None:
             elif not clock.set_at:
                 pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << failures
             failures += FIRST_RETRY_S << failures < MAX_RETRY_S
-        await sleep_ms(1000 * draw(pause_s, 2 * pause_s))
+        doubts = doubts + 1 if _is_doubted(clock) else 0
+        await _pause(clock, draw(pause_s, 2 * pause_s), CONFIRM_S << min(doubts + failures, 4))
+
+
+def _is_doubted(clock) -> bool:
+    return bool(clock.doubt) and clock.doubt[0] == "sntp"
+
+
+async def _pause(clock, seconds: int, doubted_s: int) -> None:
+    """doubted_s: the pause if its last reading is doubted, which may show only meanwhile."""
+    for passed_s in range(0, seconds, FIRST_RETRY_S):
+        if passed_s >= doubted_s and _is_doubted(clock) and seconds < DENIED_S:
+            return
+        await sleep_ms(1000 * min(FIRST_RETRY_S, seconds - passed_s))
 
 
 async def _look_up(names, host: str) -> str:

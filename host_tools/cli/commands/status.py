@@ -26,6 +26,7 @@ from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import client_boards, health, jobs, time_of_day, verdict
 from host_tools.ops.findings import (
     bad_settings,
+    doubted_times,
     doubts,
     failures,
     key_changes,
@@ -136,7 +137,7 @@ def _show(
     ):  # fmt: skip
         for sentence in sentences(statuses):
             click.echo(sentence)
-    for sentence in bad_settings({**statuses, **heard}):
+    for sentence in bad_settings({**statuses, **heard}) + doubted_times({**statuses, **heard}):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     summaries = jobs.summaries({**statuses, **heard})
     ghosts = verdict.ghosts(cluster, statuses)

@@ -28,7 +28,7 @@ DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED = "board.app.limited"
 OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, "board.app.renamed"
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
-RESUME = "raft.jobs.resume"
+RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
@@ -42,7 +42,7 @@ FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
     "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
     "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME,
-    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable",
+    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", TIMEKEEPER,
     "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
     "raft.settings.rules",
 )  # fmt: skip
@@ -156,7 +156,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circle = (*FOR_PROGRAMS, *OUTPUTS, BESIDE)
     circles: dict[str, tuple[str, ...]]
     circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
-    circles[TIME_OF_DAY] = (*circle, PROGRAM)
+    circles[TIME_OF_DAY] = circles[TIMEKEEPER] = (*circle, PROGRAM, "board.storage.kept_time")
     if "client" not in used.attributes:  # then only the other parts ask by it
         circles["raft.client"] = FOR_PROGRAMS
     for name in PARTS.keys() - {"client"} | {NODES, "serve"}:

@@ -44,11 +44,16 @@ class Program:
 
 @dataclass(frozen=True)
 class App:
-    """gives_way: the id of a board that leaves every run to the others, or 0."""
+    """gives_way: the id of a board that leaves every run to the others, or 0.
+
+    is_declared: whether it declares its settings. has_chips: whether its boards read clock chips.
+    """
 
     programs: tuple
     gives_way: int = 0
     defaults: dict = field(default_factory=dict)
+    is_declared: bool = False
+    has_chips: bool = False
 
 
 # Each is the body of a function, with its pins as `a` and `b`. The mistakes happen in odd runs.
@@ -72,6 +77,7 @@ ORDINARY = "zone", "zone", "zone if set", "polled zone", "child task", "pause", 
 LAST = "left on", "error", "stray task", *ENDLESS
 HEAD = """\
 import asyncio
+import probe
 from raft import Node
 from raft.lock import GiveWay
 
@@ -92,11 +98,21 @@ async def stray(output):
 """
 
 
+CHIPS = """\
+@node.task
+async def read_chip():
+    while True:
+        if reading := probe.read_chip():
+            node.set_time(reading)
+        await asyncio.sleep(6)
+"""
+
+
 def generate(random):
     pins = iter(random.sample(PINS, len(PINS)))
     pumps = random.choice([[""], [""], [""], ["lock="] * 2, ["with"] * 2, ["own", "borrows"]])
     programs = tuple(_program(random, f"p{n}", pump, pins) for n, pump in zip(count(1), pumps))
-    return _app(programs)
+    return replace(_app(programs), is_declared=random.random() < 0.4)
 
 
 def with_long_steps(app, random):
@@ -153,7 +169,12 @@ def with_other_options(app, random):
 
 
 def source(app):
-    lines = [HEAD]
+    lines = [HEAD, *[CHIPS] * app.has_chips]
+    for pin, default in app.defaults.items():
+        line = f"s{pin} = lambda: settings.local('s{pin}', {default})"
+        if app.is_declared:
+            line = f"s{pin} = node.setting('s{pin}', {default}, min=0, max={MAX_SETTING_S})"
+        lines.append(line)
     if any(program.pump for program in app.programs):
         lock = app.programs[0].name if app.programs[0].pump == "own" else "pump"
         lines.append(f"pump = node.output({PUMP}, lock={lock!r})")
@@ -186,7 +207,7 @@ def _function(app, program):
         fields = {"pause": step.seconds[0]}
         for letter, pin in zip("ab", step.pins, strict=False):
             fields[letter] = f"o{pin}"
-            fields["s" + letter] = f"settings.local('s{pin}', {app.defaults[pin]})"
+            fields["s" + letter] = f"s{pin}()"
         body += SOURCES[step.type].format(**fields).split("\n")
     if program.pump == "with":
         body = ["async with node.lock('pump'):", *("    " + line for line in body)]

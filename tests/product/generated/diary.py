@@ -30,7 +30,8 @@ class Diary:
     """runs, missed: by schedule. settings: by name, each (time, value) that was written.
 
     periods: by pin, each (start, end, board) in which it was on. calm_s: since when nothing was
-    disturbed. skew: the share by which a board's clock may be off.
+    disturbed. skew: the share by which a board's clock may be off. clocks: each (time, board, the
+    error of its time of day) that was sampled.
     """
 
     runs: dict = field(default_factory=dict)
@@ -38,6 +39,7 @@ class Diary:
     settings: dict = field(default_factory=dict)
     faults: list = field(default_factory=list)
     periods: dict = field(default_factory=dict)
+    clocks: list = field(default_factory=list)
     calm_s: float = 0
     end_s: float = 0
     skew: float = 0

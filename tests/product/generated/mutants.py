@@ -1,6 +1,11 @@
 """Faults of runs and outputs, put back one at a time. The generated seeds must find each."""
 
+TIMEKEEPER = "raft.jobs.timekeeper"
 RESUME, SCHEDULE = "raft.jobs.resume", "raft.jobs.schedule"
+_NO_PLACE = (
+    (RESUME, "if place and place[1]", "if False and place[1]"),
+    (RESUME, "self._skip_ms > 1000 * self._ahead_s", "self.done_s >= ALL_DONE_S"),
+)
 _OVERRUN_IS_FORGOTTEN = SCHEDULE, "if taking.is_abandoned:", "if False:"
 
 
@@ -33,14 +38,13 @@ GENERATED_MUTANTS = {
     ),
     "place-is-a-sum-of-seconds": Mutant(
         1, "takeover", "pin",
-        (RESUME, "if place and place[1]", "if False and place[1]"),
-        (RESUME, "self._skip_ms > 1000 * self._ahead_s", "self.done_s >= ALL_DONE_S"),
+        *_NO_PLACE,
     ),
     "trail-is-not-compared": Mutant(
         1, "zone if set&takeover", "pin", (RESUME, "trail != self._trail", "False")
     ),
     "parallel-sleeps-are-resumed": Mutant(
-        1, "parallel&takeover", "pin", (RESUME, "if self._sleepers:", "if False:")
+        1, "parallel&takeover", "pin", (RESUME, "if self._sleepers:", "if False:"), *_NO_PLACE
     ),
     "lead-time-is-skipped": Mutant(
         1, "lead'&takeover", "lead time", (RESUME, "self._leads.append(lead)", "pass")
@@ -54,5 +58,13 @@ GENERATED_MUTANTS = {
     ),
     "client-waits-for-old-ttl": Mutant(
         1, "repair", "no further run", ("raft.jobs.locking", "min(seconds, self.ttl_s)", "seconds")
+    ),
+    "any-reading-is-believed": Mutant(
+        1, "wrong_times", "off by",
+        (TIMEKEEPER, "if self.is_settled or source", "if False and source"),
+    ),
+    "bad-setting-is-used": Mutant(
+        1, "is_declared=True&storm", "too long",
+        ("raft.settings.setting", "fitting(row, decoded(seen))", "decoded(seen)"),
     ),
 }  # fmt: skip

@@ -18,6 +18,9 @@ def complaints(app, diary):
         for one, other in pairwise(periods):
             if other[0] < one[1] and one[2] != other[2]:
                 yield f"two boards drive pin {pin}: {one} and {other}"
+    for at_s, board, error_s in diary.clocks:
+        if abs(error_s) > 2 * CLOCK_S + diary.skew * at_s:
+            yield f"at {at_s} s, the time of board {board} is off by {error_s:.0f} s"
     for program in app.programs:
         runs = diary.runs[program.name]
         yield from _outside_runs(program.pins, runs, diary)

@@ -5,8 +5,10 @@ import tempfile
 import time
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 
 from host_tools.client import ClusterError
 from host_tools.config.cluster import Member
@@ -27,6 +29,8 @@ from tests.product.seeds import Result
 SHAPES = (1, 0), (1, 0), (1, 1), (1, 1), (1, 2), (3, 0), (3, 0)  # nodes and client boards
 FAULTS = "cut_power", "cut_power", "reset", "isolate", "lose_link", "stall", "update", "blackout"
 HOLDING_PINS = "reset", "stall", "update"
+BAD_VALUES = "600", "60", "-1", '"05"', "true", "off", "2.5", "[3]"
+CLOCK_ERRORS_S = 12 * 3600, -3600, 600, -3 * 86400, 3650 * 86400
 RECOVERY_S = 330  # for a run, a takeover, a pause after failures and an interval
 
 
@@ -50,9 +54,12 @@ def plan(random):
     if app.programs[0].pump == "own":  # a borrower needs both locks on one board
         nodes, clients = 1, 0
     plots = {_storm: 26, _edit_and_takeover: 8, _moved_into_the_past: 3, _repair: 2, _bad_spare: 1}
+    plots[_wrong_times] = 6
     (plot,) = random.choices([*plots], plots.values())
     if plot is _edit_and_takeover:
         app = apps.with_long_steps(app, random)
+    elif plot is _wrong_times:
+        app = replace(app, has_chips=True)
     elif plot is not _storm:
         times = (300,) * (plot is _moved_into_the_past)
         app = replace(app, programs=(replace(app.programs[0], times=times, pump=""),))
@@ -72,6 +79,8 @@ def _storm(garden, random):
             pin = random.choice(garden.finished_pins() or [*garden.app.defaults] or [0])
             garden.write(f"s{pin}", random.choice((0, 2, apps.MAX_SETTING_S)))
             garden.run(random.choice((0.2, 1.5)))
+        elif garden.app.is_declared and garden.app.defaults:
+            garden.write_bad(f"s{random.choice([*garden.app.defaults])}", random.choice(BAD_VALUES))
         if random.random() < 0.15:
             garden.deploy_in_turn(apps.with_other_options(garden.app, random))
         else:
@@ -88,6 +97,33 @@ def _edit_and_takeover(garden, random):
     for pin in garden.finished_pins()[:1]:
         garden.write(f"s{pin}", random.choice((0, 0, 2, 2 * apps.MAX_SETTING_S)))
     garden.inflict(random.choice(FAULTS), garden.holder() or garden.boards[0], 6000)
+    return garden.recover()
+
+
+def _wrong_times(garden, random):
+    """The cluster has the right time by SNTP. A board restarts, and a source misleads it."""
+    server, utc = garden.simulation.time_server, garden.simulation.timeline.utc
+    garden.simulation.timeline.start_utc += 30 * 86400
+    garden.start()
+    garden.run(random.uniform(10, 30))
+    for _ in range(random.randint(1, 2)):
+        board, error_s = random.choice(garden.boards), random.choice(CLOCK_ERRORS_S)
+        source = random.choice(("stopped chip", "running chip", "server"))
+        garden.happened[f"wrong times by a {source}"] += 1
+        if source == "server":
+            server.error_s = error_s
+        elif source == "running chip":
+            garden.chips[board.id] = lambda error_s=error_s: int(utc()) + error_s
+        else:
+            garden.chips[board.id] = partial(int, utc() + random.choice((-100, error_s)))
+        # Alone, it would have nothing to compare with, unless it orders the restart itself.
+        keeps_time = len(garden.boards) == 1 or board.id == 1 and garden.boards[1].id > 10
+        garden.inflict(
+            "update" if keeps_time else random.choice(("reset", "cut_power")), board, 900
+        )
+        garden.run(random.uniform(20, 40))
+        server.error_s = 0
+        garden.chips.clear()
     return garden.recover()
 
 
@@ -146,6 +182,7 @@ class Garden(Pump):
         self._pins = [apps.PUMP, *(pin for program in app.programs for pin in program.pins)]
         self._folder = tempfile.TemporaryDirectory(prefix="raft-generated-")
         self._applied = 0
+        self.chips = {}  # by board: what reads its clock chip
         self.use(app, firmware)
         for program in app.programs:
             self.diary.runs[program.name], self.diary.missed[program.name] = [], 0
@@ -168,6 +205,8 @@ class Garden(Pump):
         end_s = self.now_s + seconds
         while self.now_s < end_s and not (until and until()):
             self.simulation.run(0.1)
+            if self.simulation.now % 1000 < 100:
+                self._read_clocks()
         return self.now_s < end_s
 
     def holder(self):
@@ -204,11 +243,24 @@ class Garden(Pump):
         text = f'"{apps.clock_times(value)}"' if isinstance(value, tuple) else str(value)
         self.diary.settings.setdefault(name, []).append((self.now_s, value))
         self.happened["settings changed"] += 1
+        self._put(name, text)
+
+    def write_bad(self, name, text):
+        """As a client that doesn't know the declarations. The owner corrects it 25 s later."""
+        good = self.diary.values(name, self.app.defaults[int(name[1:])], self.now_s, self.now_s)
+        self.happened["bad values"] += 1
+        self._put(name, text)
+        self.run(25)
+        self._put(name, str(good[-1]))
+        self.diary.calm_s = max(self.diary.calm_s, self.now_s)
+
+    def _put(self, name, text):
         if self._trace:
             self._trace(f"{self.simulation.now:7} -- {name} = {text}")
+        command = requests.put(b"settings/" + name.encode(), text.encode())
         while True:  # the diary must know the value
             with suppress(ClusterError), self.computer.client() as client:
-                return client.put("settings/" + name, text)
+                return client.command(command)
 
     def inflict(self, fault, board, ms):
         end_s = self.now_s + ms / 1000 + 3
@@ -248,6 +300,16 @@ class Garden(Pump):
         return next(owner.complaints(self.app, diary), "")
 
     # What can be seen
+
+    def _probe(self, boot):
+        return SimpleNamespace(read_chip=lambda: self.chips.get(boot.board.id, int)())
+
+    def _read_clocks(self):
+        for board in self.boards:
+            clock = getattr(board.node, "time_of_day", None)
+            if clock and board.node.about["clock"] and board.boot.loop.now() == self.simulation.now:
+                error_s = clock.seconds() + 0.5 - self.simulation.timeline.utc()
+                self.diary.clocks.append((self.now_s, board.id, error_s))
 
     def _on(self, pin):
         periods = pins.periods({board.id: board.pins for board in self.boards}, pin, 1)

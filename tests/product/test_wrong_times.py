@@ -1,0 +1,139 @@
+"""Sources that give a wrong time, and restarts that must keep the right one."""
+
+import pytest
+
+from host_tools.ops import schedules, verdict
+from tests.product.observers import relay_periods
+from tests.product.scenes import SIX, running, said, set_date, until
+
+DAY_S = 86400
+HOURLY = '["%d:00" % hour for hour in range(24)]'
+
+
+def dosing(at="'6:00'"):
+    return f"""
+    @node.schedule("pump", at={at})
+    async def dose(run):
+        relay.on()
+        await run.sleep(1)
+    """
+
+
+def error_s(pump, board=0):
+    return round(pump.boards[board].node.utc() - pump.simulation.timeline.utc())
+
+
+def read_chip(pump, error_s, times=1, board=0):
+    """The chip runs, and is read every 12 s."""
+    board = pump.boards[board]
+    for _ in range(times):
+        utc = int(pump.simulation.timeline.utc()) + error_s
+        board.boot.loop.call_soon(board.node.set_time, utc)
+        pump.simulation.run(12)
+
+
+def judged(pump):
+    with pump.computer.client() as client:
+        return verdict.judge(client.statuses(), {}, [], {})
+
+
+def record(pump):
+    with pump.computer.client() as client:
+        return schedules.record(client.get("_jobs/pump"))
+
+
+def doses(pump):
+    return len(relay_periods(pump.boards, 0))
+
+
+def start_without_server(pump, utc):
+    set_date(pump, utc)
+    pump.simulation.run(3)
+
+
+def test_a_chip_never_makes_the_time_of_sntp_jump_and_the_verdict_names_both(tmp_path):
+    with running(tmp_path, dosing(), 1, date=SIX + 600) as pump:
+        pump.simulation.run(6)
+        read_chip(pump, 12 * 3600, 3)
+        assert abs(error_s(pump)) < 2
+        assert "the time from app on node 1 and that from sntp disagree" in judged(pump).text
+
+        read_chip(pump, 0)
+        assert judged(pump).healthy
+
+
+def test_a_chip_that_has_stopped_a_minute_ago_changes_no_time(tmp_path):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX + 600)
+        read_chip(pump, 0, 2)
+        for passed_s in 0, 12, 24:
+            read_chip(pump, -60 - passed_s)
+
+        assert abs(error_s(pump)) < 2
+
+
+def test_a_second_chip_does_not_overrule_the_first(tmp_path):
+    with running(tmp_path, dosing()) as pump:
+        start_without_server(pump, SIX + 600)
+        read_chip(pump, 0, 2)
+        read_chip(pump, 3600, 2, board=1)
+
+        assert max(abs(error_s(pump, board)) for board in range(3)) < 3
+        assert not judged(pump).healthy
+
+
+def test_a_server_that_was_wrong_at_first_corrects_the_time_and_misses_no_run(tmp_path):
+    with running(tmp_path, dosing(), 1, date=SIX + 7200) as pump:
+        server = pump.simulation.time_server
+        server.error_s = -5 * DAY_S
+        pump.simulation.run(8)
+        server.error_s = 0
+        pump.inflict("update", pump.boards[0], 0)
+        until(pump, lambda: said(pump, "clock_doubted"))
+        assert error_s(pump) == pytest.approx(-5 * DAY_S, abs=3)
+
+        until(pump, lambda: len(said(pump, "source=sntp step_s=43")) > 1, 150)
+        pump.simulation.run(3)
+        found = record(pump)
+        assert (doses(pump), found.missed, found.next) == (0, 0, SIX + DAY_S)
+
+
+@pytest.mark.parametrize("wrong_s", [3650 * DAY_S - 30, -DAY_S - 30, 12 * 3600, -3 * DAY_S + 900])
+def test_a_jump_and_its_correction_neither_double_nor_mute_a_dose(tmp_path, wrong_s):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX - 10)
+        read_chip(pump, 0)
+        read_chip(pump, wrong_s, 3)
+        assert error_s(pump) == pytest.approx(wrong_s, abs=2)
+        read_chip(pump, 0, 2)
+
+        found = record(pump)
+        assert (doses(pump), found.missed, found.next) == (1, 0, SIX + DAY_S)
+
+
+def test_a_first_time_that_was_ahead_mutes_no_hourly_dose_after_a_blackout(tmp_path):
+    with running(tmp_path, dosing(HOURLY), 1) as pump:
+        start_without_server(pump, SIX - 10)
+        read_chip(pump, 12 * 3600, 2)
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(4)
+        read_chip(pump, 0)
+        assert record(pump).problem == "time", "one reading is earlier than the last known time"
+        read_chip(pump, 0)
+
+        assert (doses(pump), record(pump).next) == (1, SIX + 3600)
+
+
+@pytest.mark.parametrize("fault, is_kept", [("update", True), ("cut_power", False)])
+def test_only_an_orderly_restart_keeps_the_time(tmp_path, fault, is_kept):
+    with running(tmp_path, dosing(), 1, date=SIX + 600) as pump:
+        board = pump.boards[0]
+        pump.simulation.run(8)
+        pump.simulation.time_server.is_on = False
+        if not is_kept:  # the time is saved, and then the power fails
+            board.interrupt()
+            pump.simulation.run(2)
+        pump.inflict(fault, board, 3000)
+        pump.simulation.run(10)
+
+        assert abs(error_s(pump)) < 2 if is_kept else board.node.utc() is None
