@@ -13,7 +13,7 @@ from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
-from raft.jobs import clock, ledger, schedule, timetable
+from raft.jobs import clock, control, history, ledger, schedule, timetable
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
@@ -44,9 +44,11 @@ __all__ = [
     "capacity",
     "client_codec",
     "clock",
+    "control",
     "draw",
     "expiry",
     "handshake",
+    "history",
     "interpreter",
     "kv",
     "ledger",

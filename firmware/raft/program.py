@@ -137,14 +137,17 @@ class Node(Driver):
 
         return Lock(self, _checked(name).encode(), ttl_s)
 
-    def exclusive(self, name, ttl_s=10):
+    def exclusive(self, name, ttl_s=10, *, rotate=False):
         """A decorator: of all boards, the one that holds that lock runs the coroutine function.
 
         The function gets the fencing number, and is cancelled before another board can start it.
+        rotate: when it returns, the next board calls it.
         """
-        from raft.jobs.job import hold
+        from raft.jobs.job import hold, job_of
 
         def start(function):
+            if rotate:
+                job_of(self, _checked(name).encode()).rotates = True
             self.beside(_name(function), hold, self, _checked(name).encode(), ttl_s, function)
             return function
 
@@ -152,7 +155,7 @@ class Node(Driver):
 
     def schedule(
         self, name, *, at=None, days=None, every_s=None, resume=False, late_s=3600, ttl_s=10,
-        lock=None,
+        lock=None, rotate=False,
     ):  # fmt: skip
         """A decorator: one board runs the coroutine function at those times.
 
@@ -162,7 +165,13 @@ class Node(Driver):
 
         forget("raft.jobs", "declare")
         lock = _checked(lock or name)
-        return declare(self, _checked(name), lock, at, days, every_s, resume, late_s, ttl_s)
+        return declare(self, _checked(name), lock, at, days, every_s, resume, rotate, late_s, ttl_s)
+
+    def job_control(self, name):
+        """Reads the runs of that schedule, and starts, stops and pauses them (jobs/control.py)."""
+        from raft.jobs.control import Control
+
+        return Control(self, _checked(name).encode())
 
     def utc(self):
         """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""
@@ -187,13 +196,17 @@ class Node(Driver):
         return clock_of(self).correct(1000 * seconds_of(utc) + 500, "app")
 
     def output(
-        self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0
-    ):
+        self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0,
+        proof=None, proof_s=5,
+    ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         if self.runner or self.is_served:
             raise RuntimeError("node.output() must come before node.run()")
         guard, key = self._guard or _standalone(), _checked(lock).encode()
-        return guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
+        output = guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
+        if proof is not None:
+            output.job.guard.add_proof(self, output, proof, proof_s)
+        return output
 
     def machine(self, name, machine):
         """Add a state machine of the program's own, before `run`; how to use it (custom.Machine).

@@ -23,18 +23,22 @@ PHRASES = {
     "setting": "is stopped by a bad setting",
     "blocked": "can't record its runs",
     "overdue": "is overdue",
+    "late": "hasn't started a run that is due",
+    "unstable": "keeps changing boards",
+    "no_proof": "has no proof that its load runs",
+    "stuck": "sees its load run while no board drives it",
     "clock": "disagree",
     "misfit": "has a value that its app doesn't allow",
 }
 
-UNREACHABLE: tuple = "unreachable", 0, False, {}, (), ()  # as a `summary`
+UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
 
 
 def summary(status) -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
     Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit, the sources of time that disagree).
+    settings whose values don't fit, the sources of time that disagree, its jobs' troubles).
     """
     fault = ""
     if status.get("doubt"):
@@ -45,7 +49,8 @@ def summary(status) -> tuple:
         fault = "lagging"
     misfits = status.get("settings", ())[1:]
     doubted = tuple(status.get("doubted", ())[:2])
-    return fault, status["leader"], "left_out" in status, status.get("jobs", {}), misfits, doubted
+    jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
+    return fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
 
 
 def member_ids(members) -> list:
@@ -69,9 +74,11 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     """
     voters, problems = members["voters"], []
     jobs: dict = {}
+    able: dict = {}  # by job: how many boards could do it
+    troubles: dict = {}  # by job: one that any board sees
     voting = fit = 0
     for board in member_ids(members) + list(clients):
-        fault, follows, is_disabled, own, _, doubted = summaries.get(board, UNREACHABLE)
+        fault, follows, is_disabled, own, _, doubted, seen = summaries.get(board, UNREACHABLE)
         if leader and not follows:
             fault = fault or "lagging"
         if board in voters:
@@ -85,7 +92,16 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         if doubted:
             sources = doubted[0], subject, doubted[1]
             problems.append(("the time from %s on %s and that from %s" % sources, "clock"))
+        unable = []
+        for name, trouble in seen:
+            if trouble in ("no_proof", "stuck"):
+                problems.append(("job %s on %s" % (name, subject), trouble))
+                unable.append(name)
+            elif trouble in PHRASES:
+                troubles[name] = trouble
         for name in own:
+            is_able = own[name][0] in ("running", "waiting") and not (fault or name in unable)
+            able[name] = able.get(name, 0) + is_able
             jobs.setdefault(name, []).append(own[name])
     needed = len(voters) // 2 + 1
     if voting < needed or not leader:
@@ -98,10 +114,10 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     for name in sorted({name for found in summaries.values() for name in found[4]}):
         problems.append(("setting " + name, "misfit"))
     for name in sorted(jobs):
-        fault = _job_fault(jobs[name], *runs.get(name, ("", "")))
+        fault = _job_fault(jobs[name], *runs.get(name, ("", ""))) or troubles.get(name)
         if fault:
             problems.append(("job " + name, fault))
-    return _verdict(max(0, fit - needed), problems)
+    return _verdict(max(0, min([fit - needed] + [count - 1 for count in able.values()])), problems)
 
 
 def _job_fault(jobs: list, result: str, problem: str) -> str:

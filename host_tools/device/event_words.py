@@ -80,11 +80,18 @@ TROUBLES = {
     "safe_mode": ("no node runs on it for {retry_s} s: {reason}", "no node runs on it: {reason}"),
     "sntp_failed": "it got no time from the SNTP server: {error}",
     "run_cut": "it has cut run {number} of {name}: {reason}",
+    "proof": "the load at pin {pin} {fault}",
     "run_missed": "it is too late for a run of {name}; runs missed: {count}",
     "schedule_stopped": "the schedule {name} can't run: {reason}",
 }
 VALUES = {
-    "result": {"done": "is done", "cut": "was cut short", "failed": "has failed"},
+    "result": {"done": "is done", "cut": "was cut short", "failed": "has failed"}
+    | {"skipped": "was skipped"},
+    "fault": {
+        "no_proof": "gives no proof that it runs",
+        "stuck": "runs, though no board drives it",
+        "none": "follows its output again",
+    },
     "source": {"sntp": "the SNTP server", "app": "an app", "computer": "a computer"},
     "cause": {"log_full": "its log is full", "no_commit": "its entries reach no majority"},
 }

@@ -2,7 +2,7 @@
 
 from host_tools.client import settings
 from host_tools.ops import schedules
-from host_tools.raftlib import clock, ledger
+from host_tools.raftlib import clock, history, ledger
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
@@ -15,6 +15,8 @@ def is_internal(key: bytes, value: bytes) -> bool:
         return len(value) == clock.SIZE and clock.unpacked(value)[0] is not None
     if settings.is_record(key, value):
         return True
+    if key.startswith(history.PREFIX):
+        return history.is_history(value)
     if key.startswith(ledger.PLACE_PREFIX):
-        return len(value) == ledger.PLACE_SIZE and ledger.unpack_place(value) is not None
+        return len(value) == ledger.PLACE_SIZE and ledger.unpack(value, (0,) * 6) is not None
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None

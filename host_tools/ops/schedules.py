@@ -8,8 +8,8 @@ from host_tools.ops.health import Statuses
 from host_tools.raftlib import ledger
 
 PREFIX = ledger.PREFIX
-NEW, RUNNING, DONE, CUT, FAILED, MISSED = RESULTS = (
-    "new", "running", "done", "cut", "failed", "missed",
+NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
+    "new", "running", "done", "cut", "failed", "missed", "skipped", "stopped",
 )  # fmt: skip
 MAX_NUMBER = 1 << 32  # in a record; also keeps its times within what `datetime` takes
 PROBLEMS = {
@@ -118,6 +118,6 @@ def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Jo
         next_in_s=next(iter(reports[holder][3:]), None) if holder else None,
         missed=last.missed,
         cut=last.cut,
-        is_requested=bool(last.asked),
+        is_requested=last.asked > 0,
         problem=last.problem,
     )

@@ -33,6 +33,8 @@ class Jobs:
         """Call at the end of the seed."""
         for checks in self._schedules.values():
             checks.add_warnings(has_faults)
+        for finding in () if has_faults else self._observer.lost_locks.values():
+            self._observer.report(finding)
         nodes = self._project._simulation.cluster.nodes.values()
         if self._project._clocks.was_supplied and all(node.mac for node in nodes):
             self._observer.warn(

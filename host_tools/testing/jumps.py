@@ -77,6 +77,7 @@ def _advance(schedule: Scheduled, seconds: int) -> None:
     for instance in schedule.instances().values():
         if instance._seen:
             instance._started_ms -= 1000 * seconds
+            instance._asked = instance._asked[0], instance._asked[1] - 1000 * seconds
         if instance.job.due_s:  # a holder that is cut off doesn't refresh it
             instance.job.due_s -= seconds
 
@@ -86,4 +87,4 @@ def _shorten_rests(boot: Boot, ms: int) -> None:
     for job in (getattr(boot.node, "known_jobs", None) or {}).values():
         for output in job.outputs:
             if output.taking and output.limits and output.limits._is_resting:
-                output.limits._switched_at -= min(ms, output.limits._min_off_ms)
+                output.limits._switched_at -= min(ms, output.rest_ms)

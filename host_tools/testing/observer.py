@@ -13,7 +13,7 @@ from host_tools.simulation import Board, Simulation, pins
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.instrument import TURN
 from host_tools.testing import findings
-from host_tools.testing.findings import OVERLAP, RESET, STUCK, TRACEBACK, Finding
+from host_tools.testing.findings import LOST, OVERLAP, RESET, STUCK, TRACEBACK, Finding
 from host_tools.testing.journal import SHOWN_CHARACTERS, Entry, Journal, printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.runs import Function, Runs
@@ -47,6 +47,7 @@ class Job:
     starts: int = 0
     returned: set[int] = field(default_factory=set)
     has_loop: bool = False
+    rotates: bool = False
     broken_off: dict[int, tuple[int, int]] = field(default_factory=dict)
 
 
@@ -55,6 +56,7 @@ class Observer:
 
     apps: the file of each board's. on_line: gets each line that a board prints, and its id.
     warnings: by subject, what may be a mistake. overruns: by lock, the first one of `max_on_s`.
+    lost_locks: by lock, the first time that a board couldn't keep it.
     """
 
     def __init__(
@@ -70,6 +72,7 @@ class Observer:
         self.guarded: dict[tuple[int, int, str], set[int]] = {}
         self.warnings: dict[str, str] = {}
         self.overruns: dict[str, Finding] = {}
+        self.lost_locks: dict[str, Finding] = {}
         self.sources = Sources(app for app in apps.values() if app)
         self._failed_tasks: dict[str, tuple[Any, Finding]] = {}  # that nothing awaited, by subject
         self._simulation = simulation
@@ -160,6 +163,14 @@ class Observer:
             message = f"board {board.id} kept an output of {lock} on for longer than max_on_s"
             finding = Finding(STUCK, f"max_on_s of {lock}", message, ms, self._journal.before(ms))
             self.overruns.setdefault(lock, finding)
+        if event and event.what == "lock_lost" and "_pin_" not in event.facts["error"]:
+            lock = printable(event.facts["name"])
+            message = (
+                f"board {board.id} lost the lock {lock} without any fault, so its job starts again "
+                "and again: wait with `await asyncio.sleep()`, and block only in node.in_thread()"
+            )
+            finding = Finding(LOST, f"lock {lock}", message, ms, self._journal.before(ms))
+            self.lost_locks.setdefault(lock, finding)
         if event and event.what == "restarted" and ms > board.stalled_at + STALL_EXCUSES_MS:
             if event.facts["after"] in (*healing.LINK_CAUSES, "app"):
                 return  # a fault of the network, or an exception that is a finding already
@@ -222,9 +233,13 @@ class Observer:
 
             return start
 
-        def watch_exclusive(own: Any, name: str, ttl_s: int = 10) -> Callable[[Function], Function]:
+        def watch_exclusive(
+            own: Any, name: str, ttl_s: int = 10, *, rotate: bool = False
+        ) -> Callable[[Function], Function]:
             def start(function: Function) -> Function:
-                exclusive(own, name, ttl_s)(self._watched(boot, function, name, ttl_s))
+                watched = self._watched(boot, function, name, ttl_s)
+                self.jobs[name].rotates |= rotate
+                exclusive(own, name, ttl_s, rotate=rotate)(watched)
                 return function
 
             return start
@@ -264,7 +279,7 @@ class Observer:
             note("starts")
             try:
                 result = await function(*arguments)
-                if not _is_cancelled(boot):
+                if not (_is_cancelled(boot) or job.rotates):
                     job.returned.add(boot.board.id)
                 return result
             except BaseException:

@@ -114,7 +114,7 @@ class RunChecks:
             (c._utc_ms // 1000 for c in map(clock_of, schedule.instances()) if c and c.set_at),
             default=0,
         )
-        if holder and (times := getattr(schedule.instances()[holder], "_timetable", None)):
+        if holder and (times := getattr(schedule.instances()[holder], "timetable", None)):
             plan = record[ledger.NUMBER] + record[ledger.MISSED], times
             due_s, zone = record[ledger.NEXT], clock_of(holder).zone
             if plan != self._plan or not due_s:

@@ -11,6 +11,7 @@ from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
 
 RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
+SKIPPED, STOPPED = "skipped", "stopped"
 RESULTS = DONE, CUT, FAILED, MISSED
 POLL_MS = 1000
 MODULES = "locking", "job", "run"
@@ -26,7 +27,7 @@ class Run:
     name: str
     number: int | None  # None if it was missed
     date: datetime  # when it started, or was recorded as missed
-    result: str  # one of RESULTS, or RUNNING; a run that was cut may yet be resumed
+    result: str  # one of RESULTS, SKIPPED, STOPPED or RUNNING; a cut run may yet be resumed
     boards: list[int] = field(default_factory=list)  # that started and resumed it
     seconds: float = 0  # for which its function has run on them, counted as each one ends
 
@@ -134,6 +135,8 @@ class Runs:
                 raise
             finally:
                 call.is_over = True
+                if argument._result in (SKIPPED, STOPPED):
+                    result = FAILED if argument.error else argument._result
                 call.run.seconds += (boot.loop.now() - start_ms) / 1000
                 if call.run.result != DONE:
                     call.run.result = result
@@ -148,7 +151,9 @@ class Runs:
             self.listed += [Run(one.name, None, self._date(), MISSED) for _ in range(missed)]
             one.missed = one.record[ledger.MISSED]
             if number := one.record[ledger.NUMBER] - (one.record[ledger.RESULT] == RUNNING):
-                self._run(one, number)
+                run = self._run(one, number)
+                if one.record[ledger.RESULT] in (SKIPPED, STOPPED):
+                    run.result = one.record[ledger.RESULT]
 
     def _poll(self) -> None:
         self.update()

@@ -20,6 +20,9 @@ class Spectator:
         output.job.guard = self
         return output
 
+    def add_proof(self, *arguments) -> None:
+        """Its imitated pins prove nothing."""
+
     def guarded_taking(self, job, ttl_s: int) -> Taking:
         return _Refused(job.node, job.key, ttl_s, job)
 

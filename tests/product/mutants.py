@@ -364,8 +364,8 @@ MUTANTS = {
         (
             (
                 "raft.jobs.schedule",
-                "record[ASKED] *= takes_requests",
-                "record[ASKED] = 1 - takes_requests",
+                "is_asked = asked in (1, 1 + self.node.id)",
+                "is_asked = is_first",
             ),
         ),
         needs="interval",

@@ -6,8 +6,9 @@ import pytest
 
 from host_tools.folders import FIRMWARE
 from tests.product.generated.apps import App, Program, Step
+from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
-from tests.product.generated.seeds import Garden, plan, simulate
+from tests.product.generated.seeds import plan, simulate
 from tests.support.release import checked_out
 
 REPLAY = "python -m tests.product --generated --seed %d --trace"

@@ -3,6 +3,7 @@
 import pytest
 
 from host_tools.ops import schedules
+from host_tools.simulation import pins
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, STEADY, running, said, set_date, until
 
@@ -179,3 +180,53 @@ def test_a_client_board_forgets_the_ttl_of_an_earlier_holder(tmp_path):
             assert other.unlock("pump", "repair") and other.lock("pump", "other", 10)[0]
 
         assert until(pump, pump.holder, 25) is client
+
+
+def on_s(pump, pin):
+    found = pins.periods({board.id: board.pins for board in pump.boards}, pin, 1)
+    return [(one.start / 1000, min(one.end, pump.simulation.now) / 1000) for one in found]
+
+
+def interrupted(pump, after_s):
+    """Cut the power that long after the run's start. Returns the record once the run has ended."""
+    until(pump, lambda: said(pump, "run_started"))
+    pump.simulation.run(after_s)
+    pump.cut_power(pump.boards[0], 1000)
+    until(pump, lambda: said(pump, "run_ended"), 150)
+    return record(pump)
+
+
+TWO_VALVES = """
+    a, b = node.output(25, lock="pump"), node.output(27, lock="pump")
+
+    @node.schedule("pump", every_s=900, resume=True)
+    async def water(run):
+        a.on()
+        %s
+"""
+
+
+@pytest.mark.parametrize(
+    "lead, wait, result, relay_s",
+    [
+        ("run.sleep(40)", "run.sleep(40)", "done", 40),  # too long for a lead time
+        ("run.sleep(25, repeat=False)", "run.sleep(40)", "done", 40),
+        ("run.sleep(25, repeat=True)", "run.sleep(40)", "done", 40),
+        ("run.sleep(25)", "run.sleep(40)", "cut", 26),
+        ("run.sleep(25)", "asyncio.sleep(40)", "cut", 0),
+    ],
+)
+def test_a_run_that_a_lead_time_has_shortened_is_not_done(tmp_path, lead, wait, result, relay_s):
+    with running(tmp_path, TWO_VALVES % f"await {lead}; relay.on(); await {wait}", 1) as pump:
+        assert interrupted(pump, 5.5).result == result
+        assert sum(lengths_s(pump)) == pytest.approx(relay_s, abs=1.5)
+
+
+def test_a_lead_time_is_repeated_after_the_valve_before_it_has_closed(tmp_path):
+    body = (
+        "await run.sleep(3, repeat=True); relay.on(); await run.sleep(2); "
+        "b.on(); await run.sleep(4, repeat=True); a.off(); await run.sleep(40)"
+    )
+    with running(tmp_path, TWO_VALVES % body, 1) as pump:
+        assert interrupted(pump, 15).result == "done"
+        assert on_s(pump, 26)[1][0] - on_s(pump, 27)[1][0] == pytest.approx(4, abs=0.1)

@@ -119,6 +119,12 @@ class Guard:
         node.about.setdefault("outputs", []).append((number, key.decode(), safe))
         return output
 
+    def add_proof(self, node, output, proof, proof_s) -> None:
+        """Raises ValueError."""
+        from board.app.proof import Proof
+
+        Proof(node, output, proof, proof_s)
+
     def guarded_taking(self, job, ttl_s: int) -> Taking:
         return GuardedTaking(self, job, ttl_s)
 
@@ -136,7 +142,8 @@ class Guard:
             self._tick = self._fed
             self._timer.init(period=TIMER_MS, callback=self._on_timer)
             # No more outputs are made, and the board's own watchdog is replaced: free that code.
-            Guard.make_output = Output.__init__ = Watchdog.step = Watchdog.__init__ = None
+            Guard.make_output = Guard.add_proof = Output.__init__ = None
+            Watchdog.step = Watchdog.__init__ = None
         self.enforce()
 
     def _on_timer(self, timer) -> None:

@@ -18,7 +18,7 @@ class Limits:
             if not isinstance(seconds, (int, float)) or not 0 <= seconds <= MAX_S:
                 raise ValueError("max_on_s and min_off_s are seconds, up to 5 days: %r" % seconds)
         self._output = output
-        self._max_on_ms, self._min_off_ms = int(1000 * max_on_s), int(1000 * min_off_s)
+        output.max_on_ms, output.rest_ms = int(1000 * max_on_s), int(1000 * min_off_s)
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
@@ -41,18 +41,15 @@ class Limits:
         taking = self._output.taking
         if taking and taking is not self._taking:
             self._taking, self._switched_at, self._is_resting = taking, ticks_ms(), True
-        if not 0 <= ticks_diff(ticks_ms(), self._switched_at) < self._min_off_ms:
+        if not 0 <= ticks_diff(ticks_ms(), self._switched_at) < self._output.rest_ms:
             self._is_resting = False
         return self._is_resting
-
-    def exceeds(self, on_ms: int) -> bool:
-        return 0 < self._max_on_ms < on_ms
 
     def shorten(self, left_ms: int) -> int:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
         output = self._output
-        if self._max_on_ms:
-            left_ms = min(left_ms, self._max_on_ms - ticks_diff(ticks_ms(), self._switched_at))
+        if output.max_on_ms:
+            left_ms = min(left_ms, output.max_on_ms - ticks_diff(ticks_ms(), self._switched_at))
         if left_ms <= 0:  # the load then rests until the lock has expired
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms

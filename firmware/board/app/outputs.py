@@ -19,6 +19,7 @@ class Output:
     """
 
     limits = None  # or limited.Limits
+    max_on_ms = rest_ms = 0  # its `max_on_s` and `min_off_s`
     skipped_ms = 0  # for which it would have been on, while a resumed run is replayed
 
     def __init__(self, guard, number: int, job, safe: int, active_low: bool) -> None:
@@ -72,7 +73,7 @@ class Output:
         return jobs
 
     def _waits(self) -> bool:
-        """Whether a resumed run keeps it off for now (raft/jobs/resume.py)."""
+        """Whether a resumed run keeps it off for now (raft/jobs/replay.py)."""
         return all([job.run and job.run.defers(self) for job in self.owners])
 
     def switch_on(self) -> None:

@@ -23,18 +23,18 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     events = job.node.events
     ran_s = (events.uptime() - job.started_ms) // 1000
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
-    if not taking.is_abandoned and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
+    if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
     job.state = "declined" if has_declined else "failed"
     job.pause_s = min(pause_s, MAX_DECLINED_S if has_declined else MAX_S)
-    job.explain(taking.loss if taking.is_abandoned else error if has_declined else repr(error))
+    job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
     events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
 
 
 async def pause(job, taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
     watch = _Watch()
-    while job.pause_s:
+    while job.pause_s and job.wanted != job.node.id:
         words, now = (await taking.look() or b"").split(), ticks_ms()
         watch.note(words, now)
         # A lock that has an owner is free once it wasn't renewed for its time.

@@ -9,12 +9,15 @@ from raft.kv import MAX_KEY
 MAY_USE_CLOCK = True  # the linker knows what the app names
 
 
-def declare(node, name: str, lock: str, at, days, every_s, resume, late_s, ttl_s) -> Schedule:
+def declare(
+    node, name: str, lock: str, at, days, every_s, resume, rotate, late_s: int, ttl_s: int
+) -> Schedule:
     """Raises ValueError."""
     if (at is None) == (every_s is None) or at is None and days is not None:
         raise ValueError("a schedule takes either at= and perhaps days=, or every_s=")
     job = _free_job(node, name.encode(), late_s, ttl_s)
-    shared = None if lock == name else _shared_job(node, lock, ttl_s)
+    shared = None if lock == name else _sharing(node, lock, ttl_s)
+    job.rotates = rotate
     run_type = Run
     if resume:
         from raft.jobs.resume import BOOKINGS, ResumableRun
@@ -52,13 +55,15 @@ def _free_job(node, key: bytes, late_s: int, ttl_s: int):
     return job
 
 
-def _shared_job(node, lock: str, ttl_s: int):
+def _sharing(node, lock: str, ttl_s: int):
     job = job_of(node, lock.encode())
     job.new_taking(ttl_s)
     if job.is_scheduled:
         raise _name_is_lock(lock)
     job.is_shared = True
-    return job
+    from raft.jobs.sharing import Sharing
+
+    return Sharing(job, ttl_s)
 
 
 def _name_is_lock(name: str) -> ValueError:

@@ -9,6 +9,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 REASON_CHARACTERS = 60  # in the status
+# A job is unstable after five changes of holders. One change is forgotten every two minutes.
+CHANGE_MS, UNSTABLE_MS, MAX_UNSTABLE_MS = 120000, 480000, 780000
 
 
 class GiveWay(Exception):
@@ -16,8 +18,9 @@ class GiveWay(Exception):
 
 
 async def hold(node, key: bytes, ttl_s: int, function) -> None:
-    """Run `function(fencing number)` under the lock, and again until it returns."""
+    """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever."""
     job = job_of(node, key)
+    job.is_lasting = True
     while True:
         try:
             async with job.new_taking(ttl_s) as number:
@@ -26,9 +29,11 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
                     await function(number)
                 finally:
                     job.end_work()
-                job.state = "done"
-                return
+                if not (job.rotates or job.is_scheduled):
+                    job.state = "done"
+                    return
         except LockLost as e:
+            job.note_change()
             node.events("lock_lost", name=key.decode(), error=e)
         except GiveWay:
             pass
@@ -56,6 +61,16 @@ class Job:
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
     is_scheduled = False
+    is_lasting = False  # whether a board keeps its lock while all is well
+    rotates = False
+    holders: tuple = ()  # see turns.py
+    fault = ""  # see board/app/proof.py
+    # By its schedule's record: the board that a request names, the pause that is left, whether no
+    # run is going on, and whether one should have started
+    wanted = paused_s = 0
+    is_idle = is_late = False
+    _number = 0  # the latest fencing number
+    _unstable_until = 0
     is_shared = False  # whether schedules take its lock for each run
     due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
 
@@ -74,7 +89,19 @@ class Job:
 
     def as_list(self) -> list:
         """As the status has it."""
-        return [self.state, self.pause_s, self.reason] + [self.due_s] * self.is_scheduled
+        of_schedule = [self.due_s, self.paused_s] * self.is_scheduled
+        return [self.state, self.pause_s, self.reason] + of_schedule
+
+    def trouble(self) -> str:
+        """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
+        is_unstable = self._unstable_until - self.node.events.uptime() > UNSTABLE_MS
+        return self.fault or "late" * self.is_late or "unstable" * is_unstable
+
+    def note_change(self) -> None:
+        """The lock has changed hands, and not by a turn."""
+        now = self.node.events.uptime()
+        until = max(self._unstable_until, now) + CHANGE_MS
+        self._unstable_until = min(until, now + MAX_UNSTABLE_MS)
 
     def owned(self) -> list:
         """The outputs that it has switched on, whichever lock guards them."""
@@ -102,6 +129,24 @@ class Job:
             from raft.jobs.backoff import pause
 
             await pause(self, taking)
+        if self.rotates or self.wanted or self.fault:
+            from raft.jobs.turns import wait
+
+            await wait(self, taking)
+
+    def note_holder(self, value) -> None:
+        words = (value or b"").replace(b"-", b" ").split()
+        if len(words) == 4 and (words[0] + words[1]).isdigit() and int(words[0]) != self._number:
+            if self._number and self.is_lasting and not (self.rotates or self.wanted):
+                self.note_change()
+            self._note_taking(int(words[0]), int(words[1]))
+
+    def _note_taking(self, number: int, board: int) -> None:
+        self._number = number
+        if self.rotates:
+            from raft.jobs.turns import note_holder
+
+            note_holder(self, board)
 
     def note_obstacle(self, error) -> None:
         if self.state == "waiting":
@@ -109,10 +154,11 @@ class Job:
 
     def note_start(self, taking: Taking) -> None:
         self.state, self.taking = "running", taking
+        self._note_taking(taking.number, self.node.id)
         self.started_ms, self.on_ms = self.node.events.uptime(), 0
 
     def note_end(self, taking: Taking, state: int, error) -> None:
-        if taking.is_abandoned or state == HELD and isinstance(error, Exception):
+        if taking.has_failed or state == HELD and isinstance(error, Exception):
             from raft.jobs.backoff import note_failure
 
             note_failure(self, taking, error, isinstance(error, GiveWay))

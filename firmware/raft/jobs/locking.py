@@ -54,13 +54,14 @@ class Taking:
     observer: None, or an object with these methods:
 
         await wait_turn(taking)         the lock seems free; it is requested when this returns
+        note_holder(value)              the lock has that value now
         note_obstacle(error)            a request has failed, or "" if one has been answered
         note_start(taking)              the lock is held
         note_end(taking, state, error)  the block has ended, in the state HELD or LOST
     """
 
     deleted_s = 0  # that it keeps waiting for a holder whose key was deleted
-    is_abandoned = False
+    is_abandoned = has_failed = False
 
     def __init__(self, node, key: bytes, ttl_s: int, observer=None) -> None:
         if not MIN_TTL_S <= ttl_s <= MAX_TTL_S:
@@ -68,7 +69,8 @@ class Taking:
         self.node = node
         self.key = key
         self.ttl_s = ttl_s
-        self.owner = b"%d-%d" % (node.id, draw(1, (1 << 30) - 1))
+        # The leading zero tells control.py that this version knows how to stop and pause.
+        self.owner = b"%d-%010d" % (node.id, draw(1, (1 << 30) - 1) % 1000000000)
         self.state = WAITING
         self.loss = "the board stood still, or no leader answered"
         self.observer = observer
@@ -148,8 +150,13 @@ class Taking:
 
     def abandon(self, reason: str) -> None:
         """From HELD to LOST. The lock isn't given back, so no board gets it before it expires."""
+        self.is_abandoned |= self.state == HELD
+        self.give_way(reason)
+
+    def give_way(self, reason: str) -> None:
+        """From HELD to LOST, as a failure of its job."""
         if self.state == HELD:
-            self.state, self.loss, self.is_abandoned = LOST, reason, True
+            self.state, self.loss, self.has_failed = LOST, reason, True
 
     def disarm(self) -> None:
         """Stop all of its helpers."""
@@ -163,11 +170,11 @@ class Taking:
             self.state = LOST
         return left_ms if self.state < LOST else 0
 
-    async def look(self):
-        """The lock's value, or None. A client board that hears no leader raises ClusterError."""
+    async def look(self, key: bytes = b""):
+        """The value of the lock, or of that key. A client board may raise ClusterError."""
         if IS_CLIENT:
-            return await self.node.client().get(self.key)
-        return requests.own_value(self.node, self.key)
+            return await self.node.client().get(key or self.key)
+        return requests.own_value(self.node, key or self.key)
 
     async def _until_free(self, seconds: int) -> None:
         """seconds: until it expires, by the last reply. To ask earlier would cost an entry."""
@@ -175,6 +182,8 @@ class Taking:
         while True:
             value = await self.look()
             if value != seen:
+                if self.observer:
+                    self.observer.note_holder(value)
                 if value is None:
                     seconds = min(seconds, self.deleted_s)
                 elif b" " not in value:

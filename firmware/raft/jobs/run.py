@@ -5,11 +5,13 @@
                                                 the same, if it is resumed     REPLAYING
                                                 it is too late by then         ENDED    cut
     REPLAYING  its sleeps return at once, and   it is at the recorded place    RUNNING
-               its outputs stay off (resume.py) it comes to another place      ENDED    cut
+               its outputs stay off (replay.py) it comes to another place      ENDED    cut
     RUNNING    its outputs may be on            the function returns           ENDED    done
                                                 the same, after a `shortfall`  ENDED    cut
                                                 the function raises            ENDED    failed
                                                 an output exceeds max_on_s     ENDED    cut
+                                                it calls `skip`                ENDED    skipped
+                                                the owner stops it             ENDED    stopped
                                                 its lock is lost               ENDED    (none)
 
 Its outputs go off on the way to ENDED, and no state follows that. A run without a result is left to
@@ -18,13 +20,15 @@ the next holder of the lock, which resumes it or records it as cut.
 
 import asyncio
 
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
+from raft.jobs.job import GiveWay
 from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
 
 STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
+PLANNED_S = 10  # a shorter sleep may be part of a loop that waits for something
 MAX_SLEEP_S = 366 * 24 * 3600
 
 
@@ -39,6 +43,9 @@ class Run:
     INTERRUPTIONS: tuple = (LockLost,)  # exceptions that leave it without a result
 
     shortfall = ""  # why it can't count as done any more
+    planned_s = 0  # the sum of its long sleeps
+    _result = "cut"  # if it has a shortfall
+    _is_cancelled = False
     error: "Exception | None" = None  # that made it fail
 
     def __init__(self, job, record: list, taking) -> None:
@@ -47,6 +54,7 @@ class Run:
         self.state = STARTING
         self.number = record[NUMBER]
         self.done_s = self.booked_s = record[DONE_S]
+        self._started_ms = job.node.events.uptime()
 
     async def perform(self, function) -> str:
         """From STARTING to ENDED. Returns the result to record, or raises an interruption."""
@@ -58,6 +66,9 @@ class Run:
                 await function(self)
                 if self.state == REPLAYING:  # its end may never have run
                     self.cut("nothing was left to resume")
+        except asyncio.CancelledError:
+            if not self._is_cancelled or job.taking.left_ms() <= 0:
+                raise
         except Exception as e:
             if self.state != ENDED:
                 if isinstance(e, self.INTERRUPTIONS):
@@ -66,26 +77,62 @@ class Run:
         finally:
             self.state = ENDED
             job.end_work()
-        return "failed" if self.error else "cut" if self.shortfall else "done"
+        if self._is_cancelled:
+            uncancel(asyncio.current_task())
+        return "failed" if self.error else self._result if self.shortfall else "done"
 
-    def cut(self, reason: str) -> None:
+    def seconds(self) -> int:
+        """Since it started, with the time that earlier boards have done."""
+        return self.done_s + (self.job.node.events.uptime() - self._started_ms + 500) // 1000
+
+    def reason(self) -> str:
+        """Why it isn't done; otherwise empty."""
+        return self.shortfall or (repr(self.error) if self.error else "")
+
+    def skip(self, reason) -> None:
+        """End the run here, because it isn't needed. This call doesn't return."""
+        self.cut(str(reason) or "the app has skipped it", "skipped")
+        raise LockLost(self.shortfall)
+
+    def stop(self, reason: str, result: str) -> None:
+        """From another task: end it now. A function that goes on anyway loses the lock."""
+        task = self.job.task
+        if self._is_cancelled:
+            self.job.taking.abandon("a run goes on after it was stopped")
+        self.cut(reason, result)
+        self._is_cancelled = True
+        if task:
+            task.cancel()
+
+    def give_way(self, reason: str) -> None:
+        """From another task: this board can't do it. No other may either, without `resume`."""
+        self.error = GiveWay(reason)
+        self.stop(reason, "failed")
+
+    def cut(self, reason: str, result: str = "cut") -> None:
         """From any state to ENDED. Its function gets LockLost from its next sleep."""
         if self.state != ENDED:
-            self.state, self.shortfall = ENDED, reason
+            self.state, self.shortfall, self._result = ENDED, reason, result
             self.job.end_work()
 
     def defers(self, output) -> bool:
         """Whether that output, which it wants on, has to stay off for now."""
         return False
 
-    async def sleep(self, seconds: float, repeat: bool = False) -> None:
-        """Wait for that long. repeat: see resume.py. Raises ValueError."""
-        left_ms, before = milliseconds(seconds), ticks_ms()
+    async def sleep(self, seconds: float, repeat: "bool | None" = None) -> None:
+        """Wait for that long. repeat: see replay.py. Raises ValueError."""
+        left_ms, before = self._plan(seconds), ticks_ms()
         await self._pause(0)  # a loop of empty sleeps must not block the node
         while left_ms > 0:
             await self._pause(min(left_ms, POLL_MS))  # in steps, because the ticks wrap
             now = ticks_ms()
             left_ms, before = left_ms - ticks_diff(now, before), now
+
+    def _plan(self, seconds: float) -> int:
+        ms = milliseconds(seconds)
+        if seconds >= PLANNED_S:
+            self.planned_s += ms // 1000
+        return ms
 
     async def _pause(self, ms: int) -> None:
         for output in self.job.owned() if ms else ():

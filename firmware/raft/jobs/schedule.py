@@ -7,60 +7,57 @@ board takes the lock belongs to a run that was cut.
 An interval needs no common clock. Each board counts from when it first saw the last start, which
 is never too early. The holder logs the remaining time each minute, for boards that restart.
 
-Schedules that share outputs take the lock of those for each run, before they decide to start it.
+Schedules that share outputs take their lock (sharing.py) before they decide to start a run.
 """
 
-from raft import requests
 from raft.interpreter import IS_CLIENT, sleep_ms
+from raft.jobs.bookkeeper import POLL_MS, Bookkeeper
 from raft.jobs.job import REASON_CHARACTERS, hold
 from raft.jobs.ledger import (
     ASKED,
-    BLANK,
     BOARD,
     CUT,
     DONE_S,
     EPOCH,
     EVERY_S,
+    FOR_EVER_S,
     MISSED,
     NEXT,
     NUMBER,
-    PREFIX,
     PROBLEM,
     RESULT,
     WAIT_S,
-    pack,
     unpack,
 )
 from raft.jobs.locking import LockLost
-from raft.requests import ClusterError
 
-POLL_MS = 1000
 CHECKPOINT_S = 60
 START_S = 7  # beside `late_s`, within which the record of a start is in time
 OVERDUE_MS = 60000
+UNSTARTED_S = 90  # after which a run that is due is a problem, on any board
+REQUEST_MS = 30000  # for which a request outlives a change of holders
+# A run may spend twice as long as the longest before it outside long sleeps, and that much more.
+UNPLANNED_S, FIRST_UNPLANNED_S = 300, 3600
 MAX_EVERY_S = 366 * 24 * 3600
-FOREIGN = 1  # no cluster has this epoch
 
 
-class Schedule:
-    """See `Node.schedule`. daily.py overrides the last four methods.
+class Schedule(Bookkeeper):
+    """See `Node.schedule`. daily.py overrides `note` and the last four methods.
 
-    job: the job.Job that has its name. shared: that of its `lock=`, or None. when: the interval.
-    run_type: run.Run, or a subclass.
+    shared: the sharing.Sharing of its `lock=`, or None. when: the interval. run_type: run.Run, or a
+    subclass.
     """
 
+    _run = None
+    _has_run = False  # since this board took the lock
+
     def __init__(self, job, shared, when, run_type, late_s: int, ttl_s: int) -> None:
-        self.job = job
+        super().__init__(job)
         self._shared = shared
-        self.node = job.node
-        self.name = job.key.decode()
         self.when = when
         self.late_s = late_s
         self._ttl_s = ttl_s
         self._run_type = run_type
-        self._run = None
-        self._seen = None
-        self._started_ms = 0
 
     def __call__(self, function):
         """Decorate the coroutine function."""
@@ -70,33 +67,36 @@ class Schedule:
         return function
 
     async def _lead(self, number: int) -> None:
-        """Start the runs that are due, for as long as this board holds the lock."""
-        # The first step drops a pending request for a run, because it may be days old.
-        epoch, takes_requests = b"", False
-        while True:
+        """Start the runs that are due, until this board passes its turn or loses the lock."""
+        job, epoch, is_first = self.job, b"", True
+        self._has_run = self._noted = False
+        while not (job.rotates and self._has_run):
             if IS_CLIENT:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()
             else:
                 epoch = self.node.epoch
             number = int.from_bytes(epoch, "little")
-            taking = None if self._shared else self.job.taking
-            is_waiting = await self._step(number, takes_requests, taking)
-            takes_requests = True
-            if is_waiting and self._shared:
-                taking = self._shared.new_taking(self._ttl_s)
-                async with taking:
-                    while await self._step(number, True, taking):
-                        pass
+            taking = None if self._shared else job.taking
+            if await self.advance(number, is_first, taking) and self._shared:
+                await self._shared.take_turn(self, number)
+            is_first = False
+            await self._update_history()
+            if job.wanted not in (0, self.node.id):
+                return await sleep_ms(POLL_MS)  # by then all boards have read the request
 
-    async def _step(self, epoch: int, takes_requests: bool, taking):
+    async def advance(self, epoch: int, is_first: bool, taking):
         """Returns True if a run waits for its outputs. taking: of their lock, if that is held."""
         value, record = await self._load()
-        record[ASKED] *= takes_requests
+        if not taking and self._shared.is_held():
+            return False  # `_follow` comes too late
+        asked, passed_ms = record[ASKED], self.node.events.uptime() - self._asked[1]
+        if is_first and asked > 0 and not (self._is_request_new and passed_ms < REQUEST_MS):
+            asked = record[ASKED] = 0  # it may be days old
+        if -FOR_EVER_S < asked < 0 and passed_ms // 1000 >= min(CHECKPOINT_S, -asked):
+            record[ASKED] = min(0, asked + passed_ms // 1000)
         wait_ms = self._check(record)
         # `raftctl recover` may have lost the start of a run, so then none is made up.
         is_trusted = record[EPOCH] in (0, epoch)
-        if wait_ms is not None:
-            record[EPOCH] = epoch
         if record[RESULT] == "running":
             has_overrun = self._run and self._is_own(record, self._run)
             if is_trusted and self._run_type.IS_RESUMABLE and not has_overrun:
@@ -105,29 +105,42 @@ class Schedule:
                     return await sleep_ms(POLL_MS)
                 if (wait_ms or 0) > 0 and self.age_s(record) - record[DONE_S] <= self.late_s:
                     return await self._perform(value, record, taking)
-            record[RESULT] = "cut"
-            record[CUT] += 1
-        if await self.take_due(record, wait_ms, is_trusted):
+            return await self._record_end(value, record, "cut")
+        if wait_ms is not None:
+            record[EPOCH] = epoch
+        before = record[RESULT], record[MISSED]
+        is_asked = asked in (1, 1 + self.node.id)
+        is_due = await self.take_due(record, wait_ms, is_trusted, is_asked)
+        if asked < 0:  # a paused schedule misses nothing
+            record[RESULT], record[MISSED] = before
+        if is_due:
             record[NUMBER] += 1
             record[DONE_S] = 0
-            return await self._perform(value, record, taking)
-        record[ASKED] = 0
+            if asked >= 0:
+                return await self._perform(value, record, taking)
+            record[RESULT], record[BOARD] = "skipped", 0
+        if is_asked:
+            record[ASKED] = 0
         await self._save(value, record)
         await sleep_ms(wait_ms if wait_ms and 0 < wait_ms < POLL_MS else POLL_MS)
+        return self._shared and asked >= 0 and self._shared.is_wanted(wait_ms or 0)
 
     async def _perform(self, value, record: list, taking):
-        if not taking:
+        outputs = self.job.outputs + taking.observer.outputs if taking else ()
+        if not taking or any([output.is_resting() for output in outputs]):
+            # Tell the other boards why the run is late.
+            record = unpack(value)
+            if record:
+                record[PROBLEM] = "waiting"
+                await self._save(value, record)
+            await sleep_ms(POLL_MS if taking else 0)
             return True
-        for output in self.job.outputs + taking.observer.outputs:
-            if output.is_resting():  # the run would switch nothing on
-                await sleep_ms(POLL_MS)
-                return True
         record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
         run = self._run_type(self.job, record, taking)
         if run.done_s:
-            await run.find_place()
+            await run.prepare_replay()
         if not await self._save(value, record):
-            return
+            return False
         # The write may have waited for a leader, or the board may have stood still.
         if not self._has_locks(run):
             raise LockLost(taking.loss)
@@ -143,39 +156,54 @@ class Schedule:
                 self._run = None
         if not run.error:
             self.job.pause_s = 0
+        self._has_run = result != "skipped"
         # After a lost lock, the guard may have switched an output off early.
         while self._has_locks(run):
             value, record = await self._load()
             if not self._is_own(record, run):
                 break
-            await self._record_end(value, record, result, run.shortfall)
+            await self._record_end(value, record, result, run)
         else:
             raise run.error or LockLost(taking.loss)
+        await self._update_history(run)
         if run.error:
             raise run.error
 
     async def _follow(self) -> None:
-        """On all boards, notice each start. During a run, keep its record current."""
+        """On all boards, notice each start, and any that is late. Look after this board's run."""
         while True:
             await sleep_ms(POLL_MS)
             value, record = await self._load()
+            allowed_s = UNSTARTED_S + self.late_s * (record[PROBLEM] == "waiting")
+            self.job.is_late = self.due_for_s(record) > allowed_s and not self.job.paused_s
             run = self._run
             if run and self._is_own(record, run):
-                if (self._check(record) or 0) < -OVERDUE_MS:
-                    record[PROBLEM] = "overdue"
-                if reason := self._overrun(run):
-                    await self._record_end(value, record, "cut", reason)
-                    continue
-                if run.IS_RESUMABLE:
-                    await run.book(record)
-                if await self._save(value, record):
-                    run.booked_s = record[DONE_S]
+                await self._keep_current(value, record, run)
+            elif run and record[NUMBER:BOARD] == [run.number, "stopped"]:
+                run.stop("it was stopped on request", "stopped")
+            elif self._shared:
+                await self._shared.keep_record(self)
 
-    async def _record_end(self, value, record: list, result: str, reason: str) -> None:
+    async def _keep_current(self, value, record: list, run) -> None:
+        if reason := self._overrun(run):
+            run.shortfall = reason
+            await self._record_end(value, record, "cut", run)
+        else:
+            allowed_s = 2 * self._longest_s + UNPLANNED_S if self._longest_s else FIRST_UNPLANNED_S
+            is_next_late = (self._check(record) or 0) < -OVERDUE_MS
+            if is_next_late or run.seconds() - run.done_s - run.planned_s > allowed_s:
+                record[PROBLEM] = "overdue"
+            if run.IS_RESUMABLE:
+                await run.book(record)
+            if await self._save(value, record):
+                run.booked_s = record[DONE_S]
+        await self._update_history(run)
+
+    async def _record_end(self, value, record: list, result: str, run=None) -> None:
         record[RESULT] = result
-        record[CUT] += result != "done"
-        if await self._save(value, record) and result == "cut":
-            self.node.events("run_cut", name=self.name, number=record[NUMBER], reason=reason)
+        record[CUT] += result in ("cut", "failed")
+        if await self._save(value, record) and run and result == "cut":
+            self.node.events("run_cut", name=self.name, number=run.number, reason=run.shortfall)
 
     def _has_locks(self, run) -> bool:
         return run.taking.left_ms() > 0 and self.job.taking.left_ms() > 0
@@ -203,54 +231,6 @@ class Schedule:
         self.job.reason, self.job.due_s = reason, wait_ms and wait_ms // 1000
         return wait_ms
 
-    async def _load(self) -> tuple:
-        """Return (value, record), once the local copy of the settings is complete."""
-        node = self.node
-        if IS_CLIENT:
-            value = await node.read_when_current(PREFIX + self.job.key)
-        else:
-            while not node.compaction.restored:
-                await sleep_ms(POLL_MS)
-            value = requests.own_value(node, PREFIX + self.job.key)
-        record = unpack(value)
-        if not record:
-            record = list(BLANK)
-            record[EPOCH] = FOREIGN * (value is not None)
-        started_ms = node.events.uptime() - 1000 * (record[EVERY_S] - record[WAIT_S])
-        # A cluster's first run may start before the cluster has its epoch.
-        is_same_run = self._seen in ([0, record[NUMBER]], record[EPOCH : NUMBER + 1])
-        if not is_same_run or started_ms < self._started_ms:
-            self._started_ms = started_ms
-        self._seen = record[EPOCH : NUMBER + 1]
-        self.note(record)
-        return value, record
-
-    async def _save(self, value, record: list) -> bool:
-        """Store the record in place of `value`. Returns False if another write came first."""
-        new, events = pack(record), self.node.events
-        while new != value:
-            try:
-                command = requests.cas(PREFIX + self.job.key, value, new)
-                result = await self.node.lock_session().command(command)
-            except ClusterError as e:
-                self.job.explain(e)
-                await sleep_ms(POLL_MS // 5)
-                continue
-            # An attempt with an unknown outcome may have done it.
-            if (await self._load())[0] != new and result != b"\1":
-                return False
-            old = unpack(value) or BLANK
-            if old[RESULT] == "running" and old[NUMBER:BOARD] != record[NUMBER:BOARD]:
-                ended = record[RESULT] if record[RESULT] in ("done", "failed") else "cut"
-                events("run_ended", name=self.name, number=old[NUMBER], result=ended)
-            if record[MISSED] > old[MISSED]:
-                events("run_missed", name=self.name, count=record[MISSED] - old[MISSED])
-            break
-        return True
-
-    def note(self, record: list) -> None:
-        """Called on each board with each record that it reads."""
-
     def plan(self, record: list):
         """Note in the record when the next run is due, and return the ms until then.
 
@@ -265,16 +245,21 @@ class Schedule:
             record[NEXT], record[WAIT_S], record[EVERY_S] = 0, wait_s, every_s
         return wait_ms if record[NUMBER] else 0
 
-    async def take_due(self, record: list, wait_ms, is_trusted: bool) -> bool:
+    async def take_due(self, record: list, wait_ms, is_trusted: bool, is_asked: bool) -> bool:
         """Count the missed runs in the record, and return whether one is to start now."""
         if not is_trusted:
             record[NUMBER] = record[NUMBER] or 1
         elif wait_ms is not None and wait_ms <= 0:
             record[MISSED] += -wait_ms // 1000 // record[EVERY_S]
-        elif not record[ASKED]:
+        elif not is_asked:
             return False
         record[WAIT_S] = record[EVERY_S]
         return is_trusted
+
+    def due_for_s(self, record: list) -> int:
+        """For how long the run that the record announces has been due. It needs no settings."""
+        passed_s = (self.node.events.uptime() - self._started_ms) // 1000
+        return record[EVERY_S] and passed_s - record[EVERY_S]
 
     def age_s(self, record: list) -> int:
         """The seconds by which `late_s` judges a run: here, those since it was seen to start."""

@@ -14,6 +14,7 @@ from raft.server.events import Events
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
 MAY_DECLARE = True  # the linker knows whether the app declares settings
+CACHE_MS = 10000
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events
 AGENT_MS = 90000  # without a word from raftctl, until the code that answers it is unloaded
@@ -151,15 +152,21 @@ class Driver:
         return result
 
     async def read_when_current(self, key: bytes):
-        """A key's value, as soon as the leader replies and the cache is complete."""
-        while True:
+        """A key's value, as soon as the leader replies and the cache is complete.
+
+        Raises ClusterError if the leader has replied for a while, and the cache still isn't.
+        """
+        replies = 0
+        while replies * TICK_MS < CACHE_MS:
             try:
                 reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False, False)
                 if not self.cache or self.cache.is_current:
                     return requests.get_answer(reply)
+                replies += 1
             except ClusterError:
                 pass
             await sleep_ms(TICK_MS)
+        raise ClusterError("its cache is incomplete: raise cache_kb")
 
     async def ask_epoch(self) -> bytes:
         """The cluster's epoch (server/publisher.py), as soon as a node replies; it may be zeros."""
@@ -194,6 +201,9 @@ class Driver:
                 status.update(declared.status_fields())
         if self.known_jobs:
             status["jobs"] = {key.decode(): job.as_list() for key, job in self.known_jobs.items()}
+            troubles = [(key.decode(), job.trouble()) for key, job in self.known_jobs.items()]
+            if troubles := [one for one in troubles if one[1]]:
+                status["troubles"] = troubles[:2]
         return status
 
     def _report(self) -> None:

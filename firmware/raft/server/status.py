@@ -10,6 +10,7 @@ from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
 MAY_DECLARE = True  # the linker knows whether the app declares settings
+MAX_TROUBLES = 2
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
@@ -18,6 +19,7 @@ SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
+    "doubted", "troubles",
 )  # fmt: skip
 
 
@@ -135,7 +137,11 @@ def _trouble(node) -> dict:
 
 def _jobs(node) -> dict:
     jobs = getattr(node, "known_jobs", None)  # a node without an app has none
-    return {"jobs": {key.decode(): jobs[key].as_list() for key in jobs}} if jobs else {}
+    found: dict = {"jobs": {key.decode(): jobs[key].as_list() for key in jobs}} if jobs else {}
+    troubles = [(key.decode(), jobs[key].trouble()) for key in jobs or () if jobs[key].trouble()]
+    if troubles:
+        found["troubles"] = troubles[:MAX_TROUBLES]
+    return found
 
 
 def packed(found: list, room: memoryview) -> memoryview:

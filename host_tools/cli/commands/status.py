@@ -137,7 +137,8 @@ def _show(
     ):  # fmt: skip
         for sentence in sentences(statuses):
             click.echo(sentence)
-    for sentence in bad_settings({**statuses, **heard}) + doubted_times({**statuses, **heard}):
+    everyone = {**statuses, **heard}
+    for sentence in (*bad_settings(everyone), *doubted_times(everyone)):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     summaries = jobs.summaries({**statuses, **heard})
     ghosts = verdict.ghosts(cluster, statuses)

@@ -42,7 +42,10 @@ PARTS = {
     "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.jobs.job", "", "", ""),
-    "schedule": Part("raft.jobs.schedule", "sleep number done_s", "", "seconds repeat"),
+    "schedule": Part("raft.jobs.schedule", "sleep skip number done_s", "", "seconds repeat reason"),
+    "job_control": Part(
+        "raft.jobs.control", "", "state history run stop pause unpause", "on seconds"
+    ),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
     "machine": Part("raft.custom", "local", "command query", "payload wait"),
     "members": Part("raft.api.roster", "", "", ""),
@@ -68,10 +71,15 @@ DOCUMENTED = (
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
 LIMITING = {"max_on_s", "min_off_s"}
 LOCKING = {"lock", "exclusive", "schedule"}
-TIMING = {"at", "every_s", "resume"}  # the arguments of `schedule` that decide what is linked
+TIMING = {
+    "at",
+    "every_s",
+    "resume",
+    "lock",
+}  # the arguments of `schedule` that decide what is linked
 CLOCK = {"utc", "local_time", "set_time"}
 # Like CLOCK, these are kept only if the app names them.
-COSTLY = {"schedule", "from_addresses", "setting", "declared", "declaration"}
+COSTLY = {"schedule", "job_control", "from_addresses", "setting", "declared", "declaration"}
 # Attributes by which the firmware's parts reach each other; they are no API.
 PLUMBING = {
     "deployed_on", "known_jobs", "log_device", "runner", "takings", "time_of_day",
@@ -87,6 +95,7 @@ class Features:
     modules that the app reaches through their package, without an import of their own.
     creates_tasks: it has tasks of its own. limits_outputs: by `max_on_s` or `min_off_s`.
     timing: those of TIMING that it uses. has_clock: the time of day is loaded at the start.
+    rotates, has_proof: it names the arguments `rotate` and `proof`.
     """
 
     parts: tuple[str, ...] = ()
@@ -100,6 +109,8 @@ class Features:
     limits_outputs: bool = False
     timing: tuple[str, ...] = ()
     has_clock: bool = False
+    rotates: bool = False
+    has_proof: bool = False
 
 
 def computes_names(usage: Usage) -> bool:
@@ -165,6 +176,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         "output" in parts and bool(LIMITING & (usage.texts | usage.opaque)),
         tuple(sorted(timing)),
         has_clock,
+        bool(LOCKING & named) and "rotate" in usage.texts | usage.opaque,
+        "output" in parts and "proof" in usage.texts | usage.opaque,
     )
 
 

@@ -25,9 +25,10 @@ NODE = "raft.node"
 PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
-LIMITED = "board.app.limited"
-OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, "board.app.renamed"
+LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.jobs.turns"
+OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, PROOF, "board.app.renamed"
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
+SHARING = "raft.jobs.sharing"
 RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
@@ -41,7 +42,9 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
     "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
-    "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME,
+    "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME, TURNS,
+    "raft.jobs.bookkeeper", "raft.jobs.history", "raft.jobs.control", SHARING,
+    "raft.jobs.replay", "raft.jobs.replan",
     TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", TIMEKEEPER,
     "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
     "raft.settings.rules",
@@ -115,7 +118,18 @@ class Public:
     """The globals that keep their names: those asked for by texts, and classes that apps see."""
 
     MODULES = (INTERPRETER, PROGRAM)
-    CLASSES = ("Client", "Counter", "Dict", "Events", "Feed", "Lock", "Machine", "Setting", "Watch")
+    CLASSES = (
+        "Client",
+        "Control",
+        "Counter",
+        "Dict",
+        "Events",
+        "Feed",
+        "Lock",
+        "Machine",
+        "Setting",
+        "Watch",
+    )
 
     def __contains__(self, name: object) -> bool:
         module, _, own = str(name).partition(":")
@@ -146,6 +160,8 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules = [PARTS[part].module for part in features.parts]
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
+        modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
+        modules += [SHARING] * ("lock" in features.timing)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
 
@@ -162,9 +178,10 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     for name in PARTS.keys() - {"client"} | {NODES, "serve"}:
         circles[f"{PROGRAM}:{name}"] = (BESIDE,)
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
-    circles["raft.jobs.job:as_list"] = ("raft.server.status", DRIVER)
     for name in "get", "set", "name":
         circles[f"raft.settings.setting:{name}"] = (BESIDE,)
+    for name in "as_list", "trouble":
+        circles[f"raft.jobs.job:{name}"] = ("raft.server.status", DRIVER)
     circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}

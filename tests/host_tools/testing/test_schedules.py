@@ -152,16 +152,16 @@ BUGS = {
     "doubled: .* after the run before": (HOURLY, "1000 * every_s", "500 * every_s"),
     "doubled: .* same time": (
         DAILY,
-        "        return False\n\n    def age_s",
-        "        return record[RESULT] == 'cut'\n\n    def age_s",
+        "        return False\n\n    def due_for_s",
+        "        return record[RESULT] == 'cut'\n\n    def due_for_s",
     ),
     "doubled: .* repeats": (
         DAILY + RESUME,
         "self.done_s = self.booked_s = record[DONE_S]",
         "self.done_s = self.booked_s = min(1, record[DONE_S])",
     ),
-    "lost: .* recorded as done": (DAILY, 'record[RESULT] = "cut"', 'record[RESULT] = "done"'),
-    "lost: .* as missed": (DAILY, "0 < due <= now and", "now - 3 < due <= now and"),
+    "lost: .* recorded as done": (DAILY, 'record, "cut")', 'record, "done")'),
+    "lost: .* as missed": (DAILY, "not 0 < due <= now", "not now - 3 < due <= now"),
     "lost: .* was due": (HOURLY, "wait_ms <= 0:", "not record[NUMBER]:"),
 }
 

@@ -6,6 +6,7 @@ from itertools import count
 PINS = 4, 5, 13, 14, 16, 17, 18, 19, 21, 22, 23, 25, 27, 32, 33
 PUMP = 26  # which several programs share
 TTL_S = 10
+PROOF_S = 2
 FIRST_DUE_S = 12
 MAX_SETTING_S = 25
 
@@ -36,6 +37,8 @@ class Program:
     max_on_s: int = 0
     min_off_s: int = 0
     pump: str = ""
+    rotate: bool = False
+    has_proof: bool = False
 
     @property
     def pins(self):
@@ -99,6 +102,8 @@ async def stray(output):
 
 
 CHIPS = """\
+node.utc()
+
 @node.task
 async def read_chip():
     while True:
@@ -151,12 +156,19 @@ def _program(random, name, pump, pins):
         late_s=random.choice((0, 15, 3600, 3600, 3600)),
         max_on_s=random.choice((22, 30) if is_endless else (0, 0, 60, 18)),
         min_off_s=random.choice((0, 0, 0, 4)),
+        rotate=random.random() < 0.3 and pump not in ("own", "borrows"),
     )  # fmt: skip
 
 
 def with_one_zone(app, gives_way):
     steps = (Step("zone", PINS[:1], (14,)),)
     return _app((Program("p1", steps, app.programs[0].period_s, resume=True),), gives_way)
+
+
+def with_proof(app, random):
+    (program,) = with_one_zone(app, 0).programs
+    options = {name: random.random() < 0.7 for name in ("rotate", "resume")}
+    return _app((replace(program, period_s=45, has_proof=True, **options),))
 
 
 def with_other_options(app, random):
@@ -193,6 +205,8 @@ def _outputs(program):
         for name in ("max_on_s", "min_off_s")
         if (seconds := getattr(program, name))
     )
+    if program.has_proof:
+        limits += f", proof=lambda: probe.flows({program.pins[0]}), proof_s={PROOF_S}"
     return [f"o{pin} = node.output({pin}, lock={program.name!r}{limits})" for pin in program.pins]
 
 
@@ -201,6 +215,7 @@ def _function(app, program):
     if program.times:
         when = f"at=lambda: settings.local('{program.name}', {clock_times(program.times)!r})"
     options = f"{when}, resume={program.resume}, late_s={program.late_s}"
+    options += ", rotate=True" * program.rotate
     options += ", lock='pump'" * (program.pump == "lock=")
     body = ["pump.on()"] * bool(program.pump)
     for step in program.steps:

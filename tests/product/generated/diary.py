@@ -26,12 +26,32 @@ class Fault:
 
 
 @dataclass
+class Relay:
+    """type: "dead" or "welded"."""
+
+    board: int
+    type: str
+    start_s: float
+    end_s: float = math.inf
+
+
+@dataclass
+class Verdict:
+    at_s: float
+    is_healthy: bool
+    spare: int
+    text: str
+
+
+@dataclass
 class Diary:
     """runs, missed: by schedule. settings: by name, each (time, value) that was written.
 
     periods: by pin, each (start, end, board) in which it was on. calm_s: since when nothing was
     disturbed. skew: the share by which a board's clock may be off. clocks: each (time, board, the
-    error of its time of day) that was sampled.
+    error of its time of day) that was sampled. missed_s: by schedule, when it last missed a run.
+    paused: the schedules that ever were. has_failures: whether a board has reported one of a job.
+    has_bad_input: whether a setting or a source of time ever was wrong.
     """
 
     runs: dict = field(default_factory=dict)
@@ -40,6 +60,13 @@ class Diary:
     faults: list = field(default_factory=list)
     periods: dict = field(default_factory=dict)
     clocks: list = field(default_factory=list)
+    relays: list = field(default_factory=list)
+    verdicts: list = field(default_factory=list)
+    missed_s: dict = field(default_factory=dict)
+    paused: set = field(default_factory=set)
+    has_failures: bool = False
+    has_bad_input: bool = False
+    boards: int = 0
     calm_s: float = 0
     end_s: float = 0
     skew: float = 0

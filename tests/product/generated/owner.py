@@ -9,6 +9,8 @@ HELD_S = 9  # for which a board that stalls or resets may keep a pin on
 STALE_S = 30  # for which a write may be under way, or unknown to a board
 CLOCK_S = 2.5  # by which the boards' time of day may be off, beside their drift
 START_S = 8  # beside `late_s`
+MAX_LEAD_S = 30  # that is kept without repeat=True
+STOP_S = 2
 GUARD_S = 5  # after which a board that has lost its lock has switched off
 
 
@@ -33,7 +35,18 @@ def complaints(app, diary):
 
 
 def _within(run, pin, diary):
-    return [one for one in diary.periods[pin] if run.start_s - STEP_S <= one[0] < run.end_s]
+    return [one for one in diary.periods[pin] if _covers(run, one[0], one[0] + 0.001, diary)]
+
+
+def _end_s(run, diary):
+    """By when its pins are off. A board that is out of reach can't hear a stop."""
+    is_disturbed = diary.faults_in(run.end_s, run.end_s + STOP_S)
+    return run.end_s + (run.result == "stopped") * (STOP_S + GUARD_S * bool(is_disturbed))
+
+
+def _covers(run, start_s, end_s, diary):
+    is_real = run.result != "skipped"
+    return is_real and run.start_s - STEP_S <= start_s and end_s <= _end_s(run, diary)
 
 
 def _held_s(period, diary):
@@ -45,7 +58,7 @@ def _outside_runs(pins, runs, diary):
     for pin in pins:
         for period in diary.periods[pin]:
             latest_s = period[1] - STEP_S - _held_s(period, diary)
-            if not any(run.start_s - STEP_S <= period[0] and latest_s <= run.end_s for run in runs):
+            if not any(_covers(run, period[0], latest_s, diary) for run in runs):
                 yield f"pin {pin} is on outside a run: {period}"
 
 
@@ -61,8 +74,9 @@ def _doses(program, run, diary):
         least, most = [min(one) for one in values], [max(one) for one in values]
         loss_s = TTL_S
         if step.type in LEADS:
-            yield from _lead(step, least[0], run, diary)
-            loss_s += most[0] * (step.type == "lead")
+            if step.type == "repeated lead" or most[0] <= MAX_LEAD_S:
+                yield from _lead(step, least[0], run, diary)
+            loss_s += min(TTL_S, most[0]) * (step.type == "lead")
             repeats = 1 + run.resumptions * (step.type == "repeated lead")
             least[0], most[0] = sum(least), repeats * most[0] + most[1]
         elif step.type in ENDLESS and run.number % 2:
@@ -104,7 +118,9 @@ def _overruns(program, run, diary):
 
 
 def _intervals(program, diary):
-    for one, other in pairwise(diary.runs[program.name]):
+    requested_s = diary.relays[0].end_s if diary.relays else diary.end_s
+    regular = [run for run in diary.runs[program.name] if run.start_s < requested_s]
+    for one, other in pairwise(regular):
         if (other.start_s - one.start_s + STEP_S) * (1 + diary.skew) < program.period_s:
             yield f"{program.name} starts twice within {other.start_s - one.start_s:.1f} s"
 
@@ -130,6 +146,8 @@ def _due_times(program, diary):
     results = len(runs) + diary.missed[name]
     settled_s = runs[-1].start_s if runs and runs[-1].result == "running" else diary.end_s - 2
     settled_s = min(settled_s, diary.calm_s) if program.pump else settled_s  # it may wait its turn
+    if name in diary.paused and diary.faults:  # what an outage covers of a pause isn't missed
+        settled_s = 0
     if not _count(times, settled_s - error_s) <= results <= _count(times, diary.end_s + error_s):
         yield f"{name} has {results} results for {_count(times, diary.end_s)} due times"
 
@@ -144,7 +162,7 @@ def _shared_pump(app, diary):
         covered_s = start
         for run in sorted(runs, key=lambda run: run.start_s):
             if run.start_s - STEP_S <= covered_s:
-                covered_s = max(covered_s, run.end_s)
+                covered_s = max(covered_s, _end_s(run, diary))
         if covered_s + STEP_S + _held_s((start, end, board), diary) < end:
             yield f"the pump is on outside a run: {start, end, board}"
     valves = [

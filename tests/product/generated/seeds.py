@@ -1,37 +1,23 @@
 """One seed: generates an app, runs it under faults and edits, and lets its owner judge."""
 
-import math
-import tempfile
 import time
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from random import Random
-from types import SimpleNamespace
 
-from host_tools.client import ClusterError
-from host_tools.config.cluster import Member
-from host_tools.config.model import CLIENT_BOARD_PORT
-from host_tools.device.log_parser import parse
 from host_tools.folders import FIRMWARE
-from host_tools.ops import schedules
-from host_tools.raftlib import requests
-from host_tools.simulation import Simulation, pins
-from tests.product.generated import apps, owner
-from tests.product.generated.diary import Diary, Fault, Run
+from host_tools.raftlib import control
+from tests.product.generated import apps
+from tests.product.generated.diary import Relay
+from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
 from tests.product.mutants import edited
-from tests.product.pump import Pump, cluster
-from tests.product.scenes import SNTP
 from tests.product.seeds import Result
 
 SHAPES = (1, 0), (1, 0), (1, 1), (1, 1), (1, 2), (3, 0), (3, 0)  # nodes and client boards
 FAULTS = "cut_power", "cut_power", "reset", "isolate", "lose_link", "stall", "update", "blackout"
-HOLDING_PINS = "reset", "stall", "update"
 BAD_VALUES = "600", "60", "-1", '"05"', "true", "off", "2.5", "[3]"
 CLOCK_ERRORS_S = 12 * 3600, -3600, 600, -3 * 86400, 3650 * 86400
-RECOVERY_S = 330  # for a run, a takeover, a pause after failures and an interval
 
 
 def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
@@ -54,12 +40,14 @@ def plan(random):
     if app.programs[0].pump == "own":  # a borrower needs both locks on one board
         nodes, clients = 1, 0
     plots = {_storm: 26, _edit_and_takeover: 8, _moved_into_the_past: 3, _repair: 2, _bad_spare: 1}
-    plots[_wrong_times] = 6
+    plots |= {_wrong_times: 6, _bad_relay: 6}
     (plot,) = random.choices([*plots], plots.values())
     if plot is _edit_and_takeover:
         app = apps.with_long_steps(app, random)
     elif plot is _wrong_times:
         app = replace(app, has_chips=True)
+    elif plot is _bad_relay:
+        app, (nodes, clients) = apps.with_proof(app, random), random.choice(SHAPES[2:])
     elif plot is not _storm:
         times = (300,) * (plot is _moved_into_the_past)
         app = replace(app, programs=(replace(app.programs[0], times=times, pump=""),))
@@ -81,6 +69,9 @@ def _storm(garden, random):
             garden.run(random.choice((0.2, 1.5)))
         elif garden.app.is_declared and garden.app.defaults:
             garden.write_bad(f"s{random.choice([*garden.app.defaults])}", random.choice(BAD_VALUES))
+        if random.random() < 0.2:
+            name = random.choice([*garden.diary.runs])
+            garden.command(name, *random.choice([[control.stop], [control.pause, 30]]))
         if random.random() < 0.15:
             garden.deploy_in_turn(apps.with_other_options(garden.app, random))
         else:
@@ -127,6 +118,25 @@ def _wrong_times(garden, random):
     return garden.recover()
 
 
+def _bad_relay(garden, random):
+    """A relay dies or welds. The owner repairs it, and tries it."""
+    program, diary = garden.app.programs[0], garden.diary
+    garden.start()
+    garden.run(30, garden.holder)
+    board = random.choice([garden.holder(), random.choice(garden.boards)])
+    garden.run(random.uniform(0, 20))
+    relay = Relay(board.id, random.choice(("dead", "welded")), garden.now_s)
+    diary.relays.append(relay)
+    garden.happened[f"{relay.type} relays"] += 1
+    rounds = len(garden.boards) if program.rotate and relay.type == "dead" else 1
+    garden.run((rounds + 0.5) * program.period_s)
+    garden.run(60, lambda: diary.runs[program.name][-1].result != "running")
+    relay.end_s = garden.now_s
+    garden.command(program.name, control.request_run, board.id)
+    garden.run(30)
+    return ""
+
+
 def _moved_into_the_past(garden, random):
     garden.start()
     garden.run(25)
@@ -162,187 +172,3 @@ def _bad_spare(garden, random):
     if not garden.run(600, lambda: runs[-1].result == "done" and runs[-1].end_s > since_s):
         return "no further run is done, though one board is able"
     return ""
-
-
-class Garden(Pump):
-    """A cluster that runs a generated app, and keeps the diary; a context manager."""
-
-    def __init__(self, seed, app, nodes, clients, trace=None, firmware=FIRMWARE):
-        described = cluster(nodes)
-        member = described.nodes[1]
-        described = replace(
-            described, clock=SNTP, heartbeat_ms=200, election_ms=(600, 1200),
-            clients={
-                id: Member(id, "", 0, CLIENT_BOARD_PORT, role="write", app=member.app)
-                for id in range(11, 11 + clients)
-            },
-        )  # fmt: skip
-        super().__init__(Simulation(described, seed), 0, trace, firmware)
-        self.app, self.diary = app, Diary(skew=0.001)
-        self._pins = [apps.PUMP, *(pin for program in app.programs for pin in program.pins)]
-        self._folder = tempfile.TemporaryDirectory(prefix="raft-generated-")
-        self._applied = 0
-        self.chips = {}  # by board: what reads its clock chip
-        self.use(app, firmware)
-        for program in app.programs:
-            self.diary.runs[program.name], self.diary.missed[program.name] = [], 0
-        for board in self.boards[:nodes]:
-            board.after_step = lambda board=board: self._read_records(board)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *error):
-        self.simulation.__exit__()
-        self._folder.cleanup()
-
-    @property
-    def now_s(self):
-        return self.simulation.now / 1000
-
-    def run(self, seconds, until=None):
-        """Returns whether the condition has ended it, which is checked ten times a second."""
-        end_s = self.now_s + seconds
-        while self.now_s < end_s and not (until and until()):
-            self.simulation.run(0.1)
-            if self.simulation.now % 1000 < 100:
-                self._read_clocks()
-        return self.now_s < end_s
-
-    def holder(self):
-        return next((b for b in self.boards if any(map(b.pins.get, self._pins))), None)
-
-    def finished_pins(self):
-        return [pin for pin in self.app.defaults if any(p[1] < self.now_s for p in self._on(pin))]
-
-    # What the owner does
-
-    def use(self, app, firmware):
-        """From the next deployment on."""
-        file = Path(self._folder.name, "apps", "pump.py")
-        file.parent.mkdir(exist_ok=True)
-        file.write_text(apps.source(app))
-        self._version = file, firmware
-        if self._trace:
-            self._trace(file.read_text())
-
-    def start(self, boards=None):
-        for board in boards or self.boards:
-            board.deploy(self._config(board), *self._version)
-            board.restore_power()
-
-    def deploy_in_turn(self, app, firmware=None):
-        self.use(app, firmware or self._version[1])
-        for board in self.boards:
-            self.inflict("reset", board, 0)
-            self.start([board])
-            self.run(3)
-
-    def write(self, name, value):
-        """value: seconds, or a tuple of times of day."""
-        text = f'"{apps.clock_times(value)}"' if isinstance(value, tuple) else str(value)
-        self.diary.settings.setdefault(name, []).append((self.now_s, value))
-        self.happened["settings changed"] += 1
-        self._put(name, text)
-
-    def write_bad(self, name, text):
-        """As a client that doesn't know the declarations. The owner corrects it 25 s later."""
-        good = self.diary.values(name, self.app.defaults[int(name[1:])], self.now_s, self.now_s)
-        self.happened["bad values"] += 1
-        self._put(name, text)
-        self.run(25)
-        self._put(name, str(good[-1]))
-        self.diary.calm_s = max(self.diary.calm_s, self.now_s)
-
-    def _put(self, name, text):
-        if self._trace:
-            self._trace(f"{self.simulation.now:7} -- {name} = {text}")
-        command = requests.put(b"settings/" + name.encode(), text.encode())
-        while True:  # the diary must know the value
-            with suppress(ClusterError), self.computer.client() as client:
-                return client.command(command)
-
-    def inflict(self, fault, board, ms):
-        end_s = self.now_s + ms / 1000 + 3
-        self.diary.faults.append(Fault(board.id, self.now_s, end_s, fault in HOLDING_PINS))
-        self.diary.calm_s = max(self.diary.calm_s, end_s)
-        super().inflict(fault, board, ms)
-
-    def blackout(self, board, ms):
-        for one in self.boards:
-            self.cut_power(one, ms)
-
-    def recover(self):
-        """Each schedule must end its run, and come to its next."""
-        diary = self.diary
-        self.run(diary.calm_s - self.now_s)
-        since_s, missed = self.now_s, dict(diary.missed)
-
-        def stuck():
-            return [
-                name
-                for name, runs in diary.runs.items()
-                if not (runs and runs[-1].start_s > since_s or diary.missed[name] > missed[name])
-                or runs and len(runs) < 2 and runs[0].result == "running"
-            ]  # fmt: skip
-
-        if not self.run(RECOVERY_S, lambda: not stuck()):
-            return f"{stuck()} starts no further run within {RECOVERY_S} s"
-        self.run(3)
-        return ""
-
-    def judge(self):
-        diary = self.diary
-        diary.end_s, diary.periods = self.now_s, {pin: self._on(pin) for pin in self._pins}
-        for runs in diary.runs.values():
-            self.happened.update(f"runs {run.result}" for run in runs)
-        self.happened["runs missed"] = sum(diary.missed.values())
-        return next(owner.complaints(self.app, diary), "")
-
-    # What can be seen
-
-    def _probe(self, boot):
-        return SimpleNamespace(read_chip=lambda: self.chips.get(boot.board.id, int)())
-
-    def _read_clocks(self):
-        for board in self.boards:
-            clock = getattr(board.node, "time_of_day", None)
-            if clock and board.node.about["clock"] and board.boot.loop.now() == self.simulation.now:
-                error_s = clock.seconds() + 0.5 - self.simulation.timeline.utc()
-                self.diary.clocks.append((self.now_s, board.id, error_s))
-
-    def _on(self, pin):
-        periods = pins.periods({board.id: board.pins for board in self.boards}, pin, 1)
-        return [
-            (start / 1000, min(end / 1000, self.now_s), board)
-            for start, end, board in periods
-            if start <= self.simulation.now
-        ]
-
-    def _read_records(self, board):
-        node = board.node
-        if not (node and node.applied > self._applied and node.compaction.restored):
-            return
-        self._applied = node.applied
-        for name, runs in self.diary.runs.items():
-            query = requests.get_query(schedules.PREFIX + name.encode())
-            record = schedules.record(requests.get_answer(node.sessions.machine.query(query)))
-            if not record:
-                continue
-            self.diary.missed[name] = record.missed
-            is_new = record.number > (runs[-1].number if runs else 0)
-            if runs and runs[-1].end_s == math.inf and (is_new or record.result != "running"):
-                is_told = not is_new and record.result != "missed"
-                runs[-1].end_s, runs[-1].result = self.now_s, record.result if is_told else "cut"
-            if is_new:
-                runs.append(Run(record.number, self.now_s))
-
-    def _read(self, board, line, time):
-        super()._read(board, line, time)
-        event = " run_" in line and parse(line)
-        if event and event.what == "run_started" and event.facts["done_s"] != "0":
-            self.diary.runs[event.facts["name"]][-1].resumptions += 1
-            self.happened["runs resumed"] += 1
-        elif event and event.what == "run_cut":
-            reason = event.facts["reason"].replace("_", " ").replace(",", "")
-            self.happened["cut: " + "".join(c for c in reason if not c.isdigit())] += 1

@@ -1,0 +1,159 @@
+"""What an owner can do with a schedule: read its runs, start one, stop one, and pause it.
+
+Each command changes the schedule's record by compare-and-set, and the holder follows within a
+second. raftctl and the Python clients share the functions; apps get a `Control`.
+"""
+
+import struct
+
+from raft.jobs.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history, stamp_of
+from raft.jobs.history import PREFIX as HISTORY_PREFIX
+from raft.jobs.ledger import (
+    ASKED,
+    BOARD,
+    CUT,
+    FOR_EVER_S,
+    MISSED,
+    NEXT,
+    NUMBER,
+    PREFIX,
+    PROBLEM,
+    RESULT,
+    pack,
+    unpack,
+)
+from raft.requests import NotCommitted
+
+MAX_PAUSE_S = 366 * 24 * 3600
+MAX_BOARD = 255
+ATTEMPTS = 20
+USUAL_REASONS = {
+    "cut": "its board failed, gave way or was cut off",
+    "missed": "no board could start it in time",
+    "skipped": "the schedule was paused",
+    "stopped": "it was stopped on request",
+}
+
+
+def is_old_holder(lock_value) -> bool:
+    """Whether a version before 0.4.0 holds that lock. It would ignore all but a plain request."""
+    words = (lock_value or b"").split()
+    return len(words) > 2 and b"-0" not in words[1] and words[1].replace(b"-", b"").isdigit()
+
+
+def request_run(record: list, board: int = 0) -> None:
+    """Like the next three, it changes the record or raises ValueError. board: 0 for any."""
+    if type(board) is not int or not 0 <= board <= MAX_BOARD:
+        raise ValueError("give the id of a board: %.20r" % (board,))
+    if record[RESULT] == "running":
+        raise ValueError("run %d hasn't ended" % record[NUMBER])
+    if record[ASKED] < 0:
+        raise ValueError("the schedule is paused")
+    record[ASKED] = 1 + board
+
+
+def stop(record: list) -> None:
+    """End the run that is going on, if any, and withdraw a request for one."""
+    record[ASKED] = min(0, record[ASKED])
+    if record[RESULT] == "running":
+        record[RESULT] = "stopped"
+
+
+def pause(record: list, seconds=None) -> None:
+    """seconds: None until `unpause`."""
+    is_valid = type(seconds) in (int, float) and 1 <= seconds <= MAX_PAUSE_S
+    if not (is_valid or seconds is None):
+        raise ValueError("a pause lasts from a second to a year: %.20r" % (seconds,))
+    stop(record)
+    record[ASKED] = -int(seconds or FOR_EVER_S)
+
+
+def unpause(record: list) -> None:
+    record[ASKED] = max(0, record[ASKED])
+
+
+def runs(value, lock_value) -> list:
+    """The history in that value, the newest first. lock_value: of the schedule's lock.
+
+    Each run is a dict of number, result, board, utc, age_s, seconds, reason and count. What isn't
+    known is None. `count` exceeds 1 only for missed runs.
+    """
+    found: list = []
+    now = stamp_of(lock_value)
+    for at in range(HEAD_BYTES, SIZE, ENTRY_BYTES):
+        if not is_history(value) or not 0 < value[at + 4] < len(RESULTS):
+            break
+        number, code, board, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, value, at)
+        result = "unknown" if found and code == 2 else RESULTS[code]
+        is_missed, reason = code == 1, _text(reason)
+        found.append({
+            "number": None if is_missed else number, "result": result, "board": board or None,
+            "utc": utc or None, "age_s": max(0, now - stamp) if now and stamp else None,
+            "seconds": seconds if seconds or reason or result == "done" else None,
+            "reason": reason or USUAL_REASONS.get(result, ""), "count": number if is_missed else 1,
+        })  # fmt: skip
+    return found
+
+
+def _text(padded: bytes) -> str:
+    """The reason may have been cut in the middle of a character."""
+    padded = padded.rstrip(b"\0")
+    while True:
+        try:
+            return padded.decode()
+        except UnicodeError:
+            padded = padded[:-1]
+
+
+class Control:
+    """See `Node.job_control`. Its methods raise ClusterError, or ValueError with the reason."""
+
+    def __init__(self, node, key: bytes) -> None:
+        self._node = node
+        self._key = key
+
+    async def state(self) -> dict:
+        """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end."""
+        record = (await self._read())[1]
+        return {
+            "runs": record[NUMBER], "result": record[RESULT] if record[RESULT] != "new" else None,
+            "board": record[BOARD] or None, "next_utc": record[NEXT] or None,
+            "missed": record[MISSED], "cut": record[CUT], "problem": record[PROBLEM],
+            "paused_s": None if record[ASKED] <= -FOR_EVER_S else max(0, -record[ASKED]),
+        }  # fmt: skip
+
+    async def history(self) -> list:
+        """See `runs`."""
+        client = self._node.client()
+        return runs(await client.get(HISTORY_PREFIX + self._key), await client.get(self._key))
+
+    async def run(self, on: int = 0) -> None:
+        """Request a run, on that board or on any."""
+        await self._change(request_run, on)
+
+    async def stop(self) -> None:
+        await self._change(stop)
+
+    async def pause(self, seconds=None) -> None:
+        await self._change(pause, seconds)
+
+    async def unpause(self) -> None:
+        await self._change(unpause)
+
+    async def _read(self) -> tuple:
+        value = await self._node.client().get(PREFIX + self._key)
+        record = unpack(value)
+        if not record:
+            raise ValueError("no board has started the schedule %s" % self._key.decode())
+        return value, record
+
+    async def _change(self, command, *arguments) -> None:
+        client = self._node.client()
+        for _ in range(ATTEMPTS):
+            value, record = await self._read()
+            command(record, *arguments)
+            if is_old_holder(await client.get(self._key)):
+                raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
+            if await client.cas(PREFIX + self._key, value, pack(record)):
+                return
+        raise NotCommitted("the schedule's record keeps changing: try again")

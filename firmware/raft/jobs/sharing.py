@@ -1,0 +1,42 @@
+"""Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
+
+from raft.interpreter import sleep_ms
+from raft.jobs.locking import HELD
+
+YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
+EARLY_MS = 2000
+
+
+class Sharing:
+    """Of one schedule.Schedule. job: the job.Job of the shared lock."""
+
+    _taking = None
+    _epoch = 0
+
+    def __init__(self, job, ttl_s: int) -> None:
+        self._job = job
+        self._ttl_s = ttl_s
+
+    async def take_turn(self, schedule, epoch: int) -> None:
+        """Hold the lock for one run."""
+        self._epoch, self._taking = epoch, self._job.new_taking(self._ttl_s)
+        try:
+            async with self._taking:
+                while await schedule.advance(epoch, False, self._taking):
+                    pass
+        finally:
+            self._taking = None
+        await sleep_ms(YIELD_MS)
+
+    async def keep_record(self, schedule) -> None:
+        """While `take_turn` waits for the lock, runs may be missed, and a pause may begin."""
+        if self._taking and not self.is_held():
+            await schedule.advance(self._epoch, False, None)
+
+    def is_held(self) -> bool:
+        return self._taking is not None and self._taking.state >= HELD
+
+    def is_wanted(self, wait_ms: int) -> bool:
+        """For a run that is due in that time. A rest counts from the taking of the lock."""
+        rests = [output.rest_ms for output in self._job.outputs]
+        return any([0 < wait_ms < ms + EARLY_MS for ms in rests if ms])

@@ -1,0 +1,41 @@
+"""Lets boards take a job's lock in turn. Loaded for `rotate=True`, or when a board should wait.
+
+A board that passes its turn releases the lock. Each board then waits the longer, the more recently
+it has held the lock. That needs no replicated state, and a dead board costs the others a second.
+"""
+
+from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.locking import LOOK_MS, READ_MS
+
+SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
+MAX_BOARDS = 12  # that are remembered
+UNWANTED_MS = 4000  # for all but the board that a request names
+FAULTY_MS = 5000  # in addition, for a board whose load has given no proof
+
+
+def note_holder(job, board: int) -> None:
+    """job.holders has the most recent last. Those before this one were passed over."""
+    holders = job.holders
+    if holders[-1:] != (board,):
+        holders = holders[holders.index(board) + 1 :] if board in holders else holders
+        job.holders = holders[1 - MAX_BOARDS :] + (board,)
+
+
+async def wait(job, taking) -> None:
+    """Return when it is this board's turn, or another has taken the lock."""
+    value, began = await taking.look(), ticks_ms()
+    is_released = bool(value) and b" " not in value
+    while ticks_diff(ticks_ms(), began) < _delay_ms(job, is_released):
+        await sleep_ms(READ_MS if IS_CLIENT else LOOK_MS)
+        if await taking.look() != value:
+            return
+
+
+def _delay_ms(job, is_released: bool) -> int:
+    board, holders = job.node.id, job.holders
+    if job.wanted:
+        return UNWANTED_MS * (job.wanted != board)
+    delay_ms = FAULTY_MS + SLOT_MS * len(holders) if job.fault else 0
+    if is_released and board in holders:
+        delay_ms += SLOT_MS * holders.index(board) + SLOT_MS // 2
+    return delay_ms

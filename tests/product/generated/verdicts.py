@@ -1,0 +1,80 @@
+"""What the owner expects of the health verdict, in both directions (host_tools/HEALTH.md)."""
+
+from tests.product.generated.apps import PROOF_S
+
+NOTICE_S = 3  # in which the verdict follows a fact
+LATE_S = 100  # for which a run may be due, and not have started
+SETTLE_S = 20  # after a fault, until all boards are back
+MAX_FAULTS = 2  # more may count as a job that keeps changing boards
+
+
+def complaints(app, diary):
+    """Yields a sentence for each verdict that is wrong."""
+    for verdict in diary.verdicts:
+        at_s = verdict.at_s
+        problems = [text for one in app.programs for text in _problems(one, diary, at_s)]
+        dead = _tried_dead_relays(app.programs[0], diary, at_s)
+        if verdict.is_healthy and problems:
+            yield f"at {at_s} s {problems[0]}, but the verdict is: {verdict.text}"
+        if dead and f" {dead[0]} has no proof" not in verdict.text:
+            yield f"at {at_s} s the relay of board {dead[0]} is dead, but: {verdict.text}"
+        if verdict.spare > diary.boards - len(dead) - 1:
+            yield f"at {at_s} s the job has too few able boards for: {verdict.text}"
+        if not verdict.is_healthy and _is_all_well(app, diary, at_s):
+            yield f"at {at_s} s all is well, but the verdict is: {verdict.text}"
+
+
+def _last_run(program, diary, at_s):
+    return next((run for run in diary.runs[program.name][::-1] if run.start_s <= at_s), None)
+
+
+def _problems(program, diary, at_s):
+    run = _last_run(program, diary, at_s)
+    if run and run.end_s < at_s - NOTICE_S:
+        if run.result in ("cut", "failed"):
+            yield f"the last run of {program.name} is {run.result}"
+        is_regular = not (program.pump or program.name in diary.settings)
+        if is_regular and not program.times and not diary.faults:
+            if at_s > run.start_s + program.period_s + LATE_S:
+                yield f"{program.name} hasn't started"
+    for relay in diary.relays:
+        since_s = at_s - PROOF_S - NOTICE_S
+        is_driven = any(
+            since_s < end and start < at_s for start, end, _ in _periods(program, diary)
+        )
+        if relay.type == "welded" and relay.start_s < since_s and at_s < relay.end_s:
+            if not is_driven:
+                yield "a relay is welded"
+
+
+def _periods(program, diary):
+    return [period for pin in program.pins for period in diary.periods[pin]]
+
+
+def _tried_dead_relays(program, diary, at_s):
+    """The boards that have driven their dead relay for long enough to know."""
+    return [
+        relay.board
+        for relay in diary.relays
+        if relay.type == "dead" and at_s < relay.end_s
+        if any(
+            board == relay.board and min(end + 0.5, at_s - 1) - max(start, relay.start_s) > PROOF_S
+            and end - max(start, relay.start_s) > PROOF_S + 0.2
+            for start, end, board in _periods(program, diary)
+        )
+    ]  # fmt: skip
+
+
+def _is_all_well(app, diary, at_s):
+    """Each schedule has just done a run, and nothing has happened that the verdict remembers."""
+    is_repaired = diary.relays and at_s > diary.relays[0].end_s + SETTLE_S + NOTICE_S
+    if diary.relays and not is_repaired or diary.has_failures and not diary.relays:
+        return False
+    if diary.has_bad_input or len(diary.faults) > MAX_FAULTS:
+        return False
+    runs = {one.name: _last_run(one, diary, at_s) for one in app.programs}
+    return not diary.faults_in(at_s - SETTLE_S, at_s) and all(
+        run and run.result in ("done", "stopped", "skipped") and run.end_s < at_s - NOTICE_S
+        and diary.missed_s.get(name, 0) <= run.start_s
+        for name, run in runs.items()
+    )  # fmt: skip

@@ -1,0 +1,213 @@
+"""Rotation, history, stop and pause, and what the verdict says of each. Judged by the pins."""
+
+from itertools import pairwise
+
+import pytest
+
+from host_tools.ops import schedules, verdict
+from host_tools.raftlib import control, ledger
+from tests.product.observers import relay_periods
+from tests.product.scenes import SIX, running, said, until
+
+pytestmark = pytest.mark.slow
+KEY = b"_jobs/pump"
+
+
+def watering(options, body="await run.sleep(2)", head=""):
+    return f"""{head}
+    @node.schedule("pump", {options})
+    async def water(run):
+        relay.on()
+        {body}
+    """
+
+
+def periods(pump):
+    return relay_periods(pump.boards, 0)
+
+
+def call(pump, method, *arguments):
+    with pump.computer.client() as client:
+        return getattr(client, method)(*arguments)
+
+
+def command(pump, function, *arguments):
+    while True:
+        value = call(pump, "get", KEY)
+        function(record := ledger.unpack(value), *arguments)
+        if call(pump, "cas", KEY, value, ledger.pack(record)):
+            return
+
+
+def history(pump):
+    return control.runs(call(pump, "get", "_runs/pump"), call(pump, "get", "pump"))
+
+
+def judged(pump):
+    return verdict.judge(call(pump, "statuses"), {}, [], {KEY: call(pump, "get", KEY) or b""})
+
+
+def ended(pump, count, seconds=120):
+    until(pump, lambda: len(said(pump, " run_ended ")) >= count, seconds)
+
+
+@pytest.mark.parametrize("nodes, has_client", [(3, False), (2, True)])
+def test_runs_go_round_the_boards_and_a_dead_one_delays_none(tmp_path, nodes, has_client):
+    with running(tmp_path, watering("every_s=25, rotate=True"), nodes, has_client) as pump:
+        ended(pump, 4)
+        boards = [period.board for period in periods(pump)]
+        assert len(set(boards[:3])) == 3 and boards[3] == boards[0]
+
+        dead = max(pump.boards, key=lambda board: (board.id > 10, board.id == boards[1]))
+        dead.cut_power()
+        ended(pump, 7)
+        later = periods(pump)[3:]
+        assert all(a.board != b.board for a, b in pairwise(later[1:]))
+        assert max(b.start - a.start for a, b in pairwise(later)) < 26500
+
+
+def test_an_exclusive_job_passes_its_turn_without_a_pause(tmp_path):
+    program = """
+    @node.exclusive("pump", rotate=True)
+    async def duty(number):
+        relay.on()
+        await asyncio.sleep(3)
+    """
+    with running(tmp_path, program) as pump:
+        until(pump, lambda: len(periods(pump)) == 10, 60)
+
+        assert all(len({one.board for one in periods(pump)[n : n + 3]}) == 3 for n in range(8))
+        assert max(b.start - a.end for a, b in pairwise(periods(pump))) < 1500
+        assert judged(pump).healthy
+
+
+def test_a_request_can_name_each_board(tmp_path):
+    with running(tmp_path, watering("every_s=9000")) as pump:
+        ended(pump, 1)
+        for count, board in enumerate((3, 1, 2, 2), 2):
+            command(pump, control.request_run, board)
+            ended(pump, count, 15)
+
+        assert [period.board for period in periods(pump)[1:]] == [3, 1, 2, 2]
+
+
+@pytest.mark.parametrize("resume", [False, True])
+@pytest.mark.parametrize("wait", ["run.sleep(600)", "asyncio.Event().wait()"])
+def test_a_stop_ends_a_run_within_two_seconds_and_for_good(tmp_path, resume, wait):
+    with running(tmp_path, watering(f"every_s=900, resume={resume}", f"await {wait}"), 1) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(3)
+        command(pump, control.stop)
+        until(pump, lambda: not pump.holder(), 2)
+        pump.simulation.run(2)
+        assert judged(pump).healthy and not said(pump, "lock_lost")
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(20)
+
+        (run,) = history(pump)
+        assert len(periods(pump)) == 1 and (run["result"], run["seconds"]) == ("stopped", 4)
+
+
+@pytest.mark.parametrize("when", ["every_s=30", "at='6:00, 6:00:30, 6:01, 6:01:30, 6:02'"])
+def test_a_pause_outlives_a_restart_and_makes_nothing_up(tmp_path, when):
+    with running(tmp_path, watering(when), 1, date=SIX - 8) as pump:
+        ended(pump, 1)
+        command(pump, control.pause, 55)
+        pump.simulation.run(2)
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(45)
+        assert judged(pump).healthy and len(periods(pump)) == 1
+        ended(pump, 2)
+
+        results = [run["result"] for run in history(pump)]
+        assert results[1:] in (["skipped", "done"], ["skipped", "skipped", "done"])
+        assert schedules.record(call(pump, "get", KEY)).missed == 0
+
+
+def test_the_history_has_each_result_with_its_reason_and_keeps_ten(tmp_path):
+    body = 'run.number % 3 == 2 and run.skip("wet soil"); await run.sleep(2); 1 / (run.number - 12)'
+    with running(tmp_path, watering("every_s=6", body), 1) as pump:
+        ended(pump, 12)
+        pump.simulation.run(1)
+        assert history(pump)[0]["age_s"] is None, "the lock is free"
+        call(pump, "lock", "pump", "another", 10)
+        runs = history(pump)
+
+        assert [run["number"] for run in runs] == [*range(12, 2, -1)]
+        assert [(run["result"], run["seconds"], run["reason"][:8]) for run in runs[:3]] == [
+            ("failed", 2, "ZeroDivi"), ("skipped", 0, "wet soil"), ("done", 2, ""),
+        ]  # fmt: skip
+        assert runs[-1]["age_s"] - runs[0]["age_s"] == pytest.approx(54, abs=3)
+
+
+def test_an_app_reads_and_commands_its_schedule(tmp_path):
+    head = """
+    @node.task
+    async def owner():
+        job = node.job_control("pump")
+        while not relay.value():
+            await asyncio.sleep(0.5)
+        await job.pause()
+        print("paused", (await job.state())["paused_s"])
+        await job.unpause()
+        await asyncio.sleep(3)
+        await job.run()
+        await asyncio.sleep(4)
+        print("results", *[run["result"] for run in await job.history()])
+    """
+    with running(tmp_path, watering("every_s=900", "await run.sleep(60)", head), 1) as pump:
+        assert until(pump, lambda: said(pump, "results")) == ["results running stopped"]
+        assert said(pump, "paused None")
+
+
+def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_path):
+    body = "await run.sleep(2)\n        while run.number == 2: await run.sleep(1)"
+    with running(tmp_path, watering("every_s=86400", body), 1) as pump:
+        ended(pump, 1)
+        command(pump, control.request_run)
+        pump.simulation.run(290)
+        assert judged(pump).healthy
+        pump.simulation.run(30)
+
+        assert judged(pump).problems == [("job pump", "overdue")]
+
+
+def test_a_job_that_keeps_losing_its_lock_is_a_problem(tmp_path):
+    program = """
+    @node.exclusive("pump")
+    async def duty(number):
+        time.sleep(5.5)
+        await asyncio.sleep(600)
+    """
+    with running(tmp_path, program, 1) as pump:
+        until(pump, lambda: len(said(pump, "lock_lost")) == 5, 90)
+
+        assert pump.boards[0].node.status()["troubles"] == [("pump", "unstable")]
+
+
+SHARING = """
+    @node.schedule("lawn", every_s=%d, lock="pump")
+    async def lawn(run):
+        %s
+
+    @node.schedule("beds", at="6:00", late_s=%d, lock="pump")
+    async def beds(run):
+        relay.on()
+        await run.sleep(2)
+"""
+
+
+@pytest.mark.parametrize(
+    "program, min_off_s, result",
+    [
+        (SHARING % (10, "await run.sleep(10)", 15), 0, "done"),  # it is never overtaken
+        (SHARING % (900, "await asyncio.Event().wait()", 15), 0, "missed"),
+        (SHARING % (900, "pass", 0), 12, "done"),  # its rest is over when it is due
+    ],
+    ids=["busy", "hung", "resting"],
+)
+def test_a_program_gets_the_shared_pump_or_is_missed_in_time(tmp_path, program, min_off_s, result):
+    with running(tmp_path, program, 1, date=SIX - 35, min_off_s=min_off_s) as pump:
+        pump.simulation.run(58)
+
+        assert schedules.record(call(pump, "get", "_jobs/beds")).result == result
