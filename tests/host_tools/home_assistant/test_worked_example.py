@@ -16,7 +16,8 @@ def test_the_card_has_its_entities_and_a_reading_expires(tmp_path):
     with running(tmp_path, "--name", worked_example.NAME) as home:
         worked_example.save_apps(tmp_path)
         app = tmp_path / "apps" / "pump.py"
-        app.write_text(app.read_text("utf-8").replace("node.run()", OTHER_TYPES), "utf-8")
+        source = app.read_text("utf-8").replace("output(26", "output(4")  # these boards are C3s
+        app.write_text(source.replace("node.run()", OTHER_TYPES), "utf-8")
         for board in home.desk.boards:
             board.heap = PSRAM_HEAP  # as the page asks
         home.configure(f'[app]\nname = "pump"\n\n{worked_example.entities()}')
