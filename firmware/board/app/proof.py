@@ -56,6 +56,8 @@ class Proof:
         job = self._output.job
         if self._output.taking or job.is_idle:
             return True
+        if job.is_lasting:  # its holder is the one to know
+            return False
         try:
             return b" " not in (await job.new_taking(10).look() or b"")
         except ClusterError:

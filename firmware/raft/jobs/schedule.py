@@ -179,6 +179,8 @@ class Schedule(Bookkeeper):
             run = self._run
             if run and self._is_own(record, run):
                 await self._keep_current(value, record, run)
+            elif run and self._overrun(run):
+                self._run = None
             elif run and record[NUMBER:BOARD] == [run.number, "stopped"]:
                 run.stop("it was stopped on request", "stopped")
             elif self._shared:

@@ -186,9 +186,9 @@ def _timing(usage: Usage) -> set[str]:
     passed = {text for method, text in usage.passed if method == "schedule"}
     if "schedule" not in usage.functions | usage.own | usage.stored:
         if "*" in passed:
-            return TIMING
+            return TIMING - {"lock"}
         if not passed and "schedule" in usage.read | usage.opaque:  # called by another name
-            passed = usage.texts | usage.opaque
+            passed = (usage.texts | usage.opaque) - {"lock"}  # that may be an output's
     return TIMING & passed if passed & {"at", "every_s"} else set()
 
 
