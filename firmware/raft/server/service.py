@@ -47,7 +47,7 @@ class Service:
         self.node = node
         self._core = node.core
         self.session_s = session_s  # that sessions live unused, unless there are many
-        self._machine = node.sessions
+        self._sessions = node.sessions
         self._gate = node.gate
         self.endpoint = endpoint
         self.writes = {}  # index -> (term, client): commands in the log that wait
@@ -166,7 +166,7 @@ class Service:
         """The entry at `index` is applied: answer whoever waits for it."""
         core = self._core
         if core.leading and core.term == term:
-            core.leading.set_time(self._machine.time)
+            core.leading.set_time(self._sessions.time)
         if index in self.writes:
             self._answer_write(index, term, result)
 
@@ -175,7 +175,7 @@ class Service:
         del self._clients[client]
         if proposed_in != term:
             self.reply(client, messages.LOST)
-        elif self._machine.is_alive(index):  # this entry has opened a session
+        elif self._sessions.is_alive(index):  # this entry has opened a session
             channel = self._gate.channel(client[2])
             if channel:
                 channel.asked, channel.opened = client[1], index
@@ -184,7 +184,7 @@ class Service:
             self.reply(client, messages.OK, result)
 
     def _reply_opened(self, client, session: int) -> None:
-        result = self._machine.opened(session)
+        result = self._sessions.opened(session)
         if client[1] != NODES_REQUEST and not self.node.is_mixed:
             result = result[:1] + self._translated(result[1:])
         self.reply(client, messages.OK, result)
@@ -274,12 +274,12 @@ class Service:
             return  # a copy of one that waits
         if self._core.role != LEADER:  # before all else: another node may see it differently
             return self.reply(client, messages.NOT_LEADER)
-        if not self._machine.is_valid(data):
+        if not self._sessions.is_valid(data):
             return self.reply(client, messages.BAD)
         node, head = self.node, bytes(data[:HEADER_BYTES])
         # Epoch and free room are known once all earlier terms are applied.
         is_behind = node.applied < self._core.leading.own_term_from
-        if not node.epoch or is_behind and self._machine.machine.default is node.own_kv:
+        if not node.epoch or is_behind and self._sessions.machine.default is node.own_kv:
             return self.hold(client, data)
         if data == OPEN:
             channel = self._gate.channel(client[2])
@@ -291,14 +291,14 @@ class Service:
         elif head[3] & 0x80 or not node.epoch[3] & IS_LEGACY:
             head = self._translated(head)
         number = client[2][0].number  # of the credential
-        if self._machine.opened_by(head) not in (None, number):
+        if self._sessions.opened_by(head) not in (None, number):
             return self.refuse(client, Refused("another client has opened this session"))
-        result = self._machine.known_result(head)
+        result = self._sessions.known_result(head)
         if result is not None:
             return self.reply(client, messages.OK, result)
         try:
             now = self._core.leading.stamp()
-            life = self._machine.life(now, self.session_s) if data == OPEN else 1
+            life = self._sessions.life(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(client, messages.BUSY)
             stamped = self._joined(entry(now, head, life, number), data)
@@ -323,7 +323,7 @@ class Service:
     def admit(self, data: bytes) -> None:
         """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
         self.check(memoryview(data)[STAMP_BYTES + HEADER_BYTES :])
-        if not self._machine.room_for(memoryview(data)[STAMP_BYTES:]):
+        if not self._sessions.room_for(memoryview(data)[STAMP_BYTES:]):
             raise Full
         if HAS_PSRAM:
             self.node.admission.check(data)
@@ -400,7 +400,6 @@ class Service:
                 return self.reply(client, messages.BUSY)
             from raft.server.watchers import Watching
 
-            self.node.keep_changes(False)
             self.watching = Watching(self.node, self.reply)
         self._has_begun = True
         self.watching.ask(client, question)
@@ -417,7 +416,7 @@ class Service:
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
             if type(record) is bytearray:  # from the flash into the reply, past the heap
                 return self.reply(client, messages.OK, kv.blobs.see(record, before + b"\1"))
-        answer = self._machine.machine.query(query)
+        answer = self._sessions.machine.query(query)
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:
             self.reply(client, messages.BAD)
         else:

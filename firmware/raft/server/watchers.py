@@ -46,6 +46,7 @@ class Watching:
     """Answers who watches at `node`, by `reply(client, status, result)`."""
 
     def __init__(self, node, reply):
+        node.keep_changes(False)
         self._node = node
         self._reply = reply
         # [client, after, prefix, since when, epoch, replies to a read], the oldest first

@@ -57,7 +57,7 @@ class Compaction:
     def __init__(self, store, core, machine):
         self._store = store
         self._core = core
-        self._machine = machine
+        self._sessions = machine
         self.writer = None  # of the snapshot that is being written (write_out.py)
         self._written = store.bytes  # when the last slice was
         self._restoring = None  # the snapshot that is being read back
@@ -164,7 +164,7 @@ class Compaction:
 
         forget("raft.storage", "write_out")
         core.log.coming = None
-        return Writer(core, self._machine, applied, members)
+        return Writer(core, self._sessions, applied, members)
 
     def keep_pace(self, applied):
         """After entries were written: as much of the snapshot as goes with them."""
@@ -185,11 +185,11 @@ class Compaction:
         snapshot = self._store.snapshot
         if self._restoring is not snapshot:
             self._restoring = snapshot
-            self._machine.reset()  # first: that makes room for the code
+            self._sessions.reset()  # first: that makes room for the code
             from raft.storage.read_back import read_back
 
             forget("raft.storage", "read_back")
-            self._pieces = read_back(self._store, self._machine)
+            self._pieces = read_back(self._store, self._sessions)
         if next(self._pieces):  # type: ignore[arg-type]
             return None
         self._restoring = self._pieces = None

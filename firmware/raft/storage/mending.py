@@ -7,6 +7,7 @@ from raft.interpreter import forget
 from raft.storage.journal import Journal
 from raft.storage.recovery import has_broken_snapshot, is_short_of_room, journal_in
 from raft.storage.sector import NONE
+from raft.storage.store import Store
 
 MAX_REPAIRS = 8
 
@@ -52,4 +53,4 @@ def _reclaim(store, device, first: int) -> None:
 
 def _recover(store, device) -> None:
     store._cursor = (NONE, 0, 0, 0, 0)
-    store.__init__(device, store.node, store.reader)
+    Store.__init__(store, device, store.node, store.reader)

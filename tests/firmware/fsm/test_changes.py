@@ -64,7 +64,7 @@ class Machine:
     def frame(self, size):
         return self._buffer[:size]
 
-    def keep_changes(self) -> None:
+    def keep_changes(self, is_for_app: bool = True) -> None:
         """It has them from the start on."""
 
     election_high, heartbeat_ms = 300, 50

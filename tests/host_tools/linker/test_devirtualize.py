@@ -33,6 +33,30 @@ def test_methods_that_are_called_from_one_place_each_are_put_there(same) -> None
     assert linked.count("def ") == 4, linked  # the constructors, and `show`
 
 
+def test_tuples_and_attributes_of_classes_do_not_hide_the_receiver(same) -> None:
+    linked = same(
+        "open shut",
+        main="""
+        class Door:
+            def look_at(self):
+                print("open")
+        class Gate:
+            def look_at(self):
+                print("shut")
+        class House:
+            def __init__(self, door):
+                self.door, self.gate = door, Gate()
+        House.size = [Door(), Gate()]
+        house = House(Door())
+        def show():
+            house.door.look_at()
+            house.gate.look_at()
+        show()
+        """,
+    )
+    assert linked.count("def ") == 2, linked
+
+
 def test_what_any_of_them_may_be_asked_keeps_one_name(same) -> None:
     same(
         "cat dog cat bird dog cat",

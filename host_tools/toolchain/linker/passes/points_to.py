@@ -186,6 +186,10 @@ class Flow(ast.NodeVisitor):
         return set()
 
     def visit_Assign(self, node: ast.Assign) -> set[str]:
+        if pairs := _pairs(node):
+            for target, value in pairs:
+                self._store(target, self.visit(value))
+            return set()
         is_held = self._class and self._scope == self._class
         sources = self._class_or(node.value) if is_held else self.visit(node.value)
         for target in node.targets:
@@ -246,7 +250,7 @@ class Flow(ast.NodeVisitor):
         if isinstance(target, ast.Name):
             self._flow(sources, self._place(target.id))
         elif isinstance(target, ast.Attribute):
-            self.asked[target] = self.visit(target.value)
+            self.asked[target] = self._class_or(target.value)
             self._flow(sources, "." + target.attr)
         elif isinstance(target, ast.Starred):
             self._store(target.value, sources)
@@ -359,6 +363,8 @@ class Flow(ast.NodeVisitor):
         self.asked[asked] = self._asked(asked)
         if _is_super(asked.value):
             methods = list(self._inherited(self._class, name)) or methods
+        elif named := self.classes.get(self._symbol(asked.value)):
+            methods = [named.methods[name]] if name in named.methods else methods
         for method in methods:
             self._hand_over(node, method)
             if isinstance(asked.value, ast.Name) and self._symbol(asked.value) in self.classes:
@@ -457,6 +463,15 @@ def attributes(program: Program) -> Iterator[ast.Attribute]:
     """All that it asks for."""
     for module in program.modules.values():
         yield from (node for node in walk(module.tree) if isinstance(node, ast.Attribute))
+
+
+def _pairs(node: ast.Assign) -> list[tuple[ast.expr, ast.expr]]:
+    """Of `a, b = c, d`, each target with its value; else none."""
+    match node:
+        case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)) if len(targets) == len(values):
+            if not any(isinstance(part, ast.Starred) for part in (*targets, *values)):
+                return list(zip(targets, values, strict=True))
+    return []
 
 
 def _is_super(node: ast.expr) -> bool:
