@@ -1,7 +1,7 @@
 """From a board's reset until its node's code is loaded: safe mode or not, radio, configuration.
 
 The radio comes first: Python's heap grows as code is loaded, and never gives back what the radio
-needs (firmware/README.md).
+needs (firmware/README.md). This module is unloaded before the app starts.
 """
 
 import gc
@@ -9,17 +9,10 @@ import json
 
 import machine
 
-from board.supervision import safe_mode
+from board.supervision.crash import restart
 from board.supervision.safe_mode import Lives
 from board.versions import BACK, NEW
-from raft.interpreter import (
-    IS_CLIENT,
-    LEAST_GARBAGE,
-    WAKES_LATE,
-    collect_early,
-    print_exception,
-    unload,
-)
+from raft.interpreter import IS_CLIENT, LEAST_GARBAGE, WAKES_LATE, collect_early, unload
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -170,30 +163,3 @@ def load_node():
         from raft.storage.recovery import identify  # noqa: F401
 
         gc.collect()
-
-
-def restart(error, lives, events=None):
-    """Start anew from the flash, since nothing in RAM is to be trusted any more."""
-    gc.collect()  # what has failed has left garbage, and may have failed for want of memory
-    try:
-        if lives:
-            lives.crashed(error)
-            if lives.trial:
-                lives.trial.note(error)
-        print_exception(error)
-        (events or Events(0))("reset", error=repr(error))
-        if lives and not lives.trial:
-            from board.supervision.failure import keep
-
-            keep(None, "node", error)
-    except Exception:
-        gc.collect()  # it can't even be told: all that counts now is the restart
-    safe_mode.restart()
-
-
-def forget_boot() -> None:  # noqa: F811
-    """Free the heap that these functions take. Only `restart` is needed again."""
-    global configuration, forget_boot, give_up, load_node, made, radio, unchecked, writer
-
-    configuration = give_up = load_node = made = None  # type: ignore[assignment]
-    forget_boot = radio = unchecked = writer = None  # type: ignore[assignment]

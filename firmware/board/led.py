@@ -6,16 +6,14 @@ from raft.consensus.state import FOLLOWER, LEADER
 
 STEPS = 16  # in one turn of two seconds
 
-# What is on in each step, from the highest bit on; and the colour, where there is one.
-NO_NETWORK = 0b1111111100000000, (24, 0, 0)
-SAFE_MODE = 0b1010100000000000, (16, 0, 16)
-LEARNER = 0b1010000000000000, (12, 12, 12)
-OUT = 0b1010101000000000, (24, 6, 0)
-FOLLOWING = 0b1000000000000000, (0, 16, 0)
-STANDING = 0b1010101010101010, (20, 10, 0)  # a candidate before its pre-vote as well
-LEADING = 0b1111111111111111, (0, 0, 24)
-
-_OFF = 0, 0, 0
+# What is on in each step, from the highest bit on; and the colour, 0xRRGGBB, where there is one.
+NO_NETWORK = 0b1111111100000000, 0x180000
+SAFE_MODE = 0b1010100000000000, 0x100010
+LEARNER = 0b1010000000000000, 0x0C0C0C
+OUT = 0b1010101000000000, 0x180600
+FOLLOWING = 0b1000000000000000, 0x001000
+STANDING = 0b1010101010101010, 0x140A00  # a candidate before its pre-vote as well
+LEADING = 0b1111111111111111, 0x000018
 
 
 class Led:
@@ -52,12 +50,13 @@ class Led:
         bits, colour = state
         self._step = (self._step + 1) % STEPS
         is_on = bits >> (STEPS - 1 - self._step) & 1
-        shown = colour if is_on else _OFF
+        shown = colour if is_on else 0
         if shown == self._shown:
             return
         self._shown = shown
         if self._pixel:
-            self._pixel[0] = shown  # type: ignore[index, unused-ignore] # the stubs of 1.22
+            rgb = tuple(shown.to_bytes(3, "big"))
+            self._pixel[0] = rgb  # type: ignore[index, unused-ignore] # the stubs of 1.22
             self._pixel.write()
         else:
             self._pin.value(not is_on if self._inverted else is_on)

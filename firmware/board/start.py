@@ -11,11 +11,11 @@ A client board starts the same way. Its node is a raft.remote.driver.Driver, whi
 import asyncio
 import gc
 
-from board import boot
 from board.memory.heap import collections
 from board.radio.health import Health
 from board.record import FAILURE_FILE
 from board.storage.checkpoint import save_commits
+from board.supervision.crash import restart
 from board.supervision.tasks import Tasks
 from board.supervision.watched import watch_own_tasks
 from raft.interpreter import (
@@ -93,7 +93,7 @@ class Board:
             self.crash(e)
 
     def crash(self, error):
-        boot.restart(error, self._lives, self._events)
+        restart(error, self._lives, self._events)
 
     def _run(self, folder):
         """Run the program, and a node without one if there is none, or it doesn't come so far."""
@@ -337,7 +337,11 @@ def open_client(node, tasks, saved: bytes) -> None:
 
 def main(folder="", state=0, other="", mark=""):
     """Run the version that `versions.enter` (board/versions.py) has entered."""
-    board = boot.made(Board, folder, state, mark)
+    from board.boot import made
+
+    board = made(Board, folder, state, mark)
+    del made  # or this frame would keep its code
+    unload("board", "boot")
     if board:
         board.live(folder)
 
@@ -349,7 +353,6 @@ def forget_start(objects):  # noqa: F811
     """
     global forget_start, is_halted, open_node, prepared, recall_failure
 
-    boot.forget_boot()
     unload("board", "levels")
     if IS_CLIENT:
         pass  # it has loaded none of this

@@ -204,7 +204,9 @@ class Node(Lifecycle):
 
     def _send_one(self, m):
         if SMALL_HEAP and m.kind == messages.SNAPSHOT:
-            m.data = self.store.see_snapshot(m.offset)  # see `Sending._send_pieces`
+            from raft.consensus.snapshot_out import fill  # which has made this message
+
+            fill(m, self.core.log)
         address = self.addresses.get(m.dst)
         n = self.codec.encode(m) if address else 0
         if n:

@@ -12,12 +12,13 @@ from host_tools.config import boards
 from host_tools.raftlib import CLIENT, interpreter, limits
 from host_tools.toolchain import linker
 from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.firmware.features import COUNTING_PARTS
 from host_tools.toolchain.mpy.bytecode import Module
 
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
 FUNCTION = 32  # beside its code
-REST = 18_700  # of the firmware: neither code nor keys and values
+REST = 19_800  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
@@ -42,9 +43,8 @@ ROUNDING = 1023  # by which a loan in whole KB may leave less than the full rese
 # keys. It then keeps fewer channels of clients (firmware/board/memory/heap.py).
 YIELDED = 9 * limits.CHANNEL_BYTES
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
-COUNTING = 1_600  # more with locks or counters, for their code
+COUNTING = 300  # more with locks or counters, beside their code, which is a part of the node
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
-COUNTING_PARTS = "lock", "exclusive", "schedule", "counter"  # of the API
 THREAD_START = "start_new_thread"
 # Reserve and room together. Until a node has started, the code for its start and its trial is
 # loaded too. With 16,600 bytes, stock MicroPython 1.28 ran out of heap then.

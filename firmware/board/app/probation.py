@@ -24,7 +24,7 @@ FACTS = ("blamed", "cause", "left_out", "retry_s")
 FLASHES = {"task": 0b1110000000000000, "app": 0b1111110000000000}
 BLINKS = {"watchdog": 0b10000000, "memory": 0b10100000}
 OTHER_BLINKS = 0b10101000
-COLOUR = 24, 0, 6
+COLOUR = 0x180006
 
 
 def begin(tasks, events, settings) -> bool:

@@ -320,16 +320,11 @@ class Leading(Reconfiguring):
         if self._others:
             self.others_wait = True
         if core.node not in core.members.voters and core.members_index <= index:
-            self._leave()
+            from raft.consensus.upkeep import leave
+
+            leave(self)
 
     def _count_committed(self, first, last):
         while first <= last:
             self.uncommitted -= self.log.data_bytes(first)
             first += 1
-
-    def _leave(self):
-        """It has led to the end what takes its own vote away (dissertation 4.2.2)."""
-        try:
-            self.start_transfer()
-        except Refused:
-            return  # at the next commit, or when it isn't heard any more

@@ -10,3 +10,8 @@ def receive(core, m) -> None:
 
 def installed(core) -> None:
     core._take_members()
+
+
+def give_up(core, doubt: int) -> None:
+    """The node makes room for the snapshot: see `Writer._end` in storage/write_out.py."""
+    core.lose_uncommitted(doubt)

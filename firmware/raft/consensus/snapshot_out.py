@@ -7,3 +7,8 @@ def send(leading, peer, number: int, must: bool) -> bool:
 
 def take_reply(leading, m) -> None:
     leading.handle_snapshot_reply(m)
+
+
+def fill(m, log) -> None:
+    """Give a SNAPSHOT message its data as it leaves: see `Sending._send_pieces`."""
+    m.data = log.snapshot_chunk(m.offset)

@@ -8,6 +8,7 @@ from raft.consensus.progress import REPLICATE
 from raft.consensus.reconfig import STEADY
 from raft.consensus.state import OTHERS_BEATS
 from raft.members import DEAD, STANDBY, VOTER
+from raft.refusals import Refused
 
 OTHERS_AT_ONCE = 4  # non-voters that are sent to at a time
 SILENT_BEATS = 3  # heartbeats without a reply, after which a non-voter gets only one in DEAD_BEATS
@@ -44,6 +45,14 @@ def look_after_members(leading, settled: int):
     if best and members.priority(best) > members.priority(core.node):
         if peers[best].steady >= STEADY:
             leading.start_transfer(best)
+
+
+def leave(leading) -> None:
+    """It has committed the change that takes its own vote away (dissertation 4.2.2)."""
+    try:
+        leading.start_transfer()
+    except Refused:
+        pass  # at the next commit, or when it isn't heard any more
 
 
 def send_to_others(leading) -> None:

@@ -231,7 +231,7 @@ class Log:
         coming = self.coming
         self.chunks.append((coming, coming.next, data))
         self._pending += record_bytes(len(data))
-        coming.take(data)
+        coming.count_in(data)
         if coming.next < coming.size:
             return True
         if not coming.is_whole():

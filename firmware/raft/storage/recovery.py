@@ -306,7 +306,7 @@ class Recovery:
         if offset > coming.next:
             store.coming = None  # damage: its end, if there is one, can't count
             return
-        coming.take(self.reader.data_view(at, size))
+        coming.count_in(self.reader.data_view(at, size))
         sector = sequence % store.sectors
         if offset < store.offsets[sector]:
             store.offsets[sector] = offset

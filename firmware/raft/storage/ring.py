@@ -45,7 +45,7 @@ class Snapshot:
         other.sum = self.sum
         return other
 
-    def take(self, data):
+    def count_in(self, data):
         """The next of its bytes have come."""
         self.next += len(data)
         self.sum = crc32(data, self.sum)

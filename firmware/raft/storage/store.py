@@ -188,7 +188,7 @@ class Store(Ring):
             self._put(SNAPSHOT, DATA, size, coming.next, coming.index, piece)
             if coming.next < self._fill_offset:
                 self._fill_offset = coming.next
-            coming.take(piece)
+            coming.count_in(piece)
             start += size
         self._program()
 

@@ -71,7 +71,9 @@ class Writer:
             store.append(True, store.term, store.vote, 0, (), max(store.doubt, log.last))
         store.end_snapshot(keeps)
         if not keeps:
-            self._core.lose_uncommitted(self._store.doubt)
+            from raft.consensus.snapshot_in import give_up
+
+            give_up(self._core, self._store.doubt)
 
     def _fill(self, slice: memoryview) -> int:
         """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""

@@ -51,3 +51,13 @@ class Cipher:
         if not 1 <= more <= BLOCK_BYTES:
             return 0, 0
         return text, end - more
+
+
+def between(key, direction: bytes) -> Cipher:
+    """For what one node tells another. key: a seal.Key. direction: their ids and incarnations."""
+    return Cipher(key.for_secrecy().derive(direction))
+
+
+def reveal_frame(session, frame, start: int, end: int) -> tuple:
+    """As `Cipher.reveal`, for a frame from the peer of that seal.Session."""
+    return session.peers_cipher(frame).reveal(frame, start, end)

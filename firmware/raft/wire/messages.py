@@ -314,7 +314,9 @@ class Codec:
         return parse(buf, m, PEER_BYTES, n - SEAL_BYTES)
 
     def _decode_hidden(self, session, buf, m):
-        start, end = session.reveal(buf, PEER_BYTES, len(buf) - SEAL_BYTES)
+        from raft.wire.cipher import reveal_frame
+
+        start, end = reveal_frame(session, buf, PEER_BYTES, len(buf) - SEAL_BYTES)
         return start > 0 and parse(buf, m, start, end)
 
 

@@ -168,7 +168,11 @@ class Session(Window):
         self._mac = key.nodes
         self._before = _PEER + out
         self._back = _PEER + bytes((peer, node)) + incarnation + own  # before what comes
-        self.hides = _cipher(key.secrecy().derive(out)) if is_secret else None
+        self.hides = None
+        if is_secret:
+            from raft.wire.cipher import between  # some heap, where it is needed
+
+            self.hides = between(key, out)
         self._keys = keys
 
     def close(self, buf, view, n):
@@ -204,14 +208,15 @@ class Session(Window):
         """Whether the number of what can't be opened is one that isn't new."""
         return not self.is_new(number(frame, n - SEAL_BYTES))
 
-    def reveal(self, frame, start, end):
-        """As Cipher.reveal. A peer may hide what it sends although this node doesn't."""
+    def peers_cipher(self, frame):
+        """By which the peer has hidden that frame. It may do so although this node doesn't."""
         number = frame[4] | frame[5] << 8
         if number != self._revealed:
-            secrecy = _key(self._keys, number).secrecy()
-            self._reveals = _cipher(secrecy.derive(self._back[len(_PEER) :]))
+            from raft.wire.cipher import between
+
+            self._reveals = between(_key(self._keys, number), self._back[len(_PEER) :])
             self._revealed = number
-        return self._reveals.reveal(frame, start, end)
+        return self._reveals
 
 
 class Key:
@@ -235,7 +240,7 @@ class Key:
         """What is made of it for clients (Mac)."""
         return Mac(self._derived(b"clients "))
 
-    def secrecy(self):
+    def for_secrecy(self):
         """What is made of it to hide what nodes tell each other (Mac)."""
         return Mac(self._derived(b"secrecy "))
 
@@ -310,12 +315,6 @@ def _key(keys, number):
         if key.number == number:
             return key
     return None
-
-
-def _cipher(key):
-    from raft.wire.cipher import Cipher  # some heap, where it is needed
-
-    return Cipher(key)
 
 
 def nonce(draw):

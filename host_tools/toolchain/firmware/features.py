@@ -77,6 +77,7 @@ TIMING = {
     "resume",
     "lock",
 }  # the arguments of `schedule` that decide what is linked
+COUNTING_PARTS = {*LOCKING, "counter"}
 CLOCK = {"utc", "local_time", "set_time"}
 # Like CLOCK, these are kept only if the app names them.
 COSTLY = {"schedule", "job_control", "from_addresses", "setting", "declared", "declaration"}

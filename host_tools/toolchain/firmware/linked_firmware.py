@@ -3,7 +3,7 @@
 import ast
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
@@ -11,7 +11,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.firmware.features import CLOCK, PARTS, Features
+from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
 from host_tools.toolchain.linker.origins import Origin, definitions
 from host_tools.toolchain.linker.program import BESIDE
 from host_tools.toolchain.mpy import peephole, qstr_order
@@ -30,9 +30,10 @@ OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, PROOF, "board.app.ren
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
 SHARING = "raft.jobs.sharing"
 RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
+COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
-AT_START = ("raft.storage.recovery",)  # loaded only before the heap can be fragmented
+AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 
 NODES = "nodes"  # of a program's node: all that the configuration tells of the others
 # What main.py, node.py by its name, and raftctl ask for
@@ -67,7 +68,9 @@ CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.a
 SELDOM = (
     START, "board.boot", "board.serial.console", "board.supervision.safe_mode", "raft.config",
     "raft.members", "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery",
-    "raft.storage.store",
+    "raft.storage.store", "board.radio.health", "Leading._handle_answer",
+    # Not seldom, but what they call takes a piece of heap in any case
+    "Endpoint.refuse", "Endpoint.receive_from", "Node._hear_clients",
 )  # fmt: skip
 WITHOUT_PSRAM = {"SMALL_HEAP": True, "HAS_PSRAM": False}  # of raft/interpreter.py
 # Its texts go to clients, who can't know the numbers that a board has for them: so in the place of
@@ -157,6 +160,8 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
     if "espnow" in board:
         found[NODE].append(LINK)
     if features:
+        if CLIENT not in board and COUNTING_PARTS & set(features.parts):
+            found[NODE].append(COUNTERS)
         modules = [PARTS[part].module for part in features.parts]
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
@@ -233,7 +238,9 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
         raise BuildError(f"the firmware can't be linked for this app: {e}") from e
     for name, source in linked.sources.items():
         own = flat(name)
-        files[_file(name)], functions[own] = told_apart(own, flat(source), linked.origins[name])
+        files[_file(name)], functions[own] = told_apart(
+            own, flat(source), linked.origins[name], linked.positional
+        )
     used = features or Features()
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
@@ -255,21 +262,22 @@ def with_native(made: Firmware, board: Collection[str]) -> Firmware:
 
 
 def told_apart(
-    name: str, source: str, origins: Sequence[Origin]
+    name: str, source: str, origins: Sequence[Origin], positional: Container[Origin] = ()
 ) -> tuple[bytes, dict[str, list[Origin]]]:
     """The file of that piece, and where its functions come from, by their names there.
 
-    origins: see `linker.Linked`. Raises BuildError.
+    origins, positional: see `linker.Linked`. Raises BuildError.
     """
-    source = ordered(name, source)
     tree = ast.parse(source)
     numbered: dict[str | int, Origin] = {}
     for definition, origin in zip(definitions(tree), origins, strict=True):
         definition.name = NUMBERED % len(numbered)
         numbered[definition.name] = origin
-    module = Module(peephole.optimize(compiled(name, source)))
     # With other names it has the same functions, in the same order.
     twin = Module(compiled(name, ast.unparse(tree)))
+    numbers = [twin.names[function.place] for function in twin.functions]
+    unnamed = {i for i, number in enumerate(numbers) if numbered.get(number) in positional}
+    module = Module(peephole.optimize(compiled(name, ordered(name, source, unnamed)), unnamed))
     names = names_of(module)
     # Those in the ROM cost only their place in the table.
     names += sorted(filter(str.isidentifier, linker.firmware_names().difference(names)))
@@ -277,8 +285,7 @@ def told_apart(
     places = apart(module.functions, usable)
     found: list[Origin | None] = []
     told = defaultdict(list)
-    for i, function in enumerate(module.functions):
-        number = twin.names[twin.functions[i].place]
+    for i, (function, number) in enumerate(zip(module.functions, numbers, strict=True)):
         own = numbered.get(number)
         if not own and found and (around := found[function.around]):
             own = Origin(around.file, f"{around.name}.{number}")  # such as <listcomp>
@@ -289,13 +296,16 @@ def told_apart(
     return module.renamed(places, added), dict(told)
 
 
-def ordered(name: str, source: str) -> str:
-    """The same module with its names in an order in which its functions take less heap."""
+def ordered(name: str, source: str, positional: Container[int] = ()) -> str:
+    """The same module with its names in an order in which its functions take less heap.
+
+    positional: see `peephole.optimize`.
+    """
     data = compiled(name, source)
     texts = names_of(Module(data))
     if len(texts) <= SHORT:
         return source  # all come first
-    module = Module(peephole.optimize(data))
+    module = Module(peephole.optimize(data, positional))
     return qstr_order.with_first(
         source, [texts[at] for at in qstr_order.first(module) if texts[at]]
     )

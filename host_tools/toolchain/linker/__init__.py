@@ -32,7 +32,7 @@ from host_tools.toolchain.linker.passes import (
     tail_calls,
 )
 from host_tools.toolchain.linker.passes.externals import Outside, export
-from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes
+from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes, without_keywords
 from host_tools.toolchain.linker.program import Program
 
 __all__ = ["LinkError", "Linked", "Outside", "firmware_names", "link"]
@@ -49,12 +49,14 @@ MICROPYTHON = {
 class Linked:
     """sources: of each piece, by its name. texts: of errors, by their numbers; raised:
     the exception ("module:name") that has said it first. origins: of the functions and classes of
-    each piece, in the order of `origins.definitions`."""
+    each piece, in the order of `origins.definitions`. positional: the functions that are never
+    called with a keyword."""
 
     sources: Mapping[str, str]
     texts: Sequence[str]
     raised: Sequence[str]
     origins: Mapping[str, Sequence[Origin]]
+    positional: frozenset[Origin]
 
 
 @cache
@@ -84,7 +86,7 @@ def link(
     heads, exports, known, joining: see `program.Program`. roots: globals ("module:name") that
     others ask for; public: those that keep their names where they are needed. circles: see
     `dead_code.drop`. told: modules whose errors keep their texts. names: in the firmware's ROM.
-    seldom: modules whose functions are called so seldom that a call may take a piece of heap.
+    seldom: modules, and methods ("Class.name"), whose calls may take a piece of heap.
     outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
     Raises LinkError.
     """
@@ -101,21 +103,26 @@ def link(
     private_names.tell_apart(program, kept)
     devirtualize.tell_apart(program, kept, rom | asked)
     owners = shared_names.owners(program, rom | asked)
-    tail_calls.shorten(program, rom | roots | asked, only_wrappers=True)
-    inline_expr.shorten(program, rom | roots | asked)
-    relocate.relocate(program, rom | roots | asked, at_start)
-    inline.inline(program, rom | roots | asked, seldom)
+    staying = rom | roots | kept
+    tail_calls.shorten(program, staying, only_wrappers=True)
+    inline_expr.shorten(program, staying)
+    # Twice: inlining frees places in the pieces' tables, and gives functions other callers.
+    for _ in range(2):
+        relocate.relocate(program, staying, at_start)
+        inline.inline(program, staying, seldom)
     comprehensions.unroll(program)
     dead_code.drop(program, roots, circles, asked)
     errors, raised = error_codes.take_out(program)
     slots.share(program)
-    tail_calls.shorten(program, rom | roots | asked)
+    tail_calls.shorten(program, staying)
     reserved = outside.reserved.union(*outside.imports.values())
     found = Names(program, rom, public, asked, outside.keywords, reserved, owners)
+    seen = {*kept, *reserved, *(root.rpartition(":")[2] for root in roots), "__init__", "__call__"}
+    positional = frozenset(without_keywords(program, found, seen))
     sources = emit.write(program, found)
     export(outside, program, found, sources)
     verify.check(sources)
     found_origins: dict[str, list[Origin]] = {name: [] for name in sources}
     for piece in program.pieces:
         found_origins[piece.name] = origins.of(program.statements(piece))
-    return Linked(sources, errors, raised, found_origins)
+    return Linked(sources, errors, raised, found_origins, positional)

@@ -9,11 +9,13 @@ from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
-# Nodes that keep a function's body from being put into another function
-IMMOVABLE = frozenset({
+# Nodes that keep a function in its module
+ROOTED = frozenset({
     ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef, ast.GeneratorExp, ast.Global,
-    ast.Yield, ast.YieldFrom, ast.Nonlocal, ast.ImportFrom,
+    ast.Nonlocal,
 })  # fmt: skip
+# Nodes that keep a function's body from being put into another function
+IMMOVABLE = ROOTED | {ast.Yield, ast.YieldFrom, ast.ImportFrom}
 
 
 @dataclass(frozen=True)
@@ -38,8 +40,13 @@ class Candidate:
             self.home.append(ast.Pass())
 
 
-def candidates(program: Program, kept: Container[str]) -> dict[str, Candidate]:
-    """By their names: "module:name", or the name of a method that no other class has."""
+def candidates(
+    program: Program, kept: Container[str], without: Container[type] = IMMOVABLE
+) -> dict[str, Candidate]:
+    """By their names: "module:name", or the name of a method that no other class has.
+
+    without: the classes of nodes that their bodies don't have.
+    """
     defined: defaultdict[str, list[tuple[str, Function, list[ast.stmt], bool]]]
     defined = defaultdict(list)
     named: Counter[str] = Counter()
@@ -62,9 +69,20 @@ def candidates(program: Program, kept: Container[str]) -> dict[str, Candidate]:
         name: Candidate(*found[0], tuple(called[name]), frozenset(callers[name]))
         for name, found in defined.items()
         if len(found) == 1 and named[name] == len(called[name]) > 0 and name not in kept
-        and not name.startswith("__") and _can_move(found[0][1])
+        and not name.startswith("__") and _can_move(found[0][1], without)
         and _has_all(program, found[0][1], callers[name])
     }  # fmt: skip
+
+
+def called_by_position(program: Program) -> set[str]:
+    """The names, as `candidates` has them, that occur only in calls without keywords."""
+    named: Counter[str] = Counter()
+    for module in program.modules.values():
+        for node in walk(module.tree):
+            named.update(_names(program, node))
+            if isinstance(node, ast.Call) and not node.keywords:
+                named[name_of(program, node)] -= 1
+    return {name for name, count in named.items() if not count}
 
 
 def name_of(program: Program, call: ast.Call) -> str:
@@ -108,18 +126,16 @@ def _names(program: Program, node: ast.AST) -> Iterator[str]:
         yield node.id[1:] if node.id[0] == "." else program.symbol(node.id)
     elif isinstance(node, ast.alias):
         yield program.symbol(node.name)
-    elif isinstance(node, ast.Constant) and isinstance(node.value, str):
-        yield node.value
     elif isinstance(node, ast.Global):
         yield from node.names
 
 
-def _can_move(function: Function) -> bool:
+def _can_move(function: Function, without: Container[type]) -> bool:
     arguments = function.args
     if function.decorator_list or arguments.vararg or arguments.kwarg or arguments.kwonlyargs:
         return False
     for node in walk(ast.Module(function.body, [])):
-        if type(node) in IMMOVABLE or isinstance(node, ast.Name) and node.id == "super":
+        if type(node) in without or isinstance(node, ast.Name) and node.id == "super":
             return False
     return True
 

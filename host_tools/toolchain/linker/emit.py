@@ -2,6 +2,7 @@
 
 import ast
 
+from host_tools.toolchain.linker.passes.constants import one_by_one
 from host_tools.toolchain.linker.passes.mangle import Names
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
@@ -22,7 +23,7 @@ def _written(program: Program, names: Names, number: int) -> str:
     body = program.statements(piece)
     imports = _imports(program, names, number, body)
     renamer = _Renamer(program, names)
-    body = [renamer.visit(node) for node in body]
+    body = renamer.visit(ast.Module(body, [])).body
     return ast.unparse(ast.fix_missing_locations(ast.Module(imports + body, []))) + "\n"
 
 
@@ -107,8 +108,10 @@ class _Renamer(Transformer):
                 alias.name = self._names.of(alias.name)
         return self.generic_visit(node)
 
-    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+    def visit_Assign(self, node: ast.Assign) -> ast.AST | list[ast.stmt]:
         self.generic_visit(node)
+        if len(parts := one_by_one(node)) > 1:  # or the module would keep a tuple of the constants
+            return parts
         # `a, b = c, d` without brackets: MicroPython then makes no tuple (py/compile.c).
         if isinstance(node.targets[0], ast.Tuple) and isinstance(node.value, ast.Tuple):
             if not any(isinstance(part, ast.Starred) for part in node.value.elts):

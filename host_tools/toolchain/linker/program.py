@@ -3,6 +3,7 @@
 import ast
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import count
 from pathlib import Path
 
 from host_tools.toolchain.linker import origins, parser
@@ -58,6 +59,7 @@ class Program:
         self._found_numbers: dict[str, set[str]] = {}
         self._asked_for_numbers: list[str] = []
         self.objects: set[str] = set()  # modules that are used as such
+        self.numbers = count()  # for the names of globals that passes add
         self.pieces: list[Piece] = []
         self.home: dict[str, int] = {}  # module -> its piece
         self._reserved = {module: name for name, modules in heads.items() for module in modules}

@@ -6,7 +6,7 @@ the table is called by that, which costs a board nothing.
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -44,7 +44,7 @@ class Function:
     place: of its name in the table, which takes `size` bytes. begin: its offset. around: the
     number of the function in which it is defined; of the module itself, -1. bytes: of all that it
     takes. uses: how often it has the place of which name. stays: it isn't only there for a moment,
-    as the body of a module or a class is. arguments: the places of their names.
+    as the body of a module or a class is. arguments: the places of their names, if it has any.
     """
 
     place: int
@@ -122,10 +122,13 @@ class Module:
         head = self._head([*self.names, "__main__", "__name__"])
         return head + _encoded(8 * len(body) + kind) + body + self._data[end:]
 
-    def with_code(self, codes: Mapping[int, bytes], integers: Sequence[int]) -> bytes:
+    def with_code(
+        self, codes: Mapping[int, bytes], integers: Sequence[int], positional: Container[int] = ()
+    ) -> bytes:
         """The module's file with other instructions in the functions of these numbers.
 
-        integers: constants that the table gets behind its own.
+        integers: constants that the table gets behind its own. positional: those of the functions
+        that lose the names of their arguments, and must never be called with a keyword.
         """
         parts, copied = [self._head(self.names, len(integers))], self._code_at
         parts += [bytes([INTEGER, len(str(value))]) + b"%d" % value for value in integers]
@@ -133,7 +136,13 @@ class Module:
             function = self.functions[number]
             self._at = function.begin
             kind = self._number() % 8
-            body = self._data[self._at : function.code[0].at] + code
+            signature = self._packed()
+            info, cells = self._sizes()
+            # Only a call with keywords looks at those names (py/bc.c). A traceback skips them to
+            # find the table of lines, and takes that for empty (py/vm.c).
+            kept = function.size if number in positional else info
+            body = signature + _sizes(kept, cells) + self._data[self._at : self._at + kept]
+            body += self._data[self._at + info : function.code[0].at] + code
             parts += self._data[copied : function.begin], _encoded(8 * len(body) + kind), body
             copied = function.end
         return b"".join(parts) + self._data[copied:]
@@ -232,7 +241,7 @@ class Module:
         at = self._at
         place = self._number()
         length = self._at - at
-        arguments = tuple(self._number() for _ in range(count))
+        arguments = tuple(self._number() for _ in range(count if info > length else 0))
         self._at = at + info + cells
         code = []
         while self._at < end:

@@ -5,7 +5,7 @@ out of a `try` or `with`. The opcodes are those of MicroPython's py/bc0.h.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
 
@@ -47,14 +47,17 @@ class Op:
         self.data, self.target = bytes(data), target
 
 
-def optimize(data: bytes) -> bytes:
-    """The file of a module that does the same with shorter functions."""
+def optimize(data: bytes, positional: Container[int] = ()) -> bytes:
+    """The file of a module that does the same with shorter functions.
+
+    positional: the numbers of the functions that are never called with a keyword.
+    """
     module = Module(data)
     functions = {n: f for n, f in enumerate(module.functions) if f.stays}
     integers = _frequent_integers(module)
     slots = {value: slot for slot, value in enumerate(integers, len(module.constants))}
     codes = {n: _assemble(_shorten(_decode(f, data, slots))) for n, f in functions.items()}
-    return module.with_code(codes, integers)
+    return module.with_code(codes, integers, positional)
 
 
 def _frequent_integers(module: Module) -> list[int]:

@@ -192,7 +192,7 @@ class Opening(Sealing):
         if not self.receiver.open(frame, n):
             raise AssertionError("it can't be opened")
         if self.sender.hides:
-            self.receiver.reveal(frame, PEER_BYTES, n - SEAL_BYTES)
+            self.receiver.peers_cipher(frame).reveal(frame, PEER_BYTES, n - SEAL_BYTES)
 
 
 FIGURES = (

@@ -44,3 +44,20 @@ def test_each_lazy_caller_gets_a_copy(tmp_path):
 
     for text in ("marker", "helper"):
         assert {name for name, code in linked.sources.items() if text in code} == {"later", "other"}
+
+
+def test_a_generator_that_imports_moves_too(tmp_path):
+    main = """
+    def counted():
+        from other import WORDS
+        yield "marker"
+        yield from WORDS
+    def run():
+        from later import use
+        use()
+    run()
+    """
+    later = "from main import counted\ndef use():\n    print(*counted())\n"
+    said, linked = running.compare(tmp_path, {"main": main, "later": later, "other": "WORDS = [1]"})
+
+    assert said == "marker 1\n" and "marker" not in linked.sources["main"]

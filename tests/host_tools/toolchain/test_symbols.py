@@ -112,7 +112,9 @@ def test_each_function_in_a_traceback_is_known(
     for name, text in PROGRAM.items():
         (tmp_path / name).write_text(text)
     linked = linker.link([tmp_path], {"all": ["one"]}, ["one:start"], ["one:start"])
-    data, functions = told_apart("all", linked.sources["all"], linked.origins["all"])
+    data, functions = told_apart(
+        "all", linked.sources["all"], linked.origins["all"], linked.positional
+    )
     (tmp_path / "all.mpy").write_bytes(data)
 
     run = subprocess.run(
@@ -122,6 +124,29 @@ def test_each_function_in_a_traceback_is_known(
 
     names = re.findall(r'File "all", line 1, in (\S+)', run.stderr)
     assert [[", ".join(origin) for origin in functions[name]] for name in names] == CHAIN
+
+
+@pytest.mark.parametrize("found", micropython.interpreters(), ids=str)
+def test_only_functions_that_get_no_keywords_lose_the_names_of_arguments(tmp_path, found) -> None:
+    (tmp_path / "one.py").write_text(
+        "def plain(size, more=1):\n    print((lambda: size + more)())\n"
+        "def named(size, more=1):\n    print(size)\n    print(more)\n"
+        "def handed(size):\n    print(size)\n"
+        "def start(size):\n    plain(size), plain(1, 2), named(more=4, size=5), named(6)\n"
+        "    [handed][0](size=7)\n"
+    )
+    linked = linker.link([tmp_path], {"all": ["one"]}, ["one:start"], ["one:start"])
+    data, _ = told_apart("all", linked.sources["all"], linked.origins["all"], linked.positional)
+    (tmp_path / "all.mpy").write_bytes(data)
+
+    run = subprocess.run(
+        [*found.argv, "-c", "from all import start; start(size=1)"],
+        env={"MICROPYPATH": str(tmp_path)}, capture_output=True, text=True,
+    )  # fmt: skip
+
+    assert run.stdout.split() == list("2354617"), run.stderr
+    assert {origin.name for origin in linked.positional} == {"plain"}
+    assert not Module(data).functions[1].arguments
 
 
 def test_a_module_with_too_few_names_for_its_functions_gets_more() -> None:

@@ -41,7 +41,7 @@ def inline(program: Program) -> None:
     Longer texts, and tuples of all these, if one place alone asks for them: each has its own.
     """
     for module in program.modules.values():
-        module.tree.body = [part for node in module.tree.body for part in _parts(node)]
+        module.tree.body = [part for node in module.tree.body for part in one_by_one(node)]
     uses = _uses(program)
     assigned = Counter(name for m in program.modules.values() for name in _stored(m.tree))
     values: dict[str, ast.expr] = {}
@@ -58,7 +58,7 @@ def inline(program: Program) -> None:
                 is_new = True
 
 
-def _parts(node: ast.stmt) -> list[ast.stmt]:
+def one_by_one(node: ast.stmt) -> list[ast.stmt]:
     """The same as `a, b = 1, 2` is, one by one."""
     if not isinstance(node, ast.Assign) or len(node.targets) > 1:
         return [node]

@@ -8,7 +8,7 @@ import ast
 import copy
 from collections.abc import Container, Iterator, Sequence
 
-from host_tools.toolchain.linker import returns
+from host_tools.toolchain.linker import origins, returns
 from host_tools.toolchain.linker.candidates import Candidate, candidates, given, is_fixed, name_of
 from host_tools.toolchain.linker.eval_order import first_call
 from host_tools.toolchain.linker.passes import slots
@@ -110,7 +110,7 @@ class _Inliner:
             found = self._replaced(body[at], is_last)
             if found and self._is_too_long(function, found[1]):
                 found = None
-            if found and replace(function, body, at, found[1], self._module in self._seldom):
+            if found and replace(function, body, at, found[1], self._is_seldom(function)):
                 moved = self._ready.pop(found[0])  # and once more: there may be another call
                 moved.forget()
                 self._program.move(moved.module, self._module)
@@ -118,6 +118,9 @@ class _Inliner:
                 for inner in bodies(body[at]):
                     self._go_through(function, inner, is_last and isinstance(body[at], ast.If))
                 at += 1
+
+    def _is_seldom(self, function: Function) -> bool:
+        return self._module in self._seldom or origins.of([function])[0].name in self._seldom
 
     def _is_too_long(self, function: Function, more: list[ast.stmt]) -> bool:
         is_lazy = self._program.pieces[self._program.home[self._module]].is_lazy

@@ -10,6 +10,8 @@ import keyword
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping
 
+from host_tools.toolchain.linker import origins
+from host_tools.toolchain.linker.candidates import called_by_position
 from host_tools.toolchain.linker.passes import private_names
 from host_tools.toolchain.linker.passes.dead_code import ASKING, CHANGING, asked_by_text, texts
 from host_tools.toolchain.linker.program import Program
@@ -226,6 +228,27 @@ def kept_attributes(program: Program, public: Container[str]) -> set[str]:
                     name for name in own if name[0] != "_" and private_names.APART not in name
                 }
     return found
+
+
+def without_keywords(
+    program: Program, names: Names, seen: Container[str]
+) -> Iterator[origins.Origin]:
+    """The functions that are never called with a keyword, and so need no names of arguments.
+
+    seen: the names of functions that code outside of the program calls, perhaps wrongly. Nested
+    functions are left out for the same reason.
+    """
+    by_position = called_by_position(program)
+    for module in program.modules.values():
+        for top in module.tree.body:
+            for node in top.body if isinstance(top, ast.ClassDef) else [top]:
+                if not isinstance(node, Function) or node.args.kwarg or node.args.kwonlyargs:
+                    continue
+                origin = origins.of([node])[0]
+                is_named = any(names.of(arg.arg) in names.keywords for arg in node.args.args)
+                if origin.name.rpartition(".")[2] not in seen:
+                    if not is_named or node.name.lstrip(".") in by_position:
+                        yield origin
 
 
 def exceptions(program: Program) -> set[str]:

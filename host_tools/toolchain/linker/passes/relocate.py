@@ -7,7 +7,7 @@ import ast
 import copy
 from collections.abc import Container, Iterable
 
-from host_tools.toolchain.linker.candidates import Candidate, candidates
+from host_tools.toolchain.linker.candidates import ROOTED, Candidate, candidates
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.traversal import walk
 
@@ -17,19 +17,17 @@ MAX_GLOBALS, MAX_NAMES = 27, 100
 
 def relocate(program: Program, kept: Container[str], at_start: Container[str] = ()) -> None:
     """kept: as in `inline.inline`. at_start: modules whose tables may have any size."""
-    count = 0
-    while True:
-        before = count
+    has_moved = True
+    while has_moved:
+        has_moved = False
         # What a moved function calls still seems to have a resident caller, until the next round.
-        for found in candidates(program, kept).values():
+        for found in candidates(program, kept, ROOTED).values():
             limited = (caller for caller in found.callers if caller not in at_start)
             if _may_move(program, found) and all(_fits(program, to, found) for to in limited):
                 found.forget()
                 for caller in sorted(found.callers):
-                    _copy(program, found, caller, f"{caller}:moved_{count}")
-                count += 1
-        if count == before:
-            return
+                    _copy(program, found, caller, f"{caller}:moved_{next(program.numbers)}")
+                has_moved = True
 
 
 def _is_lazy(program: Program, module: str) -> bool:
