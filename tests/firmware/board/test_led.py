@@ -75,7 +75,7 @@ def test_an_led_with_colours_has_one_for_each_state() -> None:
     for state in STATES:
         levels = seen("rgb", state)
 
-        assert {level for level in levels if level != off} == {state[1]}
+        assert {level for level in levels if level != off} == {tuple(state[1].to_bytes(3, "big"))}
         assert flashes(levels, off) == flashes(seen("plain", state), 0)
     assert len({state[1] for state in STATES}) == len(STATES)
 
