@@ -14,7 +14,6 @@ from host_tools.testing.project import Project
 from host_tools.toolchain import building
 
 START_S = 30  # in which every app has made its declarations
-DEFAULTS, LOWEST, HIGHEST = 1, 2, 3  # the seeds that give all settings such values
 SHOWN_CHARACTERS = 20  # of a value
 
 
@@ -34,7 +33,7 @@ def store(project: Project, seed: int, given: Iterable[tuple[str, str]], varies:
         except ValueError as e:
             raise RefusedValue(f"--set: {e}") from None
     varied = {}
-    for one in declared if varies and seed != DEFAULTS else ():
+    for one in declared if varies else ():
         key, others = one.key.decode(), [other for other in declared if other.key == one.key]
         fitting = [
             value
@@ -42,13 +41,28 @@ def store(project: Project, seed: int, given: Iterable[tuple[str, str]], varies:
             if all(rules.fitting(other.row, value) is not None for other in others)
         ]
         if fitting and key not in values and key not in varied:
-            random, default = Random(f"{seed} {key}"), one.row[rules.DEFAULT]
-            ends = {LOWEST: fitting[0], HIGHEST: fitting[-1]}
-            if (value := ends.get(seed, random.choice([*fitting, default]))) != default:
+            if (value := _chosen(one.row, fitting, seed)) != one.row[rules.DEFAULT]:
                 varied[key] = f"{key} = {value!r:.{SHOWN_CHARACTERS}}"
                 project._client.put(key, setting_entry.stored(value))
                 project._journal.add(project._simulation.now, INPUTS, varied[key])
     return ", ".join(varied.values())
+
+
+def _chosen(row: Row, extremes: list[Any], seed: int) -> Any:
+    """A switch or a choice may turn the app off, so extremes are tried at their defaults too."""
+    default, type_ = row[rules.DEFAULT], row[rules.TYPE]
+    match seed:
+        case 1:
+            return default
+        case 2 | 3 if type_ in ("switch", "choice"):
+            return default
+        case 4 | 5 if type_ == "switch":
+            return not default
+        case 2 | 4:
+            return extremes[0]
+        case 3 | 5:
+            return extremes[-1]
+    return Random(f"{seed} {row[rules.NAME]}").choice([*extremes, default])
 
 
 def _declared(project: Project) -> list[Declaration]:

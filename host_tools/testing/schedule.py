@@ -70,6 +70,7 @@ class Outcome:
     inputs: set[str]
     coverage: dict[Place, bool]
     runs: dict[str, Counter[str]]
+    varies_settings: bool
 
 
 class _Over(Exception):
@@ -124,6 +125,7 @@ class Run:
             usage=outputs.usage(),
             have_outputs_moved=outputs.have_moved(),
             inputs=inputs.moved,
+            varies_settings=bool(self._varied),
             coverage=observer.sources.coverage(),
             runs={
                 name: Counter(run.result for run in project._runs.listed if run.name == name)

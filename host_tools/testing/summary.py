@@ -35,6 +35,7 @@ class Summary:
     coverage: dict[Place, bool] = field(default_factory=dict)
     runs: dict[str, dict[bool, Counter[str]]] = field(default_factory=dict)
     have_outputs_moved: bool = False
+    varies_settings: bool = False
     _warnings: dict[str, str] = field(default_factory=dict)
 
     def add(self, outcome: Outcome) -> list[Finding]:
@@ -46,6 +47,7 @@ class Summary:
         self.jobs.update(outcome.jobs)
         self.inputs.update(outcome.inputs)
         self.have_outputs_moved |= outcome.have_outputs_moved
+        self.varies_settings |= outcome.varies_settings
         self._warnings = outcome.warnings | self._warnings
         (self.faulty if outcome.has_faults else self.calm).append(outcome.usage)
         for name, results in outcome.runs.items():
@@ -73,8 +75,8 @@ class Summary:
         for (pin, level), calm, faulty in self.outputs():
             if (pin, level) not in self.driven or not calm:
                 continue
-            # Other seeds move the inputs in other ways.
-            comparable = faulty[:1] if self.inputs else faulty
+            # Other seeds move the inputs in other ways, or have other settings.
+            comparable = faulty[:1] if self.inputs or self.varies_settings else faulty
             usual_s = calm[0].longest_s
             longest_s = max((usage.longest_s for usage in comparable), default=0)
             if all(usage.stays_on for usage in calm):
