@@ -180,3 +180,11 @@ def test_the_benchmark_judges_a_run_after_a_board_has_died(tmp_path, boards, exp
     folder = redundancy.make_project(tmp_path, boards)
 
     assert redundancy.result_of(redundancy.pumped_s(folder, 1, [(-5, "cut_power", 1)])) == expected
+
+
+def test_the_benchmark_counts_no_time_of_a_dead_relay(tmp_path):
+    folder = redundancy.make_project(tmp_path, 1, redundancy.WITH_PROOF)
+
+    assert redundancy.pumped_s(folder, 1, [(20, redundancy.KILL_RELAY, 1)]) == pytest.approx(
+        20, 0.1
+    )
