@@ -522,6 +522,46 @@ API = {
         1 running
         """,
     ),
+    "turns, proof, a shared lock and the control of jobs": (
+        """
+        import asyncio
+        pump = node.output(26, lock="pump", proof=lambda: pump.value(), proof_s=1)
+        job, turns = node.job_control("lawn"), []
+        @node.schedule("lawn", every_s=600, lock="pump", rotate=True, resume=True)
+        async def lawn(run):
+            if run.number == 1:
+                run.skip(reason="wet soil")
+            pump.on()
+            await run.sleep(0.3, repeat=True)
+            await run.sleep(60)
+        @node.exclusive("duty", rotate=True)
+        async def duty(number):
+            turns.append(number)
+            await asyncio.sleep(600 * (len(turns) - 1))
+        async def until(result):
+            while [run["result"] for run in await job.history()][:1] != [result]:
+                await asyncio.sleep(0.2)
+        @node.task
+        async def owner():
+            await until("skipped")
+            await job.run(on=node.id)
+            await until("running")
+            print(pump.value(), len(turns))
+            await job.stop()
+            await until("stopped")
+            await job.pause(seconds=90)
+            print(pump.value(), (await job.state())["paused_s"])
+            await job.unpause()
+            print([run["reason"] for run in await job.history()])
+            print("done")
+        node.run()
+        """,
+        """
+        1 2
+        0 90
+        ['it was stopped on request', 'wet soil']
+        """,
+    ),
     "declared settings": (
         """
         seconds = node.setting("seconds", 30, min=1, max=600, unit="s")
