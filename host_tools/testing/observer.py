@@ -29,6 +29,12 @@ RESET_CAUSES = {
     "crash": "an exception in its node",
     **{cause: f"itself: {what}" for cause, (what, _) in healing.CAUSES.items()},
 }
+PROOF_ADVICE = {
+    "no_proof": "was on without proof, so its board gave way: leave the proof's pin unset in "
+    "desk/wiring.py, and check that a proof's function neither raises nor is async",
+    "stuck": "has proof while it is off, like a stuck contact: leave the proof's pin unset in "
+    "desk/wiring.py",
+}
 
 
 @dataclass
@@ -163,6 +169,9 @@ class Observer:
             message = f"board {board.id} kept an output of {lock} on for longer than max_on_s"
             finding = Finding(STUCK, f"max_on_s of {lock}", message, ms, self._journal.before(ms))
             self.overruns.setdefault(lock, finding)
+        if event and event.what == "proof" and (fault := event.facts["fault"]) in PROOF_ADVICE:
+            pin = event.facts["pin"]
+            self.warn(f"{fault} of pin {pin}", f"pin {pin} {PROOF_ADVICE[fault]}")
         if event and event.what == "lock_lost" and "_pin_" not in event.facts["error"]:
             lock = printable(event.facts["name"])
             message = (

@@ -52,8 +52,9 @@ class Outputs:
     def usage(self) -> dict[Output, Usage]:
         now = self._project._simulation.now
         usage = {one: _usage(self._observer.periods(*one), now) for one in self._all()}
+        runs = self._project._runs
         for pin, level, lock in self._observer.guarded:
-            if lock in self._project._runs.schedules:  # the end of its run switches it off
+            if lock in (*runs.schedules, *runs.shared_locks):  # the end of a run switches it off
                 usage[pin, level] = replace(usage[pin, level], stays_on=False)
         return usage
 

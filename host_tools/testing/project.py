@@ -164,7 +164,8 @@ class Project:
         self._jumps.reset()
         while not self._simulation.run(STEP_S, started):
             if self.now >= end or not self._runs.schedules and self.findings:
-                self._fail("no run has started")
+                is_paused = any(one.is_paused() for one in self._runs.schedules.values())
+                self._fail("no run has started" + ", and a schedule is paused" * is_paused)
             targets = self._runs.named(name)
             if all(self._jumps.wait_s(one) == math.inf for one in targets):
                 self._fail("no run can start without a majority, the time and valid settings")

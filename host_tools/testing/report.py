@@ -12,7 +12,7 @@ from host_tools.text import duration
 
 FIGURES = "on_s", "starts", "longest_s"
 ROW = "{:<13}{:<16}{:>13}{:>13}{:>13}"
-RUNS_ROW = "{:<12} {:<15}{:>10}{:>10}{:>10}{:>10}"
+RUNS_ROW = "{:<12} {:<15}" + "{:>8}" * len(RESULTS)
 
 
 def undriven(summary: Summary) -> list[Output]:

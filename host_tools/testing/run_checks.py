@@ -39,7 +39,7 @@ class RunChecks:
         if has_faults:
             return
         ended = [call for call in schedule.calls if call.is_over]
-        if not ended:
+        if not ended and not schedule.is_paused():
             self._warn(f"no run of {name} came to its end: let it return, or raise --minutes")
         if schedule.missed:
             self._warn(f"{name} misses runs without any fault: they last too long, or fail")
@@ -62,6 +62,8 @@ class RunChecks:
         gap_s, due = call.start_s - first.start_s, call.record[ledger.DUE]
         if call.argument.number <= first.argument.number:
             self._report(DOUBLED, f"{start} a second time")
+        elif call.is_requested:
+            return
         elif self._schedule.is_daily and due == first.record[ledger.DUE]:
             self._report(DOUBLED, f"{start} for the same time as the run before")
         elif gap_s < call.record[ledger.EVERY_S] - ttl_s and not first.argument.done_s:

@@ -12,7 +12,7 @@ from host_tools.simulation.boot import Boot
 
 RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
 SKIPPED, STOPPED = "skipped", "stopped"
-RESULTS = DONE, CUT, FAILED, MISSED
+RESULTS = DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED
 POLL_MS = 1000
 MODULES = "locking", "job", "run"
 MAX_MISSED = 10_000  # that are listed at a time
@@ -27,7 +27,7 @@ class Run:
     name: str
     number: int | None  # None if it was missed
     date: datetime  # when it started, or was recorded as missed
-    result: str  # one of RESULTS, SKIPPED, STOPPED or RUNNING; a cut run may yet be resumed
+    result: str  # one of RESULTS, or RUNNING; a cut run may yet be resumed
     boards: list[int] = field(default_factory=list)  # that started and resumed it
     seconds: float = 0  # for which its function has run on them, counted as each one ends
 
@@ -41,6 +41,7 @@ class Call:
     argument: Any  # the firmware's Run
     record: list[Any]  # at its start
     start_s: float  # by `Scheduled.now_s`
+    is_requested: bool  # by the owner or an app, so it needn't be due
     is_over: bool = False
 
 
@@ -58,6 +59,7 @@ class Scheduled:
         self.calls: list[Call] = []
         self.runs: dict[int, Run] = {}  # by number
         self.missed = self.jumped_s = self._index = 0
+        self.is_requested = False  # when a board last decided whether to start a run
         self._simulation = simulation
         self._instances: dict[int, tuple[Boot, Any]] = {}
 
@@ -67,8 +69,18 @@ class Scheduled:
     def is_running(self) -> bool:
         return bool(self.calls) and not self.calls[-1].is_over
 
+    def is_paused(self) -> bool:
+        return bool(self.record[ledger.ASKED] < 0)
+
     def add(self, boot: Boot, instance: Any) -> None:
         self._instances[boot.board.id] = boot, instance
+        take_due = instance.take_due
+
+        def watched(record: list[Any], *more: Any) -> Any:
+            self.is_requested = record[ledger.ASKED] > 0
+            return take_due(record, *more)
+
+        instance.take_due = watched
 
     def instances(self) -> dict[Boot, Any]:
         """The firmware's Schedule on each board that is up."""
@@ -93,11 +105,12 @@ class Scheduled:
 
 
 class Runs:
-    """schedules: by name. listed: all of their runs, in order."""
+    """schedules: by name. listed: all of their runs, in order. shared_locks: their `lock=`."""
 
     def __init__(self, simulation: Simulation, date: Callable[[], datetime]) -> None:
         self.schedules: dict[str, Scheduled] = {}
         self.listed: list[Run] = []
+        self.shared_locks: set[str] = set()
         self._simulation = simulation
         self._date = date
 
@@ -118,6 +131,8 @@ class Runs:
         new = Scheduled(self._simulation, name, is_daily, instance._ttl_s, instance.late_s)
         schedule = self.schedules.setdefault(name, new)
         schedule.add(boot, instance)
+        if instance._shared:
+            self.shared_locks.add(instance._shared._job.key.decode())
         lock, jobs, run = (boot.importer.module(f"raft.jobs.{name}") for name in MODULES)
 
         @wraps(function)
@@ -171,5 +186,6 @@ class Runs:
         if run.result != DONE:  # a run is also resumed if only the record of its end was lost
             run.result = RUNNING
         run.boards.append(board)
-        schedule.calls.append(Call(run, board, argument, schedule.record, schedule.now_s()))
+        now_s, is_requested = schedule.now_s(), schedule.is_requested
+        schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))
         return schedule.calls[-1]

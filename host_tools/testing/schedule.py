@@ -18,6 +18,7 @@ from host_tools.testing.jobs import Jobs
 from host_tools.testing.jumps import LEAD_S, STEP_S
 from host_tools.testing.outputs import Output, Outputs, Usage
 from host_tools.testing.project import Project
+from host_tools.testing.proofs import Proofs
 from host_tools.testing.runs import DONE, Scheduled
 from host_tools.testing.sources import Place
 
@@ -86,6 +87,7 @@ class Run:
         self._inputs = Inputs(project, seed, has_faults and options.moves_inputs)
         self._outputs = Outputs(project, options.pins)
         self._jobs = Jobs(project)
+        self._proofs = Proofs(project)
         self._varied = ""  # the settings that this seed has changed
         self._schedule = Schedule(project, Random(seed), 60 * options.minutes, self._check)
 
