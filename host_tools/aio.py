@@ -21,12 +21,21 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
 from typing import Any
 
-from host_tools.client import connection, expiring, operations, pending, settings
+from host_tools.client import (
+    Client,
+    connection,
+    expiring,
+    operations,
+    pending,
+    run_request,
+    settings,
+)
 from host_tools.client.limiter import Turns
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
 from host_tools.client.pending import Question, Steps, T, as_bytes
 from host_tools.client.protocol import Exchange, HasExchange
+from host_tools.client.schedules import Job, Run
 from host_tools.client.watch import Change, Following
 from host_tools.config import cluster as cluster_file
 from host_tools.config.cluster import DEFAULT_FILE, Member
@@ -155,6 +164,26 @@ class AsyncClient(HasExchange):
     async def statuses(self, nodes: Iterable[int] | None = None) -> dict[int, dict[str, Any]]:
         return await self._run(operations.statuses(self._asks, nodes))
 
+    async def jobs(self) -> list[Job]:
+        return await self._in_thread(Client.jobs)
+
+    async def job_history(self, name: str) -> list[Run]:
+        return await self._in_thread(lambda client: client.job_history(name))
+
+    async def run_job(
+        self, name: str, on: int = 0, wait_s: float = run_request.WAIT_S
+    ) -> tuple[int, int]:
+        return await self._in_thread(lambda client: client.run_job(name, on, wait_s))
+
+    async def stop_job(self, name: str) -> int | None:
+        return await self._in_thread(lambda client: client.stop_job(name))
+
+    async def pause_job(self, name: str, seconds: float | None = None) -> None:
+        await self._in_thread(lambda client: client.pause_job(name, seconds))
+
+    async def unpause_job(self, name: str) -> bool:
+        return await self._in_thread(lambda client: client.unpause_job(name))
+
     async def members(self) -> Membership:
         return await self._run(operations.members(self._asks))
 
@@ -172,6 +201,15 @@ class AsyncClient(HasExchange):
 
     async def recover(self, node: int, survivors: Iterable[int]) -> None:
         await self._run(operations.recover(self._asks, node, survivors))
+
+    async def _in_thread(self, call: Callable[[Client], T]) -> T:
+        """A thread outlives a cancellation, so a request for a run is still withdrawn in time."""
+
+        def work() -> T:
+            with Client(self._file, self.timeout) as client:
+                return call(client)
+
+        return await asyncio.to_thread(work)
 
     async def _write(
         self,

@@ -1,16 +1,15 @@
-"""A declared button, which starts a run of a schedule."""
+"""A declared button, which runs, stops, pauses or unpauses a schedule."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from pathlib import Path
 
-from host_tools.client import Client, ClusterError
-from host_tools.config.bridge_settings import JOBS, Entity
+from host_tools.aio import AsyncClient, ClusterError
+from host_tools.config.bridge_settings import PAUSE, RUN, STOP, Entity
 from host_tools.config.tomlfile import FileError
-from host_tools.ops import run_request
 
 PRESS = b"PRESS"
-# A press has no id, so a copy of it can be recognised only by coming soon after it.
+# A press has no id, so a copy of it can be recognised only by coming soon after it. Only a run
+# does harm when it is repeated.
 REPEAT_S = 30
 START_S = 15  # for a board to start the run; it must not start hours after the press
 
@@ -18,9 +17,9 @@ START_S = 15  # for a board to start the run; it must not start hours after the 
 class Button:
     """report: gets a line for the user."""
 
-    def __init__(self, cluster_file: Path, entity: Entity, report: Callable[[str], None]) -> None:
-        self._cluster_file = cluster_file
-        self._job = entity.key.removeprefix(JOBS)
+    def __init__(self, client: AsyncClient, entity: Entity, report: Callable[[str], None]) -> None:
+        self._client = client
+        self._entity = entity
         self._name = entity.name
         self._report = report
         self._now = asyncio.get_running_loop().time
@@ -30,6 +29,8 @@ class Button:
     def command(self, payload: bytes) -> None:
         if payload != PRESS:
             self._report(f"{self._name}: refused the command: it must be {PRESS.decode()}")
+        elif self._entity.action != RUN:
+            self._is_pressed.set()
         elif self._is_pressed.is_set() or self._now() < self._ready_at:
             self._report(f"{self._name}: ignored a second press within {REPEAT_S} s")
         else:
@@ -37,20 +38,26 @@ class Button:
             self._is_pressed.set()
 
     async def serve(
-        self, may_write: Callable[[], Awaitable[bool]], on_started: Callable[[], None]
+        self, may_write: Callable[[], Awaitable[bool]], on_done: Callable[[], None]
     ) -> None:
         """Carry out presses; until cancelled."""
         while await self._is_pressed.wait():
             try:
                 if not await may_write():
                     raise ValueError("another bridge is active, or uses the same topics")
-                await asyncio.to_thread(self._start)
-                on_started()
+                await self._act()
+                on_done()
             except (ClusterError, FileError, OSError, ValueError) as e:
                 self._report(f"{self._name}: the press failed: {e}")
             self._is_pressed.clear()
 
-    def _start(self) -> None:
-        """In a thread, which still withdraws its request if the bridge's session ends."""
-        with Client(self._cluster_file) as client:
-            run_request.start(client, self._job, START_S)
+    async def _act(self) -> None:
+        client, entity = self._client, self._entity
+        if entity.action == RUN:
+            await client.run_job(entity.job, wait_s=START_S)
+        elif entity.action == STOP:
+            await client.stop_job(entity.job)
+        elif entity.action == PAUSE:
+            await client.pause_job(entity.job, entity.for_s or None)
+        else:
+            await client.unpause_job(entity.job)

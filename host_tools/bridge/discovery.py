@@ -9,9 +9,9 @@ from typing import Any
 
 from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
+from host_tools.client import Job
 from host_tools.config.bridge_settings import BUTTON, NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
-from host_tools.ops.schedules import Job
 from host_tools.version import version
 
 Config = dict[str, Any]

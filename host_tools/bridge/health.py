@@ -7,12 +7,11 @@ from datetime import UTC, datetime
 from host_tools.aio import AsyncClient, ClusterError
 from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import Topics
-from host_tools.client import settings
+from host_tools.client import Job, schedules, settings
 from host_tools.client.status import leader_of
 from host_tools.config.bridge_settings import MAX_TEXT
-from host_tools.ops import client_boards, schedules, verdict
+from host_tools.ops import client_boards, verdict
 from host_tools.ops.health import Statuses
-from host_tools.ops.schedules import Job
 
 JITTER_S = 10  # of a time that is computed from a countdown: a smaller change isn't published
 
@@ -99,6 +98,8 @@ class Health:
         self.configs = discovery.job_configs(cluster, jobs, topics, self._presence)
 
     def _next_run(self, job: Job) -> int | None:
+        if job.skips_next:
+            return None
         if job.next_utc or job.next_in_s is None:
             return job.next_utc
         utc = round(time.time()) + job.next_in_s

@@ -61,7 +61,7 @@ class Session:
         self._presence = topics.bridges + name
         self._retained = Retained(topics, connection.publish)
         self._election = Election(client, name, mqtt.lock_s)
-        self._buttons = {e: Button(cluster.path, e, report) for e in entities if e.type == BUTTON}
+        self._buttons = {e: Button(client, e, report) for e in entities if e.type == BUTTON}
         self._own = keys = [e for e in entities if e.type != BUTTON]
         self._declared: list[Entity] | None = None  # None until the cluster has told them
         self._keys = Keys(client, keys, self._show_entity, report)

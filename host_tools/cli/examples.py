@@ -17,7 +17,11 @@ EXAMPLES = {
         "raftctl simulate --seed 7",
     ),
     "logs": ("raftctl logs", "raftctl logs 2 --follow"),
-    "jobs": ("raftctl jobs", "raftctl jobs --run pump"),
+    "jobs": (
+        "raftctl jobs pump",
+        "raftctl jobs --run pump --on 2",
+        "raftctl jobs --pause pump --for 2d",
+    ),
     "settings": ("raftctl settings", "raftctl settings --json"),
     "time": ("raftctl time", "raftctl time --set"),
     "members": ("raftctl members",),

@@ -2,11 +2,12 @@
 
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
+from host_tools.client.schedules import Job, Run
 from host_tools.client.sync import Client, ClusterError, Gone, NotCommitted, Refused, Unknown
 from host_tools.client.watch import Watch
 from host_tools.config.cluster import Member
 
 __all__ = [
-    "Client", "ClusterError", "Copy", "Gone", "Member", "Membership", "NotCommitted", "Refused",
-    "Unknown", "Watch",
+    "Client", "ClusterError", "Copy", "Gone", "Job", "Member", "Membership", "NotCommitted",
+    "Refused", "Run", "Unknown", "Watch",
 ]  # fmt: skip

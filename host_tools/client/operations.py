@@ -111,9 +111,11 @@ def local(asks: Exchange, key: str | bytes, node: int) -> Steps[Copy]:
     raise NotCommitted(f"node {node} has not answered within {asks.timeout:g} s: {asks.advice}")
 
 
-def statuses(asks: Exchange, nodes: Iterable[int] | None) -> Steps[dict[int, dict[str, Any]]]:
+def statuses(
+    asks: Exchange, nodes: Iterable[int] | None, deadline: float = 0.0
+) -> Steps[dict[int, dict[str, Any]]]:
     wanted = asks.nodes() if nodes is None else asks.nodes() & set(nodes)
-    question = Each(wanted, messages.STATUS, b"")
+    question = Each(wanted, messages.STATUS, b"", deadline)
     found = {}
     while reply := (yield question):
         node, status, _, result = reply

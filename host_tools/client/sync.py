@@ -13,18 +13,23 @@ many copies of it are sent: each carries the client's session and its number in 
 # mypy: allow-untyped-calls
 
 import os
+import time
 from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from host_tools.client import expiring, operations, pending, settings
+from host_tools.client import expiring, jobs, operations, pending, run_request, settings
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.operations import Copy
 from host_tools.client.pending import Steps, as_bytes
+from host_tools.client.schedules import Job, Run
 from host_tools.client.session import Session
 from host_tools.client.watch import Watch
 from host_tools.config.cluster import DEFAULT_FILE, Member
+from host_tools.config.tomlfile import FileError
 from host_tools.raftlib import admin, requests
 
 __all__ = ["Client", "ClusterError", "Copy", "Gone", "NotCommitted", "Refused", "Unknown"]
@@ -151,6 +156,39 @@ class Client(Asking):
         """What each of `nodes` (all of them) says of itself; those that don't answer lack."""
         return self._run(operations.statuses(self._asks, nodes))
 
+    # Jobs (firmware/SCHEDULES.md). Each call makes several requests, with `timeout` for each.
+    # Refused says why a name is no schedule's, or why a board wouldn't follow a command.
+
+    def jobs(self) -> list[Job]:
+        """All schedules and exclusive jobs, by name."""
+        return jobs.read(self)
+
+    def job_history(self, name: str) -> list[Run]:
+        """The last runs of that schedule, the newest first."""
+        return jobs.runs(self, name)
+
+    def run_job(
+        self, name: str, on: int = 0, wait_s: float = run_request.WAIT_S
+    ) -> tuple[int, int]:
+        """Start a run on that board, or on any. Returns (its number, its board) once it has begun.
+
+        After `wait_s` it withdraws the request, and raises NotCommitted.
+        """
+        started = run_request.start(self, name, wait_s, on)
+        return started.number, started.board
+
+    def stop_job(self, name: str) -> int | None:
+        """End the run that is going on, and return its number; None if there is none."""
+        return jobs.stop(self, name)
+
+    def pause_job(self, name: str, seconds: float | None = None) -> None:
+        """Stop the schedule, and skip its runs for that long; by default until `unpause_job`."""
+        jobs.pause(self, name, seconds)
+
+    def unpause_job(self, name: str) -> bool:
+        """End its pause. Returns whether there was one."""
+        return jobs.unpause(self, name)
+
     # Members. To ask for what is so already is well; Refused says why something can't be.
 
     def members(self) -> Membership:
@@ -181,6 +219,24 @@ class Client(Asking):
         For a cluster that has lost its majority for good: what only the dead had is lost.
         """
         self._run(operations.recover(self._asks, node, survivors))
+
+    def _sleep(self, seconds: float) -> None:
+        """Other threads may use the client meanwhile."""
+        time.sleep(seconds)
+
+    def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
+        """Of the client boards that are awake and answer. A credential reaches none."""
+
+        def request(board: int) -> dict[int, dict[str, Any]]:
+            try:
+                with Asking(replace(self.cluster.around(board), secrecy=True), timeout) as own:
+                    return own._run(operations.statuses(own._asks, [board]))
+            except (FileError, OSError):
+                return {}
+
+        awake = [board.id for board in self.cluster.clients.values() if not board.sleeps]
+        with ThreadPoolExecutor(len(awake) or 1) as pool:
+            return {board: one[board] for one in pool.map(request, awake) for board in one}
 
     def _write(
         self,

@@ -11,7 +11,7 @@ from typing import Any
 from host_tools.config import cluster, tomlfile
 from host_tools.config.cluster import ClusterFileError
 from host_tools.config.tomlfile import Table
-from host_tools.raftlib import kv, ledger
+from host_tools.raftlib import control, kv, ledger
 
 SWITCH, NUMBER, SELECT, TEXT, SENSOR = "switch", "number", "select", "text", "sensor"
 BINARY_SENSOR, BUTTON = "binary_sensor", "button"
@@ -28,6 +28,7 @@ TYPES = {
     BUTTON: (),  # it has `job` in place of `key`
 }
 JOBS = ledger.PREFIX.decode()  # and a schedule's name: the key of its record
+RUN, STOP, PAUSE, UNPAUSE = ACTIONS = "run", "stop", "pause", "unpause"  # of a button
 LOCK_KEY = "raftctl/bridge"
 PORT, TLS_PORT = 1883, 8883
 STATUS_S = 60
@@ -55,7 +56,8 @@ class Mqtt:
 class Entity:
     """A key of the store as Home Assistant shows it. A text's `max` is its length.
 
-    row: the declaration that it was made from (raft/settings/rules.py), if any.
+    row: the declaration that it was made from (raft/settings/rules.py), if any. job, action, for_s:
+    what a button does; a pause of 0 s has no end.
     """
 
     key: str
@@ -69,6 +71,9 @@ class Entity:
     options: tuple[str, ...] = ()
     state_class: str = ""
     row: tuple[Any, ...] = ()
+    job: str = ""
+    action: str = RUN
+    for_s: int = 0
 
 
 @dataclass(frozen=True)
@@ -163,11 +168,18 @@ def _entity(table: Table) -> Entity:
 
 
 def _button(table: Table) -> Entity:
-    table.known("job", "type", "name")
+    table.known("job", "type", "name", "action", "for_s")
     job = table.text("job", ', the name of a schedule such as "pump"')
     if "/" in job or len((JOBS + job).encode()) > kv.MAX_KEY:
         table.fail("job", f"is {job!r}, and must be a name as the app gives it to node.schedule()")
-    return Entity(JOBS + job, BUTTON, _optional(table, "name") or f"Run {job}")
+    if (action := _optional(table, "action") or RUN) not in ACTIONS:
+        table.fail("action", f"is {action!r}, and must be one of {', '.join(ACTIONS)}")
+    for_s = table.number("for_s", 1, control.MAX_PAUSE_S) if "for_s" in table.values else 0
+    if for_s and action != PAUSE:
+        table.fail("for_s", 'is the length of a pause: remove it, or set action = "pause"')
+    key = JOBS + job + f"/{action}" * (action != RUN) + f"/{for_s}" * bool(for_s)
+    name = _optional(table, "name") or f"{action.title()} {job}" + f" for {for_s} s" * bool(for_s)
+    return Entity(key, BUTTON, name, job=job, action=action, for_s=for_s)
 
 
 def _optional(table: Table, key: str) -> str:

@@ -1,7 +1,6 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
-from host_tools.client import settings
-from host_tools.ops import schedules
+from host_tools.client import schedules, settings
 from host_tools.raftlib import clock, history, ledger
 
 
@@ -20,3 +19,9 @@ def is_internal(key: bytes, value: bytes) -> bool:
     if key.startswith(ledger.PLACE_PREFIX):
         return len(value) == ledger.PLACE_SIZE and ledger.unpack(value, (0,) * 6) is not None
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None
+
+
+def readable(key: bytes, value: bytes) -> bytes:
+    """For a listing: a schedule's history is binary, and would garble a terminal."""
+    is_history = key.startswith(history.PREFIX) and history.is_history(value)
+    return b"(binary: `raftctl jobs NAME` shows these runs)" if is_history else value

@@ -1,12 +1,26 @@
 """Which board runs each job, or why none does, from the statuses of nodes and client boards."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
+from host_tools.client import schedules
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.health import Statuses, Trouble
-from host_tools.raftlib import CLIENT
+from host_tools.raftlib import CLIENT, verdict
+from host_tools.text import duration
+
+# By the type of a problem in the verdict. {board}: the board that reports it.
+REMEDIES = {
+    "late": "`raftctl jobs` names its holder; read that board's `raftctl logs`, or restart it",
+    "unstable": "a task may block for seconds, or the link may be poor: see `raftctl logs {board}`",
+    "no_proof": "check that board's relay, the load and the sensor; then try the board with "
+    "`raftctl jobs --run NAME --on {board}`, or restart it",
+    "stuck": "a relay's contact may have welded: cut the load's power, and check every relay and "
+    "the sensor",
+    "overdue": "`raftctl jobs --stop NAME` ends it; let the function end sooner",
+}
+OF_A_BOARD = "no_proof", "stuck"
 
 
 class _Job(NamedTuple):
@@ -16,21 +30,54 @@ class _Job(NamedTuple):
     seconds: int
     reason: str
     is_schedule: bool
+    paused_s: int
 
 
-def summaries(statuses: Statuses) -> Iterator[Trouble]:
-    """One for each job. It has a remedy only if something is wrong."""
+def summaries(statuses: Statuses, free: Collection[str] = ()) -> Iterator[Trouble]:
+    """One for each job. It has a remedy only if something is wrong. free: locks that are."""
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
-        board = f"{'client' if status.get('role') == CLIENT else 'node'} {node}"
+        board = _board(statuses, node)
         for name, (state, seconds, reason, *more) in status.get("jobs", {}).items():
-            jobs[name].append(_Job(node, board, state, seconds, reason, bool(more)))
+            paused_s = more[1] if more[1:] else 0
+            jobs[name].append(_Job(node, board, state, seconds, reason, bool(more), paused_s))
     for name, boards in sorted(jobs.items()):
-        parts = f"job {name}", *_summary(boards)
-        yield Trouble(*(UNPRINTABLE.sub("\ufffd", part) for part in parts))
+        what, remedy = _summary(boards, name in free)
+        if paused_s := max(job.paused_s for job in boards):
+            what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
+        yield _printable(f"job {name}", what, remedy)
 
 
-def _summary(jobs: list[_Job]) -> tuple[str, str]:
+def troubles(statuses: Statuses, records: Mapping[bytes, bytes]) -> Iterator[Trouble]:
+    """What boards see to be wrong with the outcome of jobs. records: of schedules, by key."""
+    found: dict[tuple[str, str], int] = {}
+    for node, status in sorted(statuses.items()):
+        for name, type_ in status.get("troubles", ()):
+            where = f"job {name}" + f" on {_board(statuses, node)}" * (type_ in OF_A_BOARD)
+            if type_ in REMEDIES and found.setdefault((where, type_), node) == node:
+                yield _printable(where, verdict.PHRASES[type_], REMEDIES[type_].format(board=node))
+    for job in schedules.jobs(statuses, records):
+        if job.problem in ("overdue", schedules.WAITING):
+            remedy = REMEDIES.get(job.problem, "")
+            yield _printable(f"job {job.name}", schedules.REMARKS[job.problem], remedy)
+
+
+def pause_words(seconds: int | None) -> str:
+    """seconds: as `Job.paused_s`."""
+    if seconds is None:
+        return "it is paused until you end that with `raftctl jobs --unpause NAME`"
+    return f"it is paused for another {duration(1000 * seconds)}"
+
+
+def _board(statuses: Statuses, node: int) -> str:
+    return f"{'client' if statuses[node].get('role') == CLIENT else 'node'} {node}"
+
+
+def _printable(*parts: str) -> Trouble:
+    return Trouble(*(UNPRINTABLE.sub("\ufffd", part) for part in parts))
+
+
+def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:
     if running := [job.board for job in jobs if job.state == "running"]:
         others = [_why(job) for job in jobs if job.state in ("failed", "declined")]
         others += [
@@ -38,6 +85,9 @@ def _summary(jobs: list[_Job]) -> tuple[str, str]:
         ]
         verb = "is scheduled" if any(job.is_schedule for job in jobs) else "runs"
         return "; ".join([f"{verb} on {' and '.join(running)}", *others]), ""
+    if is_free and any(job.state == "waiting" and not job.reason for job in jobs):
+        others = [_why(job) for job in jobs if job.state != "waiting" or job.reason]
+        return "; ".join(["its lock is free", *others]), ""
     # Not "no board runs it": the holder may be unreachable, or its status too long for its jobs.
     return "; ".join(["no board reports running it", *map(_why, jobs)]), _remedy(jobs)
 

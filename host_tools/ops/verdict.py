@@ -5,10 +5,10 @@
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
+from host_tools.client import schedules
 from host_tools.client.status import leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import schedules
 from host_tools.ops.health import Statuses, Trouble
 from host_tools.raftlib import verdict as rules
 

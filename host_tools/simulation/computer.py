@@ -69,6 +69,13 @@ class BlockingClient(Client):
         self._socket = computer.socket()
         self._asks.open(cast(socket.socket, self._socket))
 
+    def _sleep(self, seconds: float) -> None:
+        self._timeline.run_until(self._timeline.now + round(1000 * seconds))
+
+    def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
+        """None, since those requests would need real sockets."""
+        return {}
+
     def _wait(self) -> None:
         asks, timeline = self._asks, self._timeline
         left_ms = math.ceil(1000 * (asks.wake_at - asks.now())) if asks.wake_at < math.inf else 1000

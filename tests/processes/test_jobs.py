@@ -1,5 +1,6 @@
 """`raftctl jobs` and `time`, a computer's clock, and backups of schedules, with local nodes."""
 
+import asyncio
 import json
 import sys
 import time
@@ -10,11 +11,12 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from host_tools.client import Client
+from host_tools.aio import AsyncClient
+from host_tools.client import Client, Refused, run_request, schedules
+from host_tools.client.jobs import require_new
 from host_tools.config.cluster import on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
-from host_tools.ops import run_request, schedules
 from host_tools.ops.salvage import replay
 from raft.jobs import clock, ledger
 from tests.support import waiting
@@ -147,6 +149,57 @@ def test_a_run_starts_on_request_but_not_during_another(garden):
     assert jobs(garden)["pump"].items() >= {"runs": 1, "next_utc": START}.items()
 
 
+def test_a_run_is_put_on_a_board_stopped_paused_and_listed(garden):
+    garden.put("settings/hold", "true")
+    assert "on board 3" in run(garden, "jobs", "--run", "pump", "--on", 3, "--wait", 60).stdout
+    assert "is stopped" in run(garden, "jobs", "--stop", "pump").stdout
+    garden.delete("settings/hold")
+    run(garden, "jobs", "--pause", "pump", "--for", "1d12h")
+
+    assert "paused" in run(garden, "jobs", "--run", "pump", status=2).stderr
+    assert "paused for another 1d1" in run(garden, "jobs").stdout
+    until(lambda: "paused for another 1d1" in run(garden, "status").stdout)
+    until(lambda: "stopped on request" in run(garden, "jobs", "pump").stdout)
+    assert json.loads(run(garden, "jobs", "pump", "--json").stdout)[0]["board"] == 3
+    assert "\0" not in run(garden, "get", "--prefix", "_runs/").stdout
+
+    async def unpause():
+        async with AsyncClient(garden.cluster.path, PATIENCE_S) as client:
+            return await client.unpause_job("pump"), await client.job_history("pump")
+
+    was_paused, runs = asyncio.run(unpause())
+    assert was_paused and runs[0].result == "stopped"
+
+
+@pytest.mark.parametrize(
+    "words, reason",
+    [
+        ("--run pump --on 2", "doesn't have the job"),
+        ("--stop [fan]\x1b", "is an exclusive job"),
+        ("pmup", "no schedule is called"),
+        ("--pause pump --for 2", "with a unit"),
+        ("--stop pump --on 1", "needs --run"),
+        ("pump --stop pump", "only one"),
+    ],
+)
+def test_a_command_that_makes_no_sense_is_refused(garden, words, reason):
+    refusal = run(garden, "jobs", *words.split(), status=2).stderr
+
+    assert reason in refusal and "\x1b" not in refusal
+
+
+def test_a_command_that_an_old_holder_would_ignore_is_refused(plain):
+    plain.put("_jobs/old", RECORD)
+    plain.lock("old", "1-123456", 600)
+
+    for words in "--stop old", "--pause old":
+        assert "before 0.4.0" in run(plain, "jobs", *words.split(), status=2).stderr
+    assert plain.get("_jobs/old") == RECORD
+    with pytest.raises(Refused, match="on board 2,"):
+        reports = {1: ["running", 0, "", 5, 0], 2: ["waiting", 0, "", 5]}
+        require_new(plain, "new", {n: {"jobs": {"new": reports[n]}} for n in reports}, "a stop")
+
+
 def test_a_bad_setting_is_shown(garden):
     garden.put("settings/start", "25:00")
     until(lambda: "a setting is invalid (at='25:00'" in run(garden, "jobs").stdout)
@@ -167,7 +220,7 @@ def test_backups_leave_out_the_time_and_records_but_no_values_of_users(garden):
     assert (
         "1 added, 0 changed, 1 deleted" in run(garden, "import", "-", "--prune", stdin=file).stdout
     )
-    assert garden.keys("_") == ["_clock", "_jobs/new", "_jobs/pump"]
+    assert garden.keys("_") == ["_clock", "_jobs/new", "_jobs/pump", *garden.keys("_runs/")]
     assert "rename" in run(garden, "import", "-", stdin=b'{"_clock": "x"}', status=2).stderr
 
 
@@ -260,4 +313,7 @@ async def beds(number):
 
         assert ["declined", 0, "this computer has no real pins"] in states()
         assert client.get("pump") is None
+        client.put("_jobs/pump", RECORD)
+        with pytest.raises(Refused, match="without real pins"):
+            client.run_job("pump", on=1)
         until(lambda: client.statuses([1])[1]["jobs"]["beds"][0] == "declined")

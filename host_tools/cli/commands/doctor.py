@@ -86,6 +86,7 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     findings = [*judging.findings(examined, silent, described, marks, statuses, remote), *unknown]
     answering = {node: status for node, status in {**statuses, **clients}.items() if status}
     findings += [Finding(WARNING, *job) for job in jobs.summaries(answering) if job.remedy]
+    findings += [Finding(WARNING, *job) for job in jobs.troubles(answering, {})]
     notes = judging.notes([*examined, *remote], described)
     notes += [Finding(NOTE, *note) for note in health.notes(statuses)]
     pairs = [] if described and described.link == ESPNOW else judging.pairs(examined)

@@ -1,8 +1,10 @@
 """`raftctl jobs`"""
 
 import json
+import re
 from collections.abc import Iterator
-from dataclasses import asdict, replace
+from contextlib import contextmanager
+from dataclasses import asdict
 from pathlib import Path
 
 import click
@@ -10,73 +12,174 @@ from rich.text import Text
 
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
-from host_tools.client import Client, snapshot
+from host_tools.client import Client, ClusterError, Job, Run, run_request, schedules
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import client_boards, fencing, run_request, schedules, time_of_day
-from host_tools.ops.schedules import Job
+from host_tools.ops import jobs as advice
+from host_tools.ops import time_of_day
+from host_tools.raftlib import control
 from host_tools.text import UNTOLD, duration
 from host_tools.ui import tables
 
-WAIT_S = 15.0  # outlasts a change of holders with the default ttl_s
 REMEDIES = {
     "time": "see `raftctl time`",
     "setting": "nothing runs until it is corrected",
-    "overdue": "let the function end sooner",
+    "overdue": advice.REMEDIES["overdue"],
+    schedules.WAITING: "it starts when the output is free",
 }
+UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
+PART = r"(\d{1,9}(?:\.\d+)?) ?(s|min|m|h|d|w) ?"
+
+Report = tuple[dict[str, object], str]  # for --json, and as a sentence
+
+
+def _seconds(ctx: click.Context, param: object, given: str | None) -> int | None:
+    if given is None:
+        return None
+    if re.fullmatch(f"({PART})+", given.lower()):
+        parts = re.findall(PART, given.lower())
+        seconds = round(sum(float(number) * UNITS_S[unit[0]] for number, unit in parts))
+        if 1 <= seconds <= control.MAX_PAUSE_S:
+            return seconds
+    raise click.BadParameter("give up to a year with a unit, such as 90s, 30m, 12h, 2d or 1d12h")
 
 
 @click.command()
-@click.option("--run", "name", metavar="NAME", help="Start a run of this schedule now.")
+@click.argument("name", required=False)
+@click.option("--run", metavar="NAME", help="Start a run of this schedule now.")
+@click.option(
+    "--on", type=click.IntRange(1, control.MAX_BOARD), metavar="N",
+    help="With --run: on this board, to try its relay.",
+)  # fmt: skip
 @click.option(
     "--wait",
     type=click.FloatRange(1, 3600),
-    default=WAIT_S,
+    default=run_request.WAIT_S,
     show_default=True,
     metavar="SECONDS",
     help="With --run: withdraw the request if the run hasn't started by then.",
 )
+@click.option("--stop", metavar="NAME", help="End this schedule's run now. It isn't resumed.")
+@click.option("--pause", metavar="NAME", help="Stop this schedule, and skip its runs.")
+@click.option(
+    "--for", "for_s", metavar="DURATION", callback=_seconds,
+    help="With --pause: such as 30m, 12h or 2d.  [default: until --unpause]",
+)  # fmt: skip
+@click.option("--unpause", metavar="NAME", help="End this schedule's pause.")
 @cluster_option
 @timeout_option
 @json_option
-def jobs(name: str | None, wait: float, cluster_file: Path, timeout: float, as_json: bool) -> None:
-    """Show the app's jobs and their runs, or start a run.
+def jobs(
+    name: str | None,
+    run: str | None,
+    on: int | None,
+    wait: float,
+    stop: str | None,
+    pause: str | None,
+    for_s: int | None,
+    unpause: str | None,
+    cluster_file: Path,
+    timeout: float,
+    as_json: bool,
+) -> None:
+    """Show jobs and their runs; run, stop or pause a schedule.
 
     Lists each schedule and exclusive job with the board that holds it. `runs` counts the runs that
-    started, `cut` those of them that were cut short or failed, and `missed` those that never
-    started.
+    started or were skipped, `cut` those of them that were cut short or failed, and `missed` those
+    that no board started in time. With NAME, shows the last ten runs of that schedule.
 
-    --run returns once the run has started. Its exit status is 2 if a run is going on, 3 if none
-    has started or will, and 4 if one still may.
+    --run returns once the run has started. Its exit status is 2 if the request is refused, as
+    during a run or a pause, 3 if no run has started or will, and 4 if one still may.
     """
-    with connected(cluster_file, timeout) as client:
-        if name is not None:
-            run = run_request.start(client, name, wait)
-            fields = {"name": name, "number": run.number, "board": run.board}
-            sentence = f"Run {run.number} of {name} has started on board {run.board}."
-            click.echo(json.dumps(fields) if as_json else sentence)
-            return
-        cluster, found = client.cluster, _read(client)
+    if sum(given is not None for given in (name, run, stop, pause, unpause)) > 1:
+        raise click.UsageError("give only one of NAME, --run, --stop, --pause and --unpause")
+    if on and run is None:
+        raise click.UsageError("--on needs --run NAME")
+    if for_s and pause is None:
+        raise click.UsageError("--for needs --pause NAME")
+    with connected(cluster_file, timeout) as client, _escaping():
+        if run is not None:
+            fields, sentence = _run(client, run, on or 0, wait)
+        elif stop is not None:
+            fields, sentence = _stop(client, stop)
+        elif pause is not None:
+            fields, sentence = _pause(client, pause, for_s)
+        elif unpause is not None:
+            fields, sentence = _unpause(client, unpause)
+        else:
+            return _list(client, as_json) if name is None else _history(client, name, as_json)
+    click.echo(json.dumps(fields) if as_json else _safe(sentence))
+
+
+@contextmanager
+def _escaping() -> Iterator[None]:
+    """Errors repeat the job's name, which may have control characters."""
+    try:
+        yield
+    except ClusterError as e:
+        raise type(e)(_safe(e)) from e
+
+
+def _run(client: Client, name: str, on: int, wait_s: float) -> Report:
+    number, board = client.run_job(name, on, wait_s)
+    sentence = f"Run {number} of {name} has started on board {board}."
+    return {"name": name, "number": number, "board": board}, sentence
+
+
+def _stop(client: Client, name: str) -> Report:
+    number = client.stop_job(name)
+    sentence = f"Run {number} of {name} is stopped." if number else f"{name} has no run to stop."
+    return {"name": name, "number": number}, sentence
+
+
+def _pause(client: Client, name: str, seconds: int | None) -> Report:
+    client.pause_job(name, seconds)
+    end = f"for {duration(1000 * seconds)}" if seconds else "until you end that with --unpause"
+    return {"name": name, "paused_s": seconds}, f"{name} is paused {end}."
+
+
+def _unpause(client: Client, name: str) -> Report:
+    was_paused = client.unpause_job(name)
+    sentence = f"The pause of {name} has ended." if was_paused else f"{name} wasn't paused."
+    return {"name": name, "was_paused": was_paused}, sentence
+
+
+def _list(client: Client, as_json: bool) -> None:
+    found = client.jobs()
     if as_json:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
-        _print(cluster, found)
+        _print(client.cluster, found)
     else:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
 
 
-def _read(client: Client) -> list[Job]:
-    values = snapshot.read(client, schedules.PREFIX).values
-    clients = {i: status for i, status in client_boards.statuses(client.cluster).items() if status}
-    statuses = time_of_day.node_statuses(client) | clients
-    found = schedules.jobs(statuses, values)
-    # A status that would exceed a datagram omits its jobs. Then the lock names the holder.
-    omitting = {board for board, status in statuses.items() if "jobs" not in status}
-    for index, job in enumerate(found):
-        if job.name and omitting and not job.holder:
-            if (holder := fencing.board(client.get(job.name))) and holder in omitting:
-                found[index] = replace(job, holder=holder, boards=(*job.boards, holder))
-    return found
+def _history(client: Client, name: str, as_json: bool) -> None:
+    runs = client.job_history(name)
+    if as_json:
+        click.echo(json.dumps([asdict(run) for run in runs]))
+    elif runs:
+        _print_runs(client.cluster, runs)
+    else:
+        click.echo(_safe(f"{name} has no history yet; boards before 0.4.0 keep none."), err=True)
+
+
+def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
+    names = "run", "when", "board", "lasted", "result", "why"
+    table = tables.plain_table(*names, left=("when", "result", "why"))
+    table.columns[-1].no_wrap = False
+    for run in runs:
+        lasted = None if run.seconds is None else duration(1000 * run.seconds)
+        result = f"{run.count} {run.result}" if run.count > 1 else run.result
+        cells = run.number, _when(cluster, run.utc, run.age_s), run.board, lasted, result
+        table.add_row(*(Text(_safe(cell or UNTOLD)) for cell in cells), Text(_safe(run.reason)))
+    tables.console().print(table)
+
+
+def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
+    if utc:
+        return time_of_day.shown(cluster, utc)
+    return "" if age_s is None else f"{duration(1000 * age_s)} ago"
 
 
 def _print(cluster: Cluster, found: list[Job]) -> None:
@@ -105,12 +208,15 @@ def _last(cluster: Cluster, job: Job) -> str:
     words = job.result
     if job.last_board and job.result != schedules.MISSED:
         words += f" on {job.last_board}"
-    return f"{words}, {time_of_day.shown(cluster, job.last_utc)}" if job.last_utc else words
+    when = _when(cluster, job.last_start_utc or job.last_utc, job.last_age_s)
+    return f"{words}, {when}" if when else words
 
 
 def _next(cluster: Cluster, job: Job) -> str:
     if job.is_requested:
         return "requested"
+    if job.skips_next:
+        return "paused"
     parts = [] if job.next_in_s is None else [f"in {duration(1000 * max(0, job.next_in_s))}"]
     if job.next_utc:
         parts.append(time_of_day.shown(cluster, job.next_utc))
@@ -122,11 +228,13 @@ def _notes(job: Job) -> Iterator[str]:
     if not job.boards:
         key = schedules.PREFIX.decode() + job.name
         yield f"no board reports it: if no app has it any more, delete the key {key}"
-    elif not job.holder:
+    elif not (job.holder or job.is_free):
         yield f"no board reports holding it{reason}: see `raftctl status`"
     elif job.problem in REMEDIES:
-        yield f"{schedules.PROBLEMS[job.problem]}{reason}: {REMEDIES[job.problem]}"
+        yield f"{schedules.REMARKS[job.problem]}{reason}: {REMEDIES[job.problem]}"
     elif job.reason:
         yield job.reason
+    if job.paused_s != 0:
+        yield advice.pause_words(job.paused_s)
     if job.result == schedules.FAILED:
         yield f"its last run failed: see `raftctl logs {job.last_board}`"

@@ -17,7 +17,7 @@ from host_tools.cli.options import (
     cluster_option,
     json_option,
 )
-from host_tools.client import Client, ClusterError, settings
+from host_tools.client import Client, ClusterError, schedules, settings
 from host_tools.client.status import leader_of, members_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
@@ -89,6 +89,8 @@ def status(
         heard = {board: fields for board, fields in clients.items() if fields}
         records = {} if flash else _records(client, verdict.record_keys(statuses, heard))
         misfits = _misfits(client) if leader_of(statuses) and not flash else []
+        everyone = {**statuses, **heard}
+        free = _free_locks(client, everyone) if records and not (check or as_json) else []
     found = verdict.judge(statuses, heard, client_boards.expected(cluster), records, misfits)
     if as_json:
         shown: dict[int, Any] = dict(statuses)
@@ -108,7 +110,8 @@ def status(
     else:
         if not flash:
             click.echo(found.text)
-        _show(cluster, statuses, clients, lagging, flash)
+        of_jobs = *jobs.summaries(everyone, free), *jobs.troubles(everyone, records or {})
+        _show(cluster, statuses, clients, [*lagging, *of_jobs], flash)
     if cluster.clock.problem and not check:
         click.echo(f"warning: {cluster.clock.problem}", err=True)
     _require_service(client, statuses)
@@ -120,7 +123,7 @@ def _show(
     cluster: Cluster,
     statuses: health.Statuses,
     clients: Mapping[int, Mapping[str, Any] | None],
-    lagging: list[health.Trouble],
+    troubles: list[health.Trouble],
     flash: bool,
 ) -> None:
     table = tables.flash_table if flash else tables.table
@@ -140,9 +143,8 @@ def _show(
     everyone = {**statuses, **heard}
     for sentence in (*bad_settings(everyone), *doubted_times(everyone)):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
-    summaries = jobs.summaries({**statuses, **heard})
     ghosts = verdict.ghosts(cluster, statuses)
-    for trouble in (*ghosts, *health.troubles(statuses), *lagging, *summaries):
+    for trouble in (*ghosts, *health.troubles(statuses), *troubles):
         click.echo(trouble.line)
     for sentence in _time(cluster, {**statuses, **heard}):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
@@ -196,6 +198,15 @@ def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
         return {key: client.get(key) or b"" for key in keys}
     except ClusterError:
         return None
+
+
+def _free_locks(client: Client, statuses: health.Statuses) -> list[str]:
+    """Such as one that schedules share, between their runs."""
+    names = [job.name for job in schedules.jobs(statuses, {}) if job.name and not job.holder]
+    try:
+        return [name for name in names if schedules.is_free(client.get(name))]
+    except ClusterError:
+        return []
 
 
 def _misfits(client: Client) -> list[str]:

@@ -26,6 +26,7 @@ from host_tools.client import Client, ClusterError, Gone, snapshot
 from host_tools.client.pending import OPEN_OUTCOME, UNCHANGED
 from host_tools.client.watch import Change
 from host_tools.config.cluster import MAX_NODE
+from host_tools.ops.internal_keys import readable
 from host_tools.raftlib import kv
 
 STDIN = "-"
@@ -144,7 +145,7 @@ def get_all(prefix: str, cluster_file: Path, timeout: float, as_json: bool) -> N
         click.echo(json.dumps([{"key": key, **value_as_json(value)} for key, value in rows]))
     else:
         for key, value in values.items():
-            click.echo(b"%s %s" % (key, value))
+            click.echo(b"%s %s" % (key, readable(key, value)))
     if not values:
         answer_no(None if as_json else f"no key begins with {prefix}")
 
@@ -191,8 +192,9 @@ def tell_change(change: Change, as_json: bool) -> None:
         told = {"index": change.index, "key": change.key, **value_as_json(change.value)}
         click.echo(json.dumps(told))
     else:
-        value = b"-" if change.value is None else change.value
-        click.echo(b"%8d %s %s" % (change.index, os.fsencode(change.key), value))
+        key = os.fsencode(change.key)
+        value = b"-" if change.value is None else readable(key, change.value)
+        click.echo(b"%8d %s %s" % (change.index, key, value))
 
 
 def tell_gone(index: int, as_json: bool) -> None:

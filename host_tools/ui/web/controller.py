@@ -12,6 +12,7 @@ from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.device import event_words
 from host_tools.device.log_parser import parse
 from host_tools.local.twin import Twin
+from host_tools.ops.internal_keys import readable
 from host_tools.text import link as link_of
 from host_tools.ui.web.boards import Boards
 from host_tools.ui.web.circuits import Circuits
@@ -255,8 +256,9 @@ class Stage:
             await asyncio.sleep(ASK_S)
 
     def _take_value(self, key: str, value: bytes | None, index: int) -> None:
-        text = None if value is None else value.decode(errors="replace")
-        record = ["k", key.encode(errors="replace").decode(), text, index]
+        name = key.encode(errors="replace")
+        text = None if value is None else readable(name, value).decode(errors="replace")
+        record = ["k", name.decode(), text, index]
         known = self._values.get(key)
         if known and not index and known[2] == text:
             return  # all were asked for, and this one is as it was

@@ -1,17 +1,22 @@
 """Health and schedules of real nodes, through a real Mosquitto."""
 
+import json
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from host_tools.client import schedules
 from host_tools.config import bridge_settings
 from host_tools.config.cluster import ClusterFileError
-from host_tools.ops import schedules
 from tests.host_tools.bridge.garden import APP, BUTTON, CLOCK, START
 from tests.host_tools.cli.running import LONG, run
 from tests.support.bridged import need_mosquitto, rigged
 from tests.support.clusters import free_cluster
 from tests.support.projects import HEAD
+
+ACTIONS = "".join(
+    f"{BUTTON}action = {action}\n" for action in ('"stop"', '"pause"\nfor_s = 86400', '"unpause"')
+)
 
 
 @pytest.mark.slow
@@ -20,7 +25,7 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
     (app := tmp_path / "garden.py").write_text(HEAD + APP)
     with rigged(tmp_path, 3) as rig:
         dashboard = rig.dashboard
-        rig.configure(BUTTON + START + CLOCK, "status_s = 5")
+        rig.configure(BUTTON + ACTIONS + START + CLOCK, "status_s = 5")
         for node in rig.cluster.nodes:
             rig.nodes.start(node, options=["--app", str(app)])
         bridge = rig.start_bridge()
@@ -46,6 +51,15 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
         rig.until_said("ignored a second press")
         rig.until_shown("Result", "done")
 
+        dashboard.command("Pause pump #1 for 86400 s", "PRESS")
+        rig.until_shown("Next run", "None")
+        dashboard.command("Unpause pump #1", "PRESS")
+        rig.until_shown("Next run", start.isoformat())
+        asked = schedules.record(rig.client.get("_jobs/pump #1"))._replace(asked=200)
+        rig.client.put("_jobs/pump #1", json.dumps(asked))  # for a board that doesn't exist
+        dashboard.command("Stop pump #1", "PRESS")
+        rig.until(lambda: not schedules.record(rig.client.get("_jobs/pump #1")).asked)
+
         # The next bridge finds the retained press, and the job's entities.
         bridge.end()
         rig.nodes.kill(holder := int(dashboard.latest["raft/demo/job/pump-20-231/holder"]))
@@ -67,6 +81,8 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
     ("entities", "message"),
     [
         (BUTTON * 2, "job is 'pump #1' like that of another button"),
+        (BUTTON + 'action = "halt"', "must be one of run, stop, pause, unpause"),
+        (BUTTON + "for_s = 60", "is the length of a pause"),
         (BUTTON.replace("job", "key"), "key is not known here"),
         (BUTTON.replace("pump", "_jobs/pump"), "must be a name"),
     ],

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from host_tools.ops import schedules, verdict
+from host_tools.client import schedules
+from host_tools.ops import verdict
 from host_tools.raftlib import limits
 from raft.jobs import ledger
 from tests.host_tools.cli.running import LONG, answers_status, run

@@ -2,8 +2,7 @@
 
 from contextlib import suppress
 
-from host_tools.client import Client
-from host_tools.ops import schedules
+from host_tools.client import Client, schedules
 
 CLOSED = ".card:has(.output.high[data-name='26'])"
 

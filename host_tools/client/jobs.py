@@ -1,0 +1,140 @@
+"""Reads jobs and their runs, and stops and pauses schedules: for the clients, raftctl and bridge.
+
+The commands themselves are the firmware's (raft/jobs/control.py). This adds the refusals that need
+the boards' statuses.
+"""
+
+# mypy: allow-untyped-calls
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from host_tools import text
+from host_tools.client import operations, schedules
+from host_tools.client.pending import NotCommitted, Refused
+from host_tools.client.schedules import Job, Record, Run
+from host_tools.client.settings import Statuses
+from host_tools.raftlib import control, history, kv, ledger
+
+if TYPE_CHECKING:
+    from host_tools.client.sync import Client
+
+STATUS_S = 1.0  # for the status of a board that may be down
+CLIENT_BOARD_S = 3.0  # a TLS handshake holds a board for two
+POLL_S = 0.2
+HANDOVER_S = 3.0  # for which a lock may be free between two turns
+CAS_ATTEMPTS = 20
+CONTENDED = "the schedule's record keeps changing: try again"
+
+_HELD_BY_BOARD = re.compile(rb"\d{1,9} (\d{1,3})-\d{1,10} \d{1,9}")
+
+
+def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses:
+    """Of nodes and client boards. Raises NotCommitted if no node answers."""
+    asks = client._asks
+    end = asks.now() + client.timeout
+    while not (nodes := client._run(operations.statuses(asks, None, asks.now() + STATUS_S))):
+        if asks.now() >= end:
+            raise NotCommitted(f"no node answers: {client.advice}")
+    return nodes | client._client_statuses(client_board_s)
+
+
+def read(client: Client) -> list[Job]:
+    values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
+    seen = statuses(client)
+    return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
+
+
+def _completed(client: Client, job: Job, seen: Statuses) -> Job:
+    """With what its lock and its history say."""
+    if job.name and not job.holder:
+        lock = client.get(job.name)
+        # A status that would exceed a datagram omits its jobs. Then the lock names the holder.
+        match = _HELD_BY_BOARD.fullmatch(lock or b"")
+        if match and "jobs" not in seen.get(holder := int(match[1]), {"jobs": {}}):
+            job = replace(job, holder=holder, boards=(*job.boards, holder))
+        reports = schedules.reports_of(seen, job.name).values()
+        is_awaited = any(state == "waiting" and not reason for state, _, reason, *_ in reports)
+        job = replace(job, is_free=is_awaited and schedules.is_free(lock))
+    for run in _runs(client, job.name, bool(job.boards))[:1] if job.result else ():
+        if run.number == job.runs or run.result == job.result == schedules.MISSED:
+            job = replace(job, last_start_utc=run.utc, last_age_s=run.age_s)
+    return job
+
+
+def runs(client: Client, name: str) -> list[Run]:
+    record_of(client, name)
+    return _runs(client, name, True)
+
+
+def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
+    """Without a time of day, only a lock that is held gives the ages."""
+    value, end = client.get(history.PREFIX + name.encode()), client._asks.now() + HANDOVER_S
+    while True:
+        lock = client.get(name)
+        found = [Run(**fields) for fields in control.runs(value, lock)]
+        is_dated = history.stamp_of(lock) or not found or found[0].utc
+        if is_dated or not awaits_holder or client._asks.now() >= end:
+            return found
+        client._sleep(POLL_S)
+
+
+def stop(client: Client, name: str) -> int | None:
+    """Returns the number of the run that was going on."""
+    before = _command(client, name, "a stop", control.stop)
+    return before.number if before.result == schedules.RUNNING else None
+
+
+def pause(client: Client, name: str, seconds: float | None) -> None:
+    control.pause([*ledger.BLANK], seconds)  # raises ValueError before anything is sent
+    _command(client, name, "a pause", lambda record: control.pause(record, seconds))
+
+
+def unpause(client: Client, name: str) -> bool:
+    """Returns whether it was paused."""
+    return _command(client, name, "", control.unpause).asked < 0
+
+
+def _command(client: Client, name: str, what: str, change: Callable[[list[Any]], None]) -> Record:
+    """Returns the record before the change. what: see `require_new`; empty for any version."""
+    value, before = record_of(client, name)
+    if what:
+        require_new(client, name, statuses(client, STATUS_S), what)
+    for _ in range(CAS_ATTEMPTS):
+        change(fields := [*before])
+        if client.cas(schedules.key_of(name), value, ledger.pack(fields)):
+            return before
+        value, before = record_of(client, name)
+    raise NotCommitted(CONTENDED)
+
+
+def record_of(client: Client, name: str) -> tuple[bytes, Record]:
+    """The value and the record of that schedule. Raises Refused if there is none."""
+    key = schedules.key_of(name)
+    value = client.get(key) if len(key) <= kv.MAX_KEY else None
+    if value and (found := schedules.record(value)):
+        return value, found
+    for job in schedules.jobs(statuses(client, STATUS_S), {}):
+        if job.name == name and job.is_schedule:
+            raise Refused(f"no board has started the schedule {name} yet: see `raftctl status`")
+        if job.name == name:
+            raise Refused(f"{name} is an exclusive job or a lock, and only a schedule has runs")
+    raise Refused(f"no schedule is called {name}: `raftctl jobs` lists them")
+
+
+def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
+    """Raises Refused if a board would ignore `what`, such as "a stop"."""
+    reports = schedules.reports_of(seen, name)
+    old = sorted(board for board, report in reports.items() if len(report) < schedules.REPORT_SIZE)
+    if old:
+        subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"
+        reason = f"on {subject}, {name} is no schedule of version 0.4.0 or later"
+    elif control.is_old_holder(client.get(name)):
+        reason = f"the holder of {name} has a version before 0.4.0"
+    else:
+        return
+    raise Refused(f"{reason}, so {what} would be ignored: `raftctl deploy` to all boards first")

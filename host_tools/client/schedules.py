@@ -1,0 +1,176 @@
+"""What the boards' statuses and the keys `_jobs/NAME` say about each job. Nothing here does I/O."""
+
+# mypy: allow-untyped-calls
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from host_tools.client.settings import Statuses
+from host_tools.raftlib import control, ledger
+
+PREFIX = ledger.PREFIX
+NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
+    "new", "running", "done", "cut", "failed", "missed", "skipped", "stopped",
+)  # fmt: skip
+MAX_NUMBER = 1 << 32  # in a record; also keeps its times within what `datetime` takes
+REPORT_SIZE = 5  # of a schedule's entry in a status, since version 0.4.0
+WAITING = "waiting"  # in the place of a problem, though it is none
+PROBLEMS = {
+    "time": "the time of day is unknown",
+    "setting": "a setting is invalid",
+    "overdue": "a run has lasted beyond its plan, or into the time of the next",
+}
+REMARKS = PROBLEMS | {WAITING: "a run waits for its shared lock, or for min_off_s"}
+
+
+class Record(NamedTuple):
+    """The value of a key `_jobs/NAME`; firmware/raft/jobs/ledger.py describes the fields."""
+
+    format: int
+    epoch: int
+    number: int
+    result: str
+    board: int
+    due: int
+    done_s: int
+    next: int
+    wait_s: int
+    missed: int
+    cut: int
+    asked: int
+    problem: str
+    every_s: int
+
+
+@dataclass(frozen=True)
+class Job:
+    """An exclusive job or a schedule. Its strings come from boards: escape them for a terminal."""
+
+    name: str
+    is_schedule: bool
+    boards: tuple[int, ...]  # those that report the job; none if only its record is left
+    holder: int | None  # the board that reports holding its lock
+    reason: str  # what a board says is wrong, or empty
+    runs: int = 0  # started so far
+    result: str | None = None  # of the last run: one of RESULTS, but None in place of NEW
+    last_board: int | None = None
+    last_utc: int | None = None  # when the last run was due, if it had a time of day
+    done_s: int = 0  # of the last run, as far as that was recorded
+    next_utc: int | None = None
+    next_in_s: int | None = None
+    missed: int = 0
+    cut: int = 0  # runs that were cut or failed
+    is_requested: bool = False  # see `requesting`
+    problem: str = ""  # a key of REMARKS, or empty
+    last_start_utc: int | None = None  # by the history, like the next
+    last_age_s: int | None = None
+    paused_s: int | None = 0  # that are left of a pause, to a minute; None if it has no end
+    is_free: bool = False  # its lock is free, and a board is ready to take it
+
+    @property
+    def skips_next(self) -> bool:
+        """Whether its next run falls into a pause."""
+        return self.paused_s is None or self.paused_s > max(0, self.next_in_s or 0)
+
+
+@dataclass(frozen=True)
+class Run:
+    """An entry of a schedule's history. What isn't known is None."""
+
+    number: int | None  # None if it was missed
+    result: str  # one of RESULTS, or "unknown" if its end wasn't recorded
+    board: int | None
+    utc: int | None  # of its start
+    age_s: int | None
+    seconds: int | None
+    reason: str  # why it isn't done. It comes from a board: escape it for a terminal
+    count: int  # of missed runs; otherwise 1
+
+
+def key_of(name: str) -> bytes:
+    return bytes(PREFIX) + name.encode()
+
+
+def is_free(lock_value: bytes | None) -> bool:
+    return not lock_value or lock_value.isdigit()
+
+
+def pause_left_s(seconds: int) -> int | None:
+    """As `Job.paused_s`, of the number in a record or a status."""
+    return None if seconds >= ledger.FOR_EVER_S else max(0, seconds)
+
+
+def reports_of(statuses: Statuses, name: str) -> dict[int, list[Any]]:
+    """That job's entry in each status that has one."""
+    return {b: one["jobs"][name] for b, one in statuses.items() if name in one.get("jobs", {})}
+
+
+def may_omit_jobs(status: Mapping[str, Any]) -> bool:
+    """Whether a node's status was too long for its jobs. Then it has left out this field too."""
+    return "room" in status and not status.keys() & {"jobs", "state_version"}
+
+
+def record(value: bytes | None) -> Record | None:
+    """None unless the value is a schedule's record."""
+    if not (fields := ledger.unpack(value)):
+        return None
+    found = Record(*fields)
+    is_bounded = all(abs(field) < MAX_NUMBER for field in found if isinstance(field, int))
+    return found if is_bounded and found.result in RESULTS else None
+
+
+def requesting(value: bytes | None, is_wanted: bool = True, board: int = 0) -> bytes:
+    """Return the value that requests a run now, or withdraws the request. Write it with `cas`.
+
+    Raises ValueError if `value` is no record, a run is going on, or the schedule is paused.
+    """
+    if not (value and (found := record(value))):
+        raise ValueError("no board has started that schedule yet")
+    fields = [*found._replace(asked=min(0, found.asked))]
+    if is_wanted:
+        control.request_run(fields, board)
+    return ledger.pack(fields)
+
+
+def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
+    """All jobs, by name. statuses: of nodes and client boards. values: of the store, by key."""
+    records = {
+        key.removeprefix(PREFIX).decode(errors="replace"): found
+        for key, value in values.items()
+        if key.startswith(PREFIX) and (found := record(value))
+    }
+    reports: dict[str, dict[int, list[Any]]] = {name: {} for name in records}
+    for board, status in sorted(statuses.items()):
+        for name, report in status.get("jobs", {}).items():
+            reports.setdefault(name, {})[board] = report
+    return [_job(name, reports[name], records.get(name)) for name in sorted(reports)]
+
+
+def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Job:
+    """reports: by board, as `Job.as_list` of firmware/raft/jobs/job.py gives them."""
+    holder = next((board for board, report in reports.items() if report[0] == "running"), None)
+    is_schedule = not reports or any(len(report) > 3 for report in reports.values())
+    relevant = [reports[holder]] if holder else reports.values()
+    reason = next((report[2] for report in relevant if report[2]), "")
+    if not (last and is_schedule):
+        return Job(name, is_schedule, tuple(reports), holder, reason)
+    return Job(
+        name,
+        is_schedule,
+        tuple(reports),
+        holder,
+        reason,
+        runs=last.number,
+        result=None if last.result == NEW else last.result,
+        last_board=last.board or None,
+        last_utc=None if last.result == MISSED else last.due or None,
+        done_s=last.done_s if last.done_s < ledger.ALL_DONE_S else 0,
+        next_utc=None if last.problem == "setting" else last.next or None,
+        next_in_s=next(iter(reports[holder][3:]), None) if holder else None,
+        missed=last.missed,
+        cut=last.cut,
+        is_requested=last.asked > 0,
+        problem=last.problem,
+        paused_s=pause_left_s(-last.asked),
+    )
