@@ -1,6 +1,6 @@
 """The time of day, in Unix seconds, which boards pass to each other through the key `_clock`.
 
-A board counts it from its ticks and corrects it by its sources (timekeeper.py). Locks never use it.
+A board counts it from its ticks and corrects it by its sources (readings.py). Locks never use it.
 
 The key's value is the JSON list [state, utc, set_at, source]. A stored time is right only at the
 moment of its write, and both writes and reads can be delayed, so it is passed on in two steps:
@@ -15,7 +15,7 @@ offer, writes ASKED. While no board knows the time, nothing more is written.
 import json
 
 from raft import requests
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import forget, sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.timekeeper import CHIP, OWNER, Timekeeper
 from raft.jobs.timetable import local_time
 from raft.requests import ClusterError
@@ -95,6 +95,24 @@ class Clock(Timekeeper):
         utc = self.seconds()
         return utc and local_time(self.zone, utc)
 
+    def correct(self, utc_ms: int, source: str) -> bool:
+        """Take a reading of one of this board's sources. Returns whether it is believed."""
+        from raft.jobs.readings import take_reading
+
+        return take_reading(self, utc_ms, source)
+
+    def adopt(self, utc_ms: int, set_at: int, source: str) -> None:
+        """Take a time that the cluster has had. A provisional one then counts as a reading."""
+        self.seconds()
+        own_ms, own = self._utc_ms, not self.is_settled and self.source
+        self.step_to(utc_ms, set_at, source)
+        self.is_settled, self.has_news = True, False
+        if own:
+            from raft.jobs.readings import weigh
+
+            self.doubt = None
+            weigh(self, own_ms, own, False)
+
     async def _share(self) -> None:
         while True:
             try:
@@ -109,6 +127,8 @@ class Clock(Timekeeper):
         about.pop("doubted", None)
         if self.doubt:
             about["doubted"] = self.doubt
+        if self.is_settled:
+            forget("raft.jobs", "readings")  # the linker keeps it for an app that reads a chip
         await sleep_ms(POLL_MS)
 
     async def _read(self) -> tuple:
@@ -127,9 +147,9 @@ class Clock(Timekeeper):
                 utc_ms = offer[1] + ticks_diff(now, offer[2])
                 # News that this board has yet to offer yields to a source of a higher rank.
                 is_outranked = source == OWNER or self.source == CHIP != source
-                self._has_news &= self.is_settled and self._differs(utc_ms) and not is_outranked
-                is_known = self.is_settled and set_at == self.set_at and not self._differs(utc_ms)
-                if not (self._has_news or is_known):
+                self.has_news &= self.is_settled and self.differs(utc_ms) and not is_outranked
+                is_known = self.is_settled and set_at == self.set_at and not self.differs(utc_ms)
+                if not (self.has_news or is_known):
                     self.adopt(utc_ms, set_at, source)
         return state, set_at
 
@@ -137,13 +157,15 @@ class Clock(Timekeeper):
         # Without `set_at`, no board has ever had the time.
         is_unanswered = not set_at or state == ASKED and self._same_polls == SETTLE_POLLS
         if self.set_at and not self.is_settled and is_unanswered:
-            self.settle(set_at)
+            from raft.jobs.readings import settle
+
+            settle(self, set_at)
         is_current = self.is_settled and set_at == self.set_at
         is_stale = self._same_polls >= STALE_POLLS
         self._ask_in -= self._ask_in > 0
         if state == OFFERED and not is_stale:
             return
-        if self.is_settled and (self._has_news or state == ASKED and (is_current or is_stale)):
+        if self.is_settled and (self.has_news or state == ASKED and (is_current or is_stale)):
             await self._publish()
         elif state != ASKED and not is_current and not self._ask_in:
             self._ask_in = ASK_POLLS  # also if the write is refused
@@ -157,7 +179,7 @@ class Clock(Timekeeper):
                 await self._pause()
             # A time that was corrected meanwhile is offered again.
             if fields[1] == self.set_at and await self._swap(packed(CONFIRMED, *fields)):
-                self._has_news = fields[1] != self.set_at
+                self.has_news = fields[1] != self.set_at
 
     async def _swap(self, new: bytes) -> bool:
         began = ticks_ms()

@@ -28,7 +28,7 @@ DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.jobs.turns"
 OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, PROOF, "board.app.renamed"
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
-SHARING = "raft.jobs.sharing"
+SHARING, READINGS = "raft.jobs.sharing", "raft.jobs.readings"
 RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
@@ -45,7 +45,7 @@ FOR_PROGRAMS = (
     "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
     "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME, TURNS,
     "raft.jobs.bookkeeper", "raft.jobs.history", "raft.jobs.control", SHARING,
-    "raft.jobs.replay", "raft.jobs.replan",
+    "raft.jobs.replay", "raft.jobs.replan", READINGS, "raft.jobs.sntp_query",
     TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", TIMEKEEPER,
     "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
     "raft.settings.rules",
@@ -167,6 +167,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
         modules += [SHARING] * ("lock" in features.timing)
+        modules += [READINGS] * (features.has_clock and "set_time" in features.attributes)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
 

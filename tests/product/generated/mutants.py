@@ -65,7 +65,7 @@ GENERATED_MUTANTS = {
     ),
     "any-reading-is-believed": Mutant(
         1, "wrong_times", "off by",
-        ("raft.jobs.timekeeper", "if self.is_settled or source", "if False and source"),
+        ("raft.jobs.readings", "if clock.is_settled or source", "if False and source"),
     ),
     "bad-setting-is-used": Mutant(
         1, "is_declared=True&storm", "pin",

@@ -1,0 +1,91 @@
+"""Decides which readings of its sources a board's clock (clock.py) believes. Loaded for each.
+
+A wrong time reaches all boards alike, so a known time yields to a reading only by these rules:
+
+- A step of more than JUMP_S needs a second reading that has advanced in step with the first.
+- So does any step by a clock chip, since the chip may have stopped.
+- A chip ranks below all other sources. It never makes their time jump, and corrects it only after
+  a day without them. It makes another chip's time jump only once that one has long been silent.
+
+A board's first reading is provisional until its clock has learned whether the cluster has a time.
+"""
+
+from raft.jobs.timekeeper import CHIP, JUMP_S, STEP_MS
+
+REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
+ADVANCE_MS = 10000  # between two readings, at least, for the second to confirm the first
+DAY_S = 86400
+MAX_OUTAGE_S = 400 * DAY_S  # a first reading that is later than that needs confirmation
+EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
+
+
+def take_reading(clock, utc_ms: int, source: str) -> bool:
+    """Returns whether it is believed."""
+    utc = utc_ms // 1000
+    has_stopped, clock.given = utc == clock.given and clock.differs(utc_ms), utc
+    if has_stopped and source == CHIP or not EARLIEST_DAY <= utc // DAY_S < LATEST_DAY:
+        clock.node.events("clock_refused", source=source, utc=utc)
+        return False
+    is_confirmed = _confirms(clock, utc_ms, source)
+    if clock.is_settled or source == CHIP and clock.source not in ("", CHIP):
+        return weigh(clock, utc_ms, source, is_confirmed)
+    if is_confirmed or source != clock.source or clock.differs(utc_ms):
+        clock.is_confirmed = is_confirmed
+        _take(clock, utc_ms, source)
+    return True
+
+
+def settle(clock, last_set_at: int) -> None:
+    """The cluster has no time, so a provisional one holds. last_set_at: of its last, or 0."""
+    step_s = clock.seconds() - (last_set_at or clock.set_at)
+    if clock.is_confirmed or -JUMP_S <= step_s <= MAX_OUTAGE_S:
+        clock.is_settled, clock.doubt = True, None
+    else:
+        _doubt(clock, clock.source, "before", step_s)
+
+
+def weigh(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:
+    """As `take_reading`, against a time that holds."""
+    step_s, age_s = utc_ms // 1000 - clock.seconds(), clock.seconds() - clock.set_at
+    if abs(step_s) > JUMP_S and not (is_confirmed and _may_jump(clock, source, age_s)):
+        _doubt(clock, source, clock.source, step_s)
+        return False
+    if clock.doubt and clock.doubt[0] == source:
+        clock.doubt = None
+    clock.has_own_chip |= source == CHIP
+    if _is_better(clock, utc_ms, source, is_confirmed, age_s):
+        _take(clock, utc_ms, source)
+    return True
+
+
+def _may_jump(clock, source: str, age_s: int) -> bool:
+    return source != CHIP or clock.source == CHIP and (clock.has_own_chip or age_s > 2 * REFRESH_S)
+
+
+def _is_better(clock, utc_ms: int, source: str, is_confirmed: bool, age_s: int) -> bool:
+    is_chip, was_chip = source == CHIP, clock.source == CHIP
+    if is_chip and not (is_confirmed and (was_chip or age_s >= DAY_S)):
+        return False
+    return clock.differs(utc_ms) or age_s >= REFRESH_S or was_chip and not is_chip
+
+
+def _confirms(clock, utc_ms: int, source: str) -> bool:
+    """Note that reading. Returns whether an earlier one of its source foretold it."""
+    steady_ms, readings = clock.steady_ms(), clock.readings
+    offset_ms, at_ms = readings[source] if source in readings else (0, steady_ms)  # noqa: SIM401
+    passed_ms = steady_ms - at_ms
+    if abs(utc_ms - steady_ms - offset_ms) <= STEP_MS + passed_ms // 1000:
+        return passed_ms >= ADVANCE_MS
+    readings[source] = utc_ms - steady_ms, steady_ms
+    return False
+
+
+def _doubt(clock, source: str, against: str, step_s: int) -> None:
+    if not clock.doubt:
+        clock.node.events("clock_doubted", source=source, against=against, step_s=step_s)
+    clock.doubt = [source, against, step_s]
+
+
+def _take(clock, utc_ms: int, source: str) -> None:
+    clock.step_to(utc_ms, utc_ms // 1000, source)
+    clock.has_news, clock.has_own_chip = True, source == CHIP
