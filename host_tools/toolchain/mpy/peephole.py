@@ -216,7 +216,11 @@ def _reachable(ops: list[Op]) -> list[Op]:
 def _merge_a_tail(ops: list[Op]) -> list[Op] | None:
     """Replace instructions with a jump to equal ones that end alike, if that is shorter."""
     size = len(_assemble(ops))
+    tried = set()
     for length, end, other in sorted(_equal_tails(ops), key=lambda t: (-t[0], abs(t[1] - t[2]))):
+        if end in tried:
+            continue  # only its best partner: a long function has thousands of pairs
+        tried.add(end)
         copies = {op: Op(op.data) for op in ops}
         for op, copy in copies.items():
             copy.target = op.target and copies[op.target]
