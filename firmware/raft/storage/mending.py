@@ -5,7 +5,7 @@ Each step changes the flash behind the store's back, so the store is recovered a
 
 from raft.interpreter import forget
 from raft.storage.journal import Journal
-from raft.storage.recovery import has_broken_snapshot, is_short_of_room, journal_in
+from raft.storage.recovery import has_broken_snapshot, is_broken, is_short_of_room, journal_in
 from raft.storage.sector import NONE
 from raft.storage.store import Store
 
@@ -22,7 +22,7 @@ def mend(store, device, may_repair: bool) -> tuple:
     if spare >= 0:
         Journal(store, device, spare).resume()
         _recover(store, device)
-    repaired = _repair(store, device) if may_repair and store.damage is not None else 0
+    repaired = _repair(store, device) if may_repair and is_broken(store) else 0
     newest = store.newest
     if has_broken_snapshot(store):
         _reclaim(store, device, store.coming.first)
@@ -37,7 +37,7 @@ def _repair(store, device) -> int:
 
     forget("raft.storage", "repair")
     repaired = 0
-    while repaired < MAX_REPAIRS and store.damage is not None and repair(store, device):
+    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device):
         repaired += 1
         _recover(store, device)
     return repaired

@@ -76,7 +76,12 @@ def configurations_of(log) -> list:
 def needs_mending(store) -> bool:
     """Whether mending.py may have something to do."""
     is_wasteful = has_broken_snapshot(store) or is_short_of_room(store)
-    return is_wasteful or store.damage is not None or journal_in(store) >= 0
+    return is_wasteful or is_broken(store) or journal_in(store) >= 0
+
+
+def is_broken(store) -> bool:
+    """A flipped bit in the last write looks like a torn one."""
+    return store.damage is not None or store.torn
 
 
 def has_broken_snapshot(store) -> bool:

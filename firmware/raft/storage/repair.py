@@ -15,7 +15,8 @@ def repair(store, device) -> bool:
     if store.newest + 1 - store.safe >= store.sectors:
         return False  # there is no spare sector
     searches = 0
-    for sequence in range(store.newest, store.safe - 1, -1):
+    oldest = store.newest if store.damage is None else store.safe
+    for sequence in range(store.newest, oldest - 1, -1):
         at = _first_unsound(store, sequence)
         if at >= 0 and searches < MAX_SEARCHES:
             searches += 1
@@ -29,6 +30,8 @@ def repair(store, device) -> bool:
 def _first_unsound(store, sequence: int) -> int:
     """The offset of a header or record; -1 if there is none."""
     reader, end = store.reader, store.ends[sequence % store.sectors]
+    if store.torn and sequence == store.newest:
+        end = SECTOR_BYTES  # to complete a write that lacks one bit does no harm either
     at = HEADER_BYTES if store.opens(sequence) else 0
     while 0 < at < end and reader.is_record(at):
         at = reader.next(at)

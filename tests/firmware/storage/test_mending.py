@@ -191,7 +191,7 @@ def test_a_flipped_bit_is_repaired_also_under_power_cuts():
         dice = Dice(seed)
         used = used_ring(dice)
         store = Store(used, 1)
-        for _ in range(2):  # a flip in the very last write passes for a torn one
+        for _ in range(2):  # a flip in the header before a single write passes for a torn one
             store.append(True, store.term, store.vote, 0, ())
         expected, sector = contents(store), dice.draw(store.floor, store.newest) % SECTORS
         used.flip(sector, dice.below(dice.pick([48, store.ends[sector] - 16])), dice.below(8))
@@ -200,6 +200,19 @@ def test_a_flipped_bit_is_repaired_also_under_power_cuts():
         for flash in after_cuts(used, dice):
             assert contents(started(flash.copy())) == expected, seed
     assert damaged > len(SEEDS) // 2
+
+
+def test_a_flipped_bit_in_the_last_write_is_repaired():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        used = used_ring(dice)
+        store = Store(used, 1)
+        store.append(False, 0, 0, store.last + 1, [(store.term, COMMAND, noise(dice, 40))])
+        expected = contents(store)
+        used.flip(store.newest % SECTORS, store.end - 1 - dice.below(56), dice.below(8))
+        assert Store(used, 1).torn, seed
+
+        assert contents(started(used)) == expected, seed
 
 
 def test_two_flipped_bits_in_a_record_are_damage():
