@@ -195,3 +195,14 @@ def test_a_main_coroutine_that_raises_beside_its_node_is_retried(tmp_path):
         until(pump, lambda: len(said(pump, "task=app")) == 2, 1.5 * MINUTE)
 
         assert said(pump, "restarted after=app crashes=0")
+
+
+def test_an_access_point_that_reloads_does_not_lower_the_transmit_power(tmp_path):
+    with running(tmp_path, STEADY) as pump:
+        settled_holder(pump)
+        for board in pump.boards:
+            board.boot.chip.radio.fail(2)
+
+        pump.simulation.run(20)
+
+        assert said(pump, "reason=auth_expired") and not said(pump, " tx_power ")

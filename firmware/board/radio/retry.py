@@ -19,6 +19,7 @@ _REASONS = {
 MAX_SEARCH_PAUSE_MS = 4000  # while there is no access point: such an attempt disturbs nobody
 MAX_PAUSE_MS = 30000  # some access points block a station that fails often
 LOW_DBM, FULL_DBM = 8.5, 20
+PROVEN_MS = 16000  # the pause after five failed attempts: until then a power that has worked stays
 
 
 def after_failure(wifi, pause_ms: int) -> int:
@@ -27,7 +28,9 @@ def after_failure(wifi, pause_ms: int) -> int:
     wifi.reason = "roaming" if wifi.bssid else str(_REASONS.get(status, status))
     pause_ms = min(pause_ms, MAX_SEARCH_PAUSE_MS if status == NO_AP_FOUND else MAX_PAUSE_MS)
     wifi.events("wifi_down", reason=wifi.reason, retry_ms=pause_ms, **wifi.facts)
-    if status == AUTH_EXPIRED and not wifi.tx_dbm:
+    # Access points also send that reason to all stations when they reload their settings.
+    is_proven = wifi.has_joined and pause_ms < PROVEN_MS
+    if status == AUTH_EXPIRED and not wifi.tx_dbm and not is_proven:
         # The antennas of some small boards distort at full power. But a board that is too far away
         # fails in the same way, so it tries both in turn.
         dbm = FULL_DBM if wifi.wlan.config("txpower") <= LOW_DBM else LOW_DBM
