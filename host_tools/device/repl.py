@@ -18,6 +18,8 @@ from mpremote.transport_serial import SerialTransport
 from host_tools.device import ports, usb
 
 STOP_S = 1.5  # for what runs to end after Ctrl-C
+# What a board prints before it waits for a look-up (firmware/board/supervision/halt.py)
+LOOKING_UP, LOOKUP_S = b"Waiting for the name server.", 27.0
 STOPS = 3  # a node that has much to do may need another one
 STORM_S = 2.0  # of Ctrl-C without a pause, for what has caught a single one
 START_S = 5.0  # of the same, from a reset until MicroPython has started
@@ -221,7 +223,9 @@ class Repl:
         try:
             self._transport.serial.write(typed)
             while True:
-                heard = heard[-len(PROMPT) :] + self._come()
+                heard = heard[1 - len(LOOKING_UP) :] + self._come()
+                if LOOKING_UP in heard:
+                    end = time.monotonic() + LOOKUP_S
                 if heard.endswith(PROMPT):
                     return True
                 if time.monotonic() > end:

@@ -15,6 +15,7 @@ from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
 
 HELD_MS = 500  # the button
 THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
+LOOKUP_MS = 25000  # lwIP waits 7 s for each of three name servers; see host_tools/device/repl.py
 LONG_MS = 3600 * 1000
 FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
 OUT_OF_TURN = b"-out of turn"  # the answer to an order of raftctl (ota/update.py)
@@ -81,20 +82,29 @@ def _note_end(tasks, how: int) -> None:
 
 
 def end_thread():
-    """Help a call of `node.in_thread` to its end, before somebody at the REPL resets softly.
+    """Let the threads end, before somebody at the REPL resets softly.
 
-    A soft reset hangs if it kills a thread that waits in a socket. Without the link, lwIP aborts
-    all connections.
+    A soft reset hangs if it kills a thread that waits in a socket, or for a name server. Without
+    the link, lwIP aborts all connections, but a look-up has to time out.
     """
-    if "raft.api.worker" not in sys.modules:
-        return
-    from raft.api.worker import is_running
+    if "raft.api.worker" in sys.modules:
+        from raft.api.worker import is_running
 
-    if is_running():
-        _station().disconnect()
-        began = ticks_ms()
-        while is_running() and ticks_diff(ticks_ms(), began) < THREAD_MS:
-            time.sleep(0.02)
+        if is_running():
+            _station().disconnect()
+            _wait_while(is_running, THREAD_MS)
+    if "raft.wire.resolver" in sys.modules:
+        from raft.wire.resolver import give_up
+
+        if give_up():
+            print("Waiting for the name server.")
+            _wait_while(give_up, LOOKUP_MS)
+
+
+def _wait_while(is_running, limit_ms: int) -> None:
+    began = ticks_ms()
+    while is_running() and ticks_diff(ticks_ms(), began) < limit_ms:
+        time.sleep(0.02)
 
 
 def _station():

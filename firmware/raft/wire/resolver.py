@@ -15,13 +15,24 @@ except ImportError:  # all has to wait then; every MicroPython for the ESP32 has
         how[0](*how[1])
 
 
+_started: list = []  # the Names whose thread may still run
+
+
+def give_up() -> bool:
+    """Start no further look-up of those that threads have been given. Returns whether one runs."""
+    for names in _started:
+        names.batch.clear()
+    return any([names.is_busy for names in _started])
+
+
 class Names:
     """Those that nodes were looked for by, and where they pointed last."""
 
     def __init__(self):
         self._known = {}  # name -> [name, its IP address, or None]
         self._wanted = []  # of these, what is to be looked up next
-        self._is_busy = False
+        self.batch = []  # what its thread was given
+        self.is_busy = False
 
     def find(self, name):
         """Its IP address (str), None if it isn't known yet; `go_on` looks it up, again or not."""
@@ -35,16 +46,17 @@ class Names:
 
         first: a number. With another one at each node, no name that takes long is the first of all.
         """
-        if self._is_busy or not self._wanted:
+        if self.is_busy or not self._wanted:
             return
         at = first % len(self._wanted)
-        wanted = self._wanted[at:] + self._wanted[:at]
+        self.batch = self._wanted[at:] + self._wanted[:at]
         self._wanted = []
-        self._is_busy = True
+        _started[:] = [names for names in _started if names.is_busy] + [self]
+        self.is_busy = True
         try:
-            start_new_thread(self._look_up, (wanted,))
+            start_new_thread(self._look_up, (self.batch,))
         except Exception:  # there is no memory for another one now
-            self._is_busy = False
+            self.is_busy = False
 
     def _look_up(self, wanted):
         # Some MicroPythons run threads at the same time: it changes nothing but what is there.
@@ -53,4 +65,4 @@ class Names:
                 known[1] = host_of(resolve(known[0], 0))
             except Exception:  # whatever it is, it's one name's: it may be known again later
                 continue
-        self._is_busy = False
+        self.is_busy = False

@@ -296,3 +296,23 @@ def test_after_ctrl_c_a_thread_that_waits_for_the_network_is_brought_to_its_end(
     halt.end_thread()
 
     assert not worker.is_running()
+
+
+def test_after_ctrl_c_the_prompt_waits_for_a_look_up() -> None:
+    if sys.platform == "webassembly":  # it has no threads
+        return
+    from raft.wire.resolver import Names
+
+    class Unanswered(Names):
+        def _look_up(self, wanted):
+            while wanted:
+                time.sleep(0.01)
+            self.is_busy = False
+
+    names = Unanswered()
+    names.find("time.invalid")
+    names.go_on(0)
+
+    halt.end_thread()
+
+    assert not names.is_busy
