@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 HEAP_BYTES = 1 << 22  # what `gc.mem_free` says: memory isn't simulated
 NO_SUCH_NAME = -202  # lwIP's error for a failed look-up
+READ_US = 10  # between two reads of `ticks_us`, at least
 FREE_READS = 2000  # of the clock, after which 1 ms has passed: a loop may be waiting for that
 
 
@@ -167,7 +168,8 @@ def _sys(boot: Boot) -> ModuleType:
 def _time(boot: Boot) -> ModuleType:
     loop, period = boot.loop, habits.TICKS_PERIOD
     first_ms = -boot.board.wraps_after_ms if "wrap" in boot.board.habits else 0
-    reads = read_at = 0
+    reads = read_at = within_us = 0
+    within_ms = -1
 
     def ticks_ms() -> int:
         nonlocal reads, read_at
@@ -181,10 +183,19 @@ def _time(boot: Boot) -> ModuleType:
             boot.block(1)
         return 0 if loop.is_clock_stopped else (first_ms + int(now * 1000 + 1e-6)) % period
 
+    def ticks_us() -> int:
+        """The simulation counts in ms, so each read takes READ_US within the present one."""
+        nonlocal within_us, within_ms
+        if within_us + READ_US >= 1000 and ticks_ms() == within_ms:
+            boot.block(1)
+        ms = ticks_ms()
+        within_us, within_ms = (min(within_us + READ_US, 999) if ms == within_ms else 0), ms
+        return 0 if loop.is_clock_stopped else (1000 * ms + within_us) % period
+
     def sleep(seconds: float) -> None:
         boot.sleep(math.ceil(seconds * 1000 / loop.rate))
 
-    own = time_module.attributes(boot.chip, ticks_ms, lambda: ticks_ms() * 1000 % period, sleep)
+    own = time_module.attributes(boot.chip, ticks_ms, ticks_us, sleep)
     return module("time", **own)
 
 

@@ -177,3 +177,15 @@ def test_apps_get_their_data_files_and_leave_the_folder_alone(tmp_path, encoding
 def test_a_folder_without_a_cluster_is_refused(tmp_path):
     with pytest.raises(ClusterFileError, match="raftctl init"):
         Project(tmp_path)
+
+
+def test_microseconds_pass_between_two_reads(tmp_path):
+    app = """
+import time
+reads = [time.ticks_us() for _ in range(300)]
+print("shortest", min(map(time.ticks_diff, reads[1:], reads)))
+"""
+    with Project(projects.make(tmp_path, app)) as project:
+        project.run(3)
+
+        assert "shortest 10" in project.boards[1].lines
