@@ -50,9 +50,21 @@ async def report():
 
 
 def post(message):
+    global url
+    moved = []
+
+    def note(line, _):
+        if line[:9].lower() == b"location:":
+            moved.append(line[9:].strip().decode())
+
     body, headers = json.dumps(message).encode(), {"Content-Type": "application/json"}
-    reply = requests.post(url, data=body, headers=headers, timeout=TIMEOUT_S)
+    reply = requests.post(url, data=body, headers=headers, timeout=TIMEOUT_S, parse_headers=note)
     reply.close()
+    # `requests` follows most redirects with a GET, without the message. Only then has it headers.
+    if moved and (reply.headers or reply.status_code >= 300):
+        if moved[0].rstrip("/").split("/", 3)[3:] == url.rstrip("/").split("/", 3)[3:]:
+            url = moved[0]  # the same path, and so no login page
+        raise OSError("redirected to " + moved[0])
     if not 200 <= reply.status_code < 300:
         raise OSError("HTTP status %d" % reply.status_code)
 

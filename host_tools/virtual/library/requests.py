@@ -26,8 +26,9 @@ class Response:
 
 
 def over_http(
-    method: str, url: str, data=None, json=None, headers=None, stream=None, auth=None, timeout=None
-) -> Response:
+    method: str, url: str, data=None, json=None, headers=None, stream=None, auth=None, timeout=None,
+    parse_headers=True,
+) -> Response:  # fmt: skip
     from base64 import b64encode
     from urllib.error import HTTPError
     from urllib.request import Request, urlopen
@@ -45,8 +46,13 @@ def over_http(
         reply = urlopen(request, timeout=timeout)
     except HTTPError as e:
         reply = e
+    found = dict(reply.headers)
+    if callable(parse_headers):  # which gets those of the first reply, and none after a redirect
+        first, found = (found, {}) if reply.url == url else ({"Location": reply.url}, found)
+        for name, value in first.items():
+            parse_headers(f"{name}: {value}\r\n".encode(), found)
     with reply:
-        return Response(reply.status, reply.reason.encode(), dict(reply.headers), reply.read())
+        return Response(reply.status, reply.reason.encode(), found, reply.read())
 
 
 def module(request) -> ModuleType:

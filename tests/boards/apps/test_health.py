@@ -1,6 +1,7 @@
 """`node.health()` on simulated boards, and the shipped webhook on local MicroPython nodes."""
 
 import json
+import re
 import threading
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -13,6 +14,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import MICROPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.testing import Project
+from host_tools.virtual.library import requests
 from tests.boards.apps.broker import HOST, free_port
 from tests.support import projects
 from tests.support.clusters import free_cluster
@@ -100,6 +102,37 @@ def webhook(port, posts):
             yield
         finally:
             server.shutdown()
+
+
+@pytest.mark.parametrize("path, posts", [("/hook/", 1), ("/login", 0)])
+def test_a_redirect_is_no_delivery(path, posts):
+    port, posted = free_port(), []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.end_headers()
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            posted.append(self.path)
+            self.send_response(302 if self.path == "/hook" else 201)
+            self.send_header("Location", f"http://{HOST}:{port}{path}")
+            self.end_headers()
+
+    app = {"url": f"http://{HOST}:{port}/hook", "json": json, "TIMEOUT_S": PATIENCE_S}
+    app["requests"] = requests.module(requests.over_http)
+    exec(re.search(r"def post\(.*(?=node.run)", APP.read_text(), re.S)[0], app)
+    with HTTPServer((HOST, port), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        for _ in range(2 - posts):
+            with pytest.raises(OSError, match="redirected to"):
+                app["post"]({})
+        for _ in range(posts):
+            app["post"]({})
+        server.shutdown()
+
+    assert posted.count(path) == posts
 
 
 @pytest.mark.slow
