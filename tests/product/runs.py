@@ -3,7 +3,7 @@
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from host_tools.ops import schedules
+from host_tools.client import schedules
 from host_tools.simulation import pins
 from host_tools.simulation.timeline import START_UTC
 

@@ -4,7 +4,8 @@ from itertools import pairwise
 
 import pytest
 
-from host_tools.ops import schedules, verdict
+from host_tools.client import schedules
+from host_tools.ops import verdict
 from host_tools.raftlib import control, ledger
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, running, said, until

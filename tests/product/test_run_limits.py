@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.ops import schedules
+from host_tools.client import schedules
 from host_tools.simulation import pins
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, STEADY, running, said, set_date, until

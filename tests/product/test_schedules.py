@@ -5,8 +5,7 @@ from random import Random
 
 import pytest
 
-from host_tools.client import NotCommitted
-from host_tools.ops import schedules
+from host_tools.client import NotCommitted, schedules
 from host_tools.simulation import pins
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, running, said, set_date, until

@@ -2,7 +2,8 @@
 
 import pytest
 
-from host_tools.ops import schedules, verdict
+from host_tools.client import schedules
+from host_tools.ops import verdict
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, running, said, set_date, until
 

@@ -1,7 +1,7 @@
 """Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
 
 from raft.interpreter import sleep_ms
-from raft.jobs.locking import HELD
+from raft.jobs.locking import HELD, LockLost
 
 YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
 EARLY_MS = 2000
@@ -24,6 +24,10 @@ class Sharing:
             async with self._taking:
                 while await schedule.advance(epoch, False, self._taking):
                     pass
+        except LockLost:
+            if self._taking.has_failed:
+                raise
+            # An outage has cost it the lock. That is no failure of the schedule on this board.
         finally:
             self._taking = None
         await sleep_ms(YIELD_MS)

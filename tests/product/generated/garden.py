@@ -7,12 +7,12 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
-from host_tools.client import ClusterError, operations
+from host_tools.client import ClusterError, operations, schedules
 from host_tools.config.cluster import Member
 from host_tools.config.model import CLIENT_BOARD_PORT
 from host_tools.device.log_parser import parse
 from host_tools.folders import FIRMWARE
-from host_tools.ops import schedules, verdict
+from host_tools.ops import verdict
 from host_tools.raftlib import ledger, requests
 from host_tools.simulation import Simulation, pins
 from tests.product.generated import apps, owner, verdicts
