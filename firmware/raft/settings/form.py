@@ -1,6 +1,6 @@
 """Checks the arguments of `Node.setting`. A board unloads this when its node has started."""
 
-from raft.settings.rules import LIMIT, allowed, fitting, time_of_day
+from raft.settings.rules import LIMIT, fitting, time_of_day
 
 MAX_SETTINGS = 64  # of one app
 MAX_NAME = 32  # bytes
@@ -20,7 +20,7 @@ def row_of(name, default, low=None, high=None, unit=None, options=None) -> tuple
     try:
         row = (name,) + _fields(default, low, high, unit, options)
         if fitting(row, default) is None:
-            raise ValueError("its default must be " + allowed(row))
+            raise ValueError("its default must be within min= and max=, or one of options=")
     except ValueError as e:
         raise ValueError("setting %s: %s" % (name, e))
     return row

@@ -3,7 +3,7 @@
 from raft import requests
 from raft.interpreter import IS_CLIENT
 from raft.settings.entry import entered, stored
-from raft.settings.rules import DEFAULT, NAME, PREFIX, allowed, fitting
+from raft.settings.rules import DEFAULT, NAME, PREFIX, fitting
 from raft.shared import decoded
 
 
@@ -58,8 +58,6 @@ class Setting:
         row = self.row
         value = row[DEFAULT] if seen is None else fitting(row, decoded(seen))
         if value is None:
-            raise ValueError(
-                "settings/%s must be %s, and is %.40r: store another value"
-                % (row[NAME], allowed(row), decoded(seen))
-            )
+            # Without the allowed values, whose code an app that only reads would have to load
+            raise ValueError("settings/%s has a bad value: see `raftctl settings`" % row[NAME])
         return value

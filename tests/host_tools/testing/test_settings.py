@@ -62,7 +62,7 @@ def test_a_write_must_suit_every_board_and_a_stored_misfit_keeps_the_pump_off(tm
         project.set("settings/enabled", "off")
         assert not is_on_within(project, 30)
         assert ("setting enabled", "misfit") in health(project).problems
-        assert "must be true or false, and is 'off'" in project.findings[0].message
+        assert "settings/enabled has a bad value" in project.findings[0].message
 
         assert client.cas("settings/enabled", '"off"', "on")
         assert is_on_within(project, 120)
