@@ -11,6 +11,7 @@ PHRASES = {
     "no_leader": "has no leader",
     "last_index": "has used up its log indexes",
     "unreachable": "doesn't answer",
+    "busy": "is too busy to send its status",
     "damaged": "can't trust its flash",
     "overfull": "is overfull",
     "lagging": "doesn't keep up",

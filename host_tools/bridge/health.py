@@ -39,6 +39,7 @@ class Health:
         """Judge a round of statuses. Returns whether that has found a new problem."""
         cluster, clients = self._client.cluster, await self._client_statuses()
         records: dict[bytes, bytes] = {}
+        is_read = True
         try:
             if unlisted := verdict.unlisted(cluster, nodes):
                 await self._client.members()  # which gives the client their addresses
@@ -47,10 +48,19 @@ class Health:
                 records[key] = await self._client.get(key) or b""
             steps = settings.misfits(self._client._asks, verdict.sleepers(cluster))
             misfits = await self._client._run(steps)
-            found = verdict.judge(nodes, clients, self._clients, records, misfits)
         except ClusterError:
-            found = verdict.judge(nodes, clients, self._clients, None)
-        is_absent = any(type_ in ("unreachable", "disabled") for _, type_ in found.problems)
+            is_read, misfits = False, []
+        busy = self._client.busy_nodes
+        found = verdict.judge(
+            nodes,
+            clients,
+            self._clients,
+            records if is_read else None,
+            misfits,
+            busy,
+            cluster.nodes,
+        )
+        is_absent = any(type_ in ("unreachable", "busy", "disabled") for _, type_ in found.problems)
         is_complete = bool(leader_of(nodes)) and not is_absent
         self._note_jobs(schedules.jobs({**nodes, **clients}, records), is_complete)
         is_new, self._verdict = found != self._verdict, found

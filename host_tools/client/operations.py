@@ -116,11 +116,14 @@ def statuses(
 ) -> Steps[dict[int, dict[str, Any]]]:
     wanted = asks.nodes() if nodes is None else asks.nodes() & set(nodes)
     question = Each(wanted, messages.STATUS, b"", deadline)
-    found = {}
+    found, busy = {}, {}
     while reply := (yield question):
-        node, status, _, result = reply
+        node, status, leader, result = reply
         if status == messages.OK:
             found[node] = json.loads(result)
+        elif status == messages.BUSY:
+            busy[node] = leader
+    asks.busy_nodes = {n: to for n, to in asks.busy_nodes.items() if n not in wanted} | busy
     return dict(sorted(found.items()))
 
 

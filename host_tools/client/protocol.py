@@ -98,6 +98,7 @@ class Exchange:
         self.leader = 0
         self.round_trips: defaultdict[int, RoundTrips] = defaultdict(RoundTrips)
         self.busy = 0
+        self.busy_nodes: dict[int, int] = {}  # see `HasExchange`
         self.quiet_until = 0.0
         self.wake_at = math.inf
         self.search = Search(UNMEASURED_S)
@@ -489,7 +490,8 @@ class HasExchange:
     """What each client shows of its exchange.
 
     cluster: as its file describes it. timeout: how long a call may take (s). leader: the node that
-    is believed to lead; 0: none. advice: what to see to where no node answers.
+    is believed to lead; 0: none. advice: what to see to where no node answers. busy_nodes: those
+    that replied BUSY when they were last asked for their status, each with its leader.
     """
 
     def __init__(self, asks: Exchange) -> None:
@@ -518,3 +520,7 @@ class HasExchange:
     @property
     def advice(self) -> str:
         return self._asks.advice
+
+    @property
+    def busy_nodes(self) -> dict[int, int]:
+        return dict(self._asks.busy_nodes)

@@ -9,7 +9,7 @@ from typing import Any
 from host_tools.client import Client, NotCommitted
 from host_tools.config import zone_data
 from host_tools.config.cluster import Cluster
-from host_tools.ops import client_boards
+from host_tools.ops import client_boards, verdict
 from host_tools.raftlib import clock
 
 SOURCE = "raftctl"
@@ -41,6 +41,8 @@ def node_statuses(client: Client) -> dict[int, dict[str, Any]]:
     try:
         while not (statuses := client.statuses()):
             if time.monotonic() >= deadline:
+                if busy := next(verdict.busy_troubles(client.busy_nodes), None):
+                    raise NotCommitted(busy.line)
                 raise NotCommitted(f"no node answers: {client.advice}")
     finally:
         client.timeout = timeout

@@ -4,6 +4,7 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from host_tools.client import schedules
 from host_tools.client.status import leader_of, members_of
@@ -29,21 +30,46 @@ def judge(
     expected: Collection[int],
     records: Mapping[bytes, bytes] | None,
     misfits: Collection[str] = (),
+    busy: Mapping[int, int] | None = None,
+    listed: Collection[int] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
     records: the values of `record_keys`; None if no leader has served that read. misfits: those
-    of the `sleepers`.
+    of the `sleepers`. busy: a client's `busy_nodes`. listed: the nodes of cluster.toml.
     """
-    leader = 0 if records is None else leader_of(nodes)
+    busy = busy or {}
+    leader = 0 if records is None else leader_among(nodes, busy)
     jobs = schedules.jobs({**nodes, **clients}, records or {})
     runs = {job.name: (job.result or "", job.problem) for job in jobs}
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
+    for node, follows in busy.items():
+        summaries.setdefault(node, ("busy", follows, *rules.UNREACHABLE[2:]))
     last = max((status["last"] for status in nodes.values()), default=0)
-    found = rules.judge(members_of(nodes), leader, last, summaries, runs, expected)
+    members = members_among(nodes, busy, listed)
+    found = rules.judge(members, leader, last, summaries, runs, expected)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
     return Verdict(**found)
+
+
+def leader_among(nodes: Statuses, busy: Mapping[int, int]) -> int:
+    """The leader, even if it is too busy to send its status; 0: none."""
+    return leader_of(nodes) or min((node for node in busy if busy[node] == node), default=0)
+
+
+def members_among(
+    nodes: Statuses, busy: Mapping[int, int], listed: Collection[int]
+) -> dict[str, Any]:
+    """As `members_of`. If only busy nodes reply, those of cluster.toml count as the voters."""
+    return members_of(nodes) | ({"voters": sorted(listed)} if busy and not nodes else {})
+
+
+def busy_troubles(busy: Collection[int]) -> Iterator[Trouble]:
+    for node in sorted(busy):
+        what = "it replies, but has too little heap or too many requests to send its status"
+        remedy = "if that lasts, delete keys or make the app smaller (`raftctl manual memory`)"
+        yield Trouble(f"node {node}", what, remedy)
 
 
 def sleepers(cluster: Cluster) -> list[int]:
@@ -62,9 +88,9 @@ def unlisted(cluster: Cluster, statuses: Statuses) -> set[int]:
     return set(rules.member_ids(members_of(statuses))) - cluster.nodes.keys() - statuses.keys()
 
 
-def ghosts(cluster: Cluster, statuses: Statuses) -> Iterator[Trouble]:
+def ghosts(cluster: Cluster, statuses: Statuses, busy: Collection[int] = ()) -> Iterator[Trouble]:
     """Advice for each of `unlisted`, such as the old id of a board that was erased."""
-    for node in sorted(unlisted(cluster, statuses)):
+    for node in sorted(unlisted(cluster, statuses).difference(busy)):
         role = "voter" if node in members_of(statuses)["voters"] else "member"
         what = f"it still counts as a {role}, but isn't in {cluster.path.name} and doesn't answer"
         yield Trouble(f"node {node}", what, f"if it is gone for good, `raftctl remove {node}`")

@@ -1,6 +1,6 @@
 """How the state of a cluster looks on a terminal."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -27,6 +27,7 @@ GONE = "gone"  # for the role of a board whose port is
 MAX_NAME = 12  # characters of a port
 MANY_YEARS = 1000
 UNREACHABLE = "unreachable"
+BUSY = "busy"  # it replies, but can't send its status
 
 
 @dataclass
@@ -54,7 +55,12 @@ def console() -> Console:
     return made
 
 
-def table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], absent: str) -> Table:
+def table(
+    cluster: Cluster,
+    statuses: Mapping[int, Mapping[str, Any]],
+    absent: str,
+    busy: Container[int] = (),
+) -> Table:
     """One line per node; `absent` is what is shown for the role of one that doesn't answer."""
     names = ("node", "role", "term", "leader", "commit", "applied", "last", "flash", "up")
     has_marks = any(status.get("deployed") for status in statuses.values())  # of boards
@@ -64,7 +70,7 @@ def table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], absent: s
     for node in sorted({*cluster.nodes, *statuses, *verdict.member_ids(members_of(statuses))}):
         status = statuses.get(node)
         if status is None:
-            made.add_row(str(node), absent, style="red")
+            made.add_row(str(node), BUSY if node in busy else absent, style="red")
         else:
             role = _role(status, members_of(statuses))
             mark = [str(status.get("deployed", "")).partition(".")[0]] if has_marks else []
@@ -93,7 +99,12 @@ def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | No
     return made
 
 
-def flash_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], absent: str) -> Table:
+def flash_table(
+    cluster: Cluster,
+    statuses: Mapping[int, Mapping[str, Any]],
+    absent: str,
+    busy: Container[int] = (),
+) -> Table:
     """One line per node about its flash; counted since the node's start."""
     names = ("node", "sectors", "left out", "snapshot", "size", "erases", "written")
     made = plain_table(*names, "entries/erase", "years")
@@ -101,7 +112,7 @@ def flash_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any]], abs
         if node in statuses:
             made.add_row(str(node), *_flash_cells(wear(statuses[node])))
         else:
-            made.add_row(str(node), absent, style="red")
+            made.add_row(str(node), BUSY if node in busy else absent, style="red")
     return made
 
 

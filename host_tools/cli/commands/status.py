@@ -2,7 +2,7 @@
 
 import dataclasses
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +18,7 @@ from host_tools.cli.options import (
     json_option,
 )
 from host_tools.client import Client, ClusterError, schedules, settings
-from host_tools.client.status import leader_of, members_of, wear
+from host_tools.client.status import leader_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
@@ -84,6 +84,7 @@ def status(
     with connected(cluster_file, timeout) as client:
         cluster = client.cluster
         statuses, lagging = _survey(client)
+        busy = client.busy_nodes
         ask_s = max(timeout, client_boards.ASK_S)
         clients = {} if flash else client_boards.statuses(cluster, ask_s)
         heard = {board: fields for board, fields in clients.items() if fields}
@@ -91,7 +92,8 @@ def status(
         misfits = _misfits(client) if leader_of(statuses) and not flash else []
         everyone = {**statuses, **heard}
         free = _free_locks(client, everyone) if records and not (check or as_json) else []
-    found = verdict.judge(statuses, heard, client_boards.expected(cluster), records, misfits)
+    expected = client_boards.expected(cluster)
+    found = verdict.judge(statuses, heard, expected, records, misfits, busy, cluster.nodes)
     if as_json:
         shown: dict[int, Any] = dict(statuses)
         if flash:
@@ -99,7 +101,7 @@ def status(
         nodes = {str(node): shown.get(node) for node in sorted(cluster.nodes)}
         whole: dict[str, Any] = {
             "cluster": cluster.name,
-            "leader": leader_of(statuses) or None,
+            "leader": verdict.leader_among(statuses, busy) or None,
             "nodes": nodes,
         }
         whole |= {} if flash else {"health": dataclasses.asdict(found)}
@@ -111,7 +113,7 @@ def status(
         if not flash:
             click.echo(found.text)
         of_jobs = *jobs.summaries(everyone, free), *jobs.troubles(everyone, records or {})
-        _show(cluster, statuses, clients, [*lagging, *of_jobs], flash)
+        _show(cluster, statuses, clients, [*lagging, *of_jobs], flash, busy)
     if cluster.clock.problem and not check:
         click.echo(f"warning: {cluster.clock.problem}", err=True)
     _require_service(client, statuses)
@@ -125,9 +127,10 @@ def _show(
     clients: Mapping[int, Mapping[str, Any] | None],
     troubles: list[health.Trouble],
     flash: bool,
+    busy: Collection[int],
 ) -> None:
     table = tables.flash_table if flash else tables.table
-    tables.console().print(table(cluster, statuses, tables.UNREACHABLE))
+    tables.console().print(table(cluster, statuses, tables.UNREACHABLE, busy))
     if clients:
         tables.console().print(tables.client_table(cluster, clients))
     heard = {client: facts for client, facts in clients.items() if facts}
@@ -143,26 +146,28 @@ def _show(
     everyone = {**statuses, **heard}
     for sentence in (*bad_settings(everyone), *doubted_times(everyone)):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
-    ghosts = verdict.ghosts(cluster, statuses)
-    for trouble in (*ghosts, *health.troubles(statuses), *troubles):
+    ghosts = verdict.ghosts(cluster, statuses, busy)
+    for trouble in (*ghosts, *verdict.busy_troubles(busy), *health.troubles(statuses), *troubles):
         click.echo(trouble.line)
     for sentence in _time(cluster, {**statuses, **heard}):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
         click.echo(sentence)
-    for sentence in _resting(cluster, set(cluster.nodes) - set(statuses)):
+    for sentence in _resting(cluster, set(cluster.nodes) - {*statuses, *busy}):
         click.echo(sentence)
 
 
 def _require_service(client: Client, statuses: health.Statuses) -> None:
     """Raises Failure unless the cluster can commit."""
-    leader = leader_of(statuses)
-    if not statuses:
+    busy = client.busy_nodes
+    leader = verdict.leader_among(statuses, busy)
+    if not statuses and not busy:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
-    if damage := health.damaged_majority(statuses):
+    if not busy and (damage := health.damaged_majority(statuses)):
         raise Failure(f"{damage.what}: {damage.remedy}", NOT_COMMITTED)
-    voters = members_of(statuses)["voters"]
+    voters = verdict.members_among(statuses, busy, client.cluster.nodes)["voters"]
     answering = [node for node in voters if node in statuses and not statuses[node]["doubt"]]
+    answering += [node for node in voters if node in busy]
     needed = len(voters) // 2 + 1
     if len(answering) < needed:
         raise Failure(
@@ -173,7 +178,7 @@ def _require_service(client: Client, statuses: health.Statuses) -> None:
         )
     if not leader:
         raise Failure("no leader: try again in a moment", NOT_COMMITTED)
-    if statuses[leader].get("overfull"):
+    if statuses.get(leader, {}).get("overfull"):
         raise Failure(f"node {leader} leads, and is overfull: it answers no client", NOT_COMMITTED)
 
 

@@ -4,9 +4,9 @@ import pytest
 
 from host_tools.client.membership import Known, Membership
 from host_tools.ops import health, jobs
-from host_tools.raftlib import limits
+from host_tools.raftlib import limits, messages
 from tests.host_tools.cli.running import LONG, answers_status, run
-from tests.support.fake import fake_cluster
+from tests.support.fake import Reply, fake_cluster
 
 
 @pytest.mark.parametrize(
@@ -49,6 +49,19 @@ def test_a_job_has_a_remedy_only_if_something_keeps_it_from_running(first, secon
 
     assert "client 21" in job.what and reason in job.what
     assert remedy in job.remedy and bool(remedy) == bool(job.remedy)
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead(tmp_path, count):
+    file = tmp_path / "cluster.toml"
+    busy = [lambda request: [Reply(messages.BUSY, 1, b"")]] * count
+    with fake_cluster(file, *busy, *[answers_status("follower", 3, 1)] * (3 - count)):
+        result = run(file, "status", *LONG)
+
+    assert result.exit_code == 0, result.output
+    assert result.stdout.startswith("Not healthy: node 1 is too busy to send its status; node 2")
+    assert "node 2: it replies, but" in result.stdout
+    assert "unreachable" not in result.output and "recover" not in result.output
 
 
 def test_a_member_without_a_status_is_named_if_it_runs_and_lags():
