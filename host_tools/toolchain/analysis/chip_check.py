@@ -3,6 +3,7 @@
 from collections.abc import Hashable, Iterable, Iterator
 
 from host_tools.toolchain.analysis import constants, pins
+from host_tools.toolchain.analysis.conflicts import OUTPUTS_TIMER
 from host_tools.toolchain.analysis.constants import UNKNOWN, Call, Made, Named, Values
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.virtual.hardware.specs import Spec
@@ -21,18 +22,24 @@ def warnings(
 ) -> list[str]:
     """numbers: see `pins.numbers_in`. Computed numbers aren't seen."""
     found: dict[Hashable, str] = {}  # one for each pin: that of the outermost call
-    for call in constants.calls(modules, (*USES, *DRIVING, *pins.BUSES, "Timer"), numbers):
+    calls = list(constants.calls(modules, (*USES, *DRIVING, *pins.BUSES, "Timer"), numbers))
+    has_outputs = any(call.name == "output" for call in calls)
+    guards = min(OUTPUTS_TIMER, max(spec.timers, default=0)) if has_outputs else None
+    for call in calls:
         for pin, use in _uses(call):
             if problem := _problem(spec, pin, use, call.name == "output"):
                 found[pin] = (
                     f"the app uses {call.name} at pin {pin}, but {problem}: {spec.advice(use)}"
                 )
         if ids := spec.timers if call.name == "Timer" else spec.buses.get(call.name):
-            for id in constants.numbers(pins.first_argument(call)) - {*ids}:
-                found[call.name, id] = (
-                    f"the app uses {call.name}({id}), which the {spec.title} lacks: use "
-                    + " or ".join(map(str, ids))
-                )
+            taken = guards if call.name == "Timer" else None
+            free = " or ".join(str(id) for id in ids if id != taken) or "a task in its place"
+            for id in constants.numbers(pins.first_argument(call)):
+                start = f"the app uses {call.name}({id}), which the {spec.title}"
+                if id not in ids:
+                    found[call.name, id] = f"{start} lacks: use {free}"
+                elif id == taken != OUTPUTS_TIMER:  # conflicts.py reports that one, with its line
+                    found[call.name, id] = f"{start} needs for its guarded outputs: use {free}"
     return sorted(found.values())
 
 

@@ -55,7 +55,7 @@ SECRETS = (
     "raft-node.json among these files has the Wi-Fi password and the cluster's key, and the heap "
     "has no room for the code that would hide it: offer only the files of a subfolder"
 )
-TIMER = f"timer {OUTPUTS_TIMER} switches the guarded outputs off: use timer 1"
+TIMER = f"timer {OUTPUTS_TIMER} switches the guarded outputs off: use timer 0"
 EARLY_READ = (
     "shared data isn't loaded before node.run(), so this raises RuntimeError: read it in a task, "
     "or use `on_change`"

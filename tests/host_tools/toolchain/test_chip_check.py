@@ -23,6 +23,9 @@ from host_tools.virtual.hardware.specs import Spec
         ("esp32s3 octal", "Pin(35)", "belongs to the PSRAM"),
         ("esp32s3", "DAC(Pin(17))", "use another chip"),
         ("esp32c6", "Timer(2)", "lacks: use 0 or 1"),
+        ("esp32c3", "Timer(1)", ""),
+        ("esp32c3", 'node.output(4, lock="a"); Timer(0)', ""),
+        ("esp32c3", 'node.output(4, lock="a"); Timer(1)', "guarded outputs: use 0"),
         ("esp32c3", "UART(2)", "lacks: use 0 or 1"),
     ],
 )
