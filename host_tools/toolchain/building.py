@@ -36,6 +36,7 @@ class Built:
     """files: all that goes onto a board beside its configuration, by its path there.
 
     budget: of a heap without PSRAM. entry, missing, notes: see `app.App`. shared: see sharing.py.
+    has_expiry: whether the app writes keys with `ttl_s`.
     """
 
     files: Mapping[str, bytes]
@@ -46,6 +47,7 @@ class Built:
     notes: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
     conflicts: tuple[Conflict, ...] = ()
+    has_expiry: bool = False
 
 
 def main_file(app: str, project: Path | None = None) -> Path:
@@ -145,7 +147,9 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     has_room = built.budget.room_kb > budget.LEAST_ROOM_KB + 1 or built.budget.chosen_kb
     if "small_heap" in board and (built.budget.is_tight or not has_room):
         built = _squeezed(built, app, board)
-    return replace(built, conflicts=conflicts.find(app.sources, built.shared))
+    has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
+    found = conflicts.find(app.sources, built.shared)
+    return replace(built, conflicts=found, has_expiry=has_expiry)
 
 
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:

@@ -29,6 +29,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.ui import tables
 
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet
+EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/raft/fsm/expiry.py
 
 
 def warn(described: Cluster, is_flashing: bool = False) -> None:
@@ -78,6 +79,7 @@ def _builds(
     """For each kind, measured heap and app: a title, what the board would get, whether its heap is
     small, and warnings."""
     found, apps = {}, _apps(described)
+    rooms = []  # of the nodes with a small heap, in KB
     for member in _boards(described):
         kind = _assumed_kind(described, member, is_flashing)
         app, board = _inputs(described, member, kind)
@@ -96,13 +98,33 @@ def _builds(
             notes += [*apps[member.id].warnings(), *timing.notes(described, member, apps)]
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
+            rooms.append(built.budget.room_kb)
         found[title, *sorted(board), *notes] = title, built, is_small, notes
-    return [found[key] for key in sorted(found)]
+    builds = [found[key] for key in sorted(found)]
+    if rooms and min(rooms) <= EXPIRY_KB + 1:
+        for _, built, _, notes in builds:
+            notes += [_expiry_note(min(rooms))] * built.has_expiry
+    return builds
+
+
+def _expiry_note(room_kb: int) -> str:
+    left = "too little for a single one" if room_kb <= EXPIRY_KB else "1 KB for all keys"
+    return (
+        f"the app writes keys with `ttl_s`, whose code takes {EXPIRY_KB} KB of the {room_kb} KB "
+        f"for keys and values; that leaves {left}: do without `ttl_s`, or make room "
+        "(`raftctl manual memory`)"
+    )
 
 
 def _boards(described: Cluster) -> list[Member]:
-    members = [member for member in described.everyone.values() if member.mac]
-    return members or [Member(1, AUTO, 0, 0, board=USUAL_KIND)]
+    """Until the cluster has boards, one of the usual kind for each of its apps."""
+    everyone, shared = described.everyone, described.app.get("name", "")
+    if members := [member for member in everyone.values() if member.mac]:
+        return members
+    own = [m for m in everyone.values() if described.app_of(m).get("name", "") != shared]
+    ids = sorted(everyone.keys() - {member.id for member in own}) if own else [1]
+    usual = [Member(id, AUTO, 0, 0, board=USUAL_KIND) for id in ids[:1]]
+    return usual + [replace(member, board=member.board or USUAL_KIND) for member in own]
 
 
 def _apps(described: Cluster) -> dict[int, Declared]:

@@ -17,6 +17,7 @@ from host_tools.toolchain.firmware import cache, features, linked_firmware
 from tests.boards import deployed
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE
+from tests.support.clusters import free_cluster
 
 pytestmark = pytest.mark.slow
 
@@ -211,6 +212,27 @@ def test_a_client_that_is_too_large_fits_once_it_does_without_tls(tmp_path):
     assert "without TLS, for which the heap is 32,000 bytes smaller" in advice
     assert not re.search("client board|ROMFS|Bluetooth|import less", advice)
     assert checked(tables).exit_code == 0
+
+
+def test_check_looks_at_the_own_app_of_a_node_that_has_no_board_yet(tmp_path):
+    running.write(tmp_path, "", before=NODE, after="node.run()\n")
+    (tmp_path / "apps" / "boiler.py").write_text("this is not Python at all")
+    file = free_cluster(tmp_path / "cluster.toml", 2).path
+    file.write_text(file.read_text().replace("id = 1\n", 'id = 1\napp = "boiler"\n'))
+
+    printed = CliRunner().invoke(main, ["deploy", "--check", "--cluster", str(file)])
+
+    assert printed.exit_code == NOT_POSSIBLE and "boiler" in printed.output
+
+
+@pytest.mark.parametrize("room_kb", [3, 5])
+def test_check_warns_if_keys_that_expire_have_no_room(tmp_path, room_kb):
+    app = '@node.task\nasync def go():\n    await node.dict("a").set("b", 1, ttl_s=5)\n'
+    running.write(tmp_path, app, before=NODE, after="node.run()\n")
+
+    printed = check(tmp_path, setting=f"room_kb = {room_kb}")
+
+    assert ("`ttl_s`" in printed.output) == (room_kb == 3), printed.output
 
 
 def test_a_small_app_is_told_what_makes_its_node_large():
