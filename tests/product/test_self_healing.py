@@ -206,3 +206,17 @@ def test_an_access_point_that_reloads_does_not_lower_the_transmit_power(tmp_path
         pump.simulation.run(20)
 
         assert said(pump, "reason=auth_expired") and not said(pump, " tx_power ")
+
+
+@pytest.mark.parametrize("offset", [5, 6, 23, 25, 26, 49])
+def test_a_flipped_bit_in_the_rtcs_memory_keeps_no_node_from_starting(tmp_path, offset):
+    with running(tmp_path, STEADY, 1) as pump:
+        (board,) = pump.boards
+        until(pump, pump.holder)
+        memory = bytearray(board.rtc)
+        memory[offset] ^= 0x80
+        memory[25] |= offset == 26  # the cause of a strike is read only if there is one
+        board.rtc = bytes(memory)
+        board.press_reset()
+
+        until(pump, lambda: board.node and board.node.core.leading, 10)

@@ -14,7 +14,7 @@ import time
 
 import machine
 
-from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART
+from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART, WHY
 from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
 from raft.limits import SHORT_BYTES
 from raft.refusals import StoreError
@@ -39,6 +39,7 @@ RETRY = 253  # the board resets itself to try again what has failed: the counts 
 _MARK = "21s"
 _OURS = _MAGIC, b"doze"  # how the RTC's memory begins after a life, and after a sleep (sleep.py)
 
+_MAX_COUNT = 1 << 29  # leaves a small int room to count on
 _POWER_ON = 1  # as a chip's register has it
 
 RTC = machine.RTC  # bound now: an app that uses it gets another (app_rtc.py)
@@ -68,7 +69,9 @@ class Lives:
         found = self._memory.memory()
         record = bytearray(found[:RECORD_BYTES])
         is_new = len(record) != RECORD_BYTES or found[:4] != _MAGIC
-        if is_new:
+        # A dip of the supply can flip bits of that memory, unnoticed (micropython#7298).
+        # Any value of the other fields only costs the app a pause.
+        if is_new or len(CAUSES) <= record[END] < RETRY or record[WHY] >= len(CAUSES):
             record = bytearray(RECORD_BYTES)
         _, crashes, end, _, before, last, restarts, failures = struct.unpack_from(_FORMAT, record)
         self.is_updating = end == UPDATING
@@ -79,11 +82,12 @@ class Lives:
             crashes = 0
         self.cause = CAUSES[end]
         self.crashes = min(crashes + bool(end), 0xFFFF)
-        restarts += bool(end)
+        restarts, failures = min(restarts + bool(end), _MAX_COUNT), min(failures, _MAX_COUNT)
         self.facts = {"restarts": restarts, "failures": failures}
         if is_retry and record[RUNNING] == SELF_RESTART:
             self.self_restarts = record[RUNNING + 1]
-            self.facts["healed"] = found[RUNNING + 2 : RECORD_BYTES].rstrip(b"\0").decode()
+            cause = bytes([byte & 0x7F for byte in record[RUNNING + 2 :]])
+            self.facts["healed"] = cause.rstrip(b"\0").decode()
         if end == _CLOCK:
             self.facts["healed"] = self.cause
             if self.crashes < CRASHES:  # only if it repeats is the app's timer the likely cause
