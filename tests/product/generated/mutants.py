@@ -18,61 +18,61 @@ class Mutant:
 
 GENERATED_MUTANTS = {
     "borrowed-pump-stays-on": Mutant(
-        1, "borrows", "outside a run",
+        40, "borrows", "outside a run",
         ("raft.jobs.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
     ),
     "stray-task-switches-on": Mutant(
-        1, "stray task&storm", "outside a run",
+        47, "stray task&storm", "outside a run",
         ("board.app.outputs", "if not self.job.is_scheduled:", "if True:"),
     ),
     "overrun-is-resumed": Mutant(
-        1, "overrun&resume=True", "after an overrun",
+        103, "overrun&resume=True", "after an overrun",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
         ("raft.jobs.schedule", " and not has_overrun", ""),
     ),
     "hang-is-resumed": Mutant(
-        1, "hang&resume=True", "no further run",
+        28, "hang&resume=True", "no further run",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "self._stuck_polls += 1", "pass"),
     ),
     "place-is-a-sum-of-seconds": Mutant(
-        1, "takeover", "pin",
+        12, "takeover", "pin",
         *_NO_PLACE,
     ),
     "trail-is-not-compared": Mutant(
-        1, "steps=(Step(type='zone if set&takeover", "pin",
+        164, "steps=(Step(type='zone if set&takeover", "pin",
         (REPLAY, "run.trail != self._trail", "False"),
     ),
     "parallel-sleeps-are-resumed": Mutant(
-        1, "parallel&takeover", "pin",
+        11, "parallel&takeover", "pin",
         ("raft.jobs.resume", "if self.sleepers:", "if False:"),
         (REPLAY, "if run.sleepers > 1:", "if False:"), *_NO_PLACE,
     ),
     "lead-time-is-skipped": Mutant(
-        1, "lead'&takeover", "lead time",
+        76, "lead'&takeover", "lead time",
         (REPLAY, "self._leads.append([mask, ms, is_repeated])", "pass"),
     ),
     "moved-run-vanishes": Mutant(
-        1, "moved", "results for",
+        26, "moved", "results for",
         ("raft.jobs.daily", "moved_run(self, record, now, before) or ", ""),
     ),
     "board-that-gives-way-starves-the-others": Mutant(
-        1, "bad_spare", "no further run",
+        63, "bad_spare", "no further run",
         ("raft.jobs.backoff", "bool(board) and board not in self._boards", "True"),
     ),
     "client-waits-for-old-ttl": Mutant(
-        1, "repair", "no further run",
+        2, "repair", "no further run",
         ("raft.jobs.locking", "min(seconds, self.ttl_s)", "seconds"),
     ),
     "any-reading-is-believed": Mutant(
-        1, "wrong_times", "off by",
+        9, "wrong_times", "off by",
         ("raft.jobs.readings", "if clock.is_settled or source", "if False and source"),
     ),
     "bad-setting-is-used": Mutant(
-        1, "is_declared=True&storm", "pin",
+        19, "is_declared=True&storm", "pin",
         ("raft.settings.setting", "fitting(row, decoded(seen))", "decoded(seen)"),
     ),
     "dead-relay-goes-unnoticed": Mutant(
-        1, "bad_relay", "is dead",
+        38, "bad_relay", "is dead",
         ("raft.jobs.job", "return self.fault or", "return"),
     ),
     "repaired-relay-stays-a-problem": Mutant(
