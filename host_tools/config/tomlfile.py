@@ -27,6 +27,13 @@ REMEDIES = {
     "[\u2018-\u201f\u00ab\u00bb]": 'put strings between straight quotes, "like this"',
     "[\u00a0\u2000-\u200f\u202f\u2060\ufeff]": "it has a non-ASCII space: retype it",
     r"\\": USE_SINGLE,
+    r"=\s*(True|False|TRUE|FALSE|[Yy]es|[Nn]o|[Oo]n|[Oo]ff)\s*(#|$)": (
+        "write true or false, in lower case"
+    ),
+    r"=\s*(?!true\b|false\b)([A-Za-z/]|\d+(\.\d+){2}|\d+:)": (
+        'put a text between quotes, "like this"'
+    ),
+    r"^\s*[\w-]+\s*:": 'write name = "value", with an equals sign and quotes',
 }
 ROOT = "the file"
 MAX_BYTES = 512 * 1024

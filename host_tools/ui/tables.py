@@ -25,6 +25,7 @@ ROLE_STYLES = {
 }
 GONE = "gone"  # for the role of a board whose port is
 MAX_NAME = 12  # characters of a port
+SPARABLE = "last", "applied", "interpreter", "flash", "deployed", "version"  # in this order
 MANY_YEARS = 1000
 UNREACHABLE = "unreachable"
 BUSY = "busy"  # it replies, but can't send its status
@@ -76,6 +77,16 @@ def table(
             mark = [str(status.get("deployed", "")).partition(".")[0]] if has_marks else []
             mark += [link(status)] if links else []
             made.add_row(*_cells(status, role), *mark, style=ROLE_STYLES.get(role))
+    return made
+
+
+def narrowed(made: Table, screen: Console) -> Table:
+    """Without as many of the columns SPARABLE as it takes for the others to fit uncut."""
+    unbounded = screen.options.update_width(10 * PIPE_WIDTH)
+    for name in SPARABLE:
+        line = screen.render_lines(made, unbounded, pad=False)[0]
+        if sum(segment.cell_length for segment in line) > screen.width:
+            made.columns[:] = [column for column in made.columns if column.header != name]
     return made
 
 

@@ -110,7 +110,8 @@ def init(
     your comments stay, and the old file is kept as cluster-desk.toml.
     """
     names = () if desk else names or tuple(ports.found())
-    local = _local_project(cluster_file, names) if cluster_file.exists() and not force else None
+    is_kept = cluster_file.exists() and not force
+    local = _local_project(cluster_file, names, desk) if is_kept else None
     if has_starter and (files := starter.existing(cluster_file.parent)):
         raise Failure(f"{files[0]} exists: move it away, or use an empty folder", NOT_POSSIBLE)
     if not names and not desk and (kind or ssid or link != WIFI):
@@ -139,7 +140,7 @@ def init(
         click.echo(STARTER_STEPS.format(*starter.FILES))
 
 
-def _local_project(file: Path, names: Sequence[str]) -> Cluster:
+def _local_project(file: Path, names: Sequence[str], desk: bool) -> Cluster:
     """The existing cluster, if it can move to the boards at those ports. Raises Failure."""
     advice = "give another name with --cluster, or --force to overwrite it and lose its settings"
     try:
@@ -148,8 +149,13 @@ def _local_project(file: Path, names: Sequence[str]) -> Cluster:
         raise Failure(f"{file} exists: correct it ({e}), {advice}", NOT_POSSIBLE) from e
     if not to_boards.is_local(existing):
         raise Failure(f"{file} exists: add a node with `raftctl add`, {advice}", NOT_POSSIBLE)
+    if not names and not desk:
+        raise Failure(
+            f"{file} exists, and no board was found on USB to move it to: plug the boards in with "
+            "cables that carry data, and check that their USB serial driver is installed",
+            NOT_POSSIBLE,
+        )
     if not names:
-        advice = f"to move it to boards, plug them in and run `raftctl init`; or {advice}"
         raise Failure(f"{file} exists: {advice}", NOT_POSSIBLE)
     return existing
 

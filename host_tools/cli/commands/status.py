@@ -130,7 +130,8 @@ def _show(
     busy: Collection[int],
 ) -> None:
     table = tables.flash_table if flash else tables.table
-    tables.console().print(table(cluster, statuses, tables.UNREACHABLE, busy))
+    console = tables.console()
+    console.print(tables.narrowed(table(cluster, statuses, tables.UNREACHABLE, busy), console))
     if clients:
         tables.console().print(tables.client_table(cluster, clients))
     heard = {client: facts for client, facts in clients.items() if facts}

@@ -1,6 +1,7 @@
 """`raftctl up` and `raftctl deploy`"""
 
 import json
+import sys
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -152,6 +153,8 @@ def _roll_out(
     places = [usb.pin(name) for name in named if not name.isdecimal()]
     _check(nodes, described)
     secrets = plan.secrets_of(described)
+    if sys.stderr.isatty():
+        click.echo("Building the firmware. That can take half a minute the first time.", err=True)
     building.forget()
     check.refuse_bad_schedules(described)
     check.refuse_unequal_machines(described)

@@ -14,3 +14,13 @@ def test_a_client_under_cpython_has_a_row_without_a_heap():
         console.print(tables.client_table(cluster(has_client=True), {CLIENT: status}))
 
     assert "awake" in printed.get()
+
+
+def test_a_narrow_terminal_gets_fewer_columns_and_no_cut_cell():
+    made = tables.plain_table("role", "last", "interpreter", "version")
+    made.add_row("unreachable", "123456", "MicroPython 1.28.0", "0.4.0")
+    screen = Console(width=25)
+    with screen.capture() as shown:
+        screen.print(tables.narrowed(made, screen))
+
+    assert shown.get().split() == ["role", "version", "unreachable", "0.4.0"]
