@@ -197,7 +197,7 @@ class Node(Driver):
 
     def output(
         self, pin: int, lock: str, safe: int = 0, *, active_low=False, max_on_s=0, min_off_s=0,
-        proof=None, proof_s=5,
+        proof=None, proof_s=3,
     ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
         if self.runner or self.is_served:

@@ -3,8 +3,8 @@
 import math
 from datetime import UTC, datetime, tzinfo
 from typing import Any
-from zoneinfo import ZoneInfo
 
+from host_tools.config import zone_data
 from host_tools.config.model import Cluster
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
@@ -18,7 +18,7 @@ TRANSIT_MS = 4000  # after which no board accepts an offered time or an SNTP rep
 
 
 def zone_of(config: Cluster) -> tzinfo:
-    return ZoneInfo(config.clock.timezone) if config.clock.timezone else UTC
+    return zone_data.zone(config.clock.timezone) or UTC
 
 
 def to_utc(date: str | datetime, config: Cluster) -> int:

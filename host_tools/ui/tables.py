@@ -84,10 +84,18 @@ def narrowed(made: Table, screen: Console) -> Table:
     """Without as many of the columns SPARABLE as it takes for the others to fit uncut."""
     unbounded = screen.options.update_width(10 * PIPE_WIDTH)
     for name in SPARABLE:
-        line = screen.render_lines(made, unbounded, pad=False)[0]
-        if sum(segment.cell_length for segment in line) > screen.width:
-            made.columns[:] = [column for column in made.columns if column.header != name]
+        if screen.measure(made, options=unbounded).maximum > screen.width:
+            made = _without(made, name)
     return made
+
+
+def _without(made: Table, name: str) -> Table:
+    kept = [column for column in made.columns if column.header != name]
+    left = [str(column.header) for column in kept if column.justify == "left"]
+    new = plain_table(*(str(column.header) for column in kept), left=left)
+    for row, *cells in zip(made.rows, *(column.cells for column in kept), strict=True):
+        new.add_row(*cells, style=row.style)
+    return new
 
 
 def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | None]) -> Table:

@@ -212,3 +212,57 @@ def test_a_program_gets_the_shared_pump_or_is_missed_in_time(tmp_path, program, 
         pump.simulation.run(58)
 
         assert schedules.record(call(pump, "get", "_jobs/beds")).result == result
+
+
+def test_a_board_whose_run_has_failed_sits_out_and_comes_back(tmp_path):
+    body = "1 / (run.number - 1); await run.sleep(1)"
+    with running(tmp_path, watering("every_s=12, rotate=True", body)) as pump:
+        ended(pump, 6)
+        boards = [run["board"] for run in history(pump)][::-1]
+
+        assert boards[0] not in boards[1:3] and boards[0] in boards[3:]
+        assert judged(pump).healthy
+
+
+def test_a_stopped_run_may_clean_up(tmp_path):
+    body = "try: await run.sleep(600)\n        finally: await asyncio.sleep(5)"
+    with running(tmp_path, watering("every_s=900", body), 1) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(5)
+        command(pump, control.stop)
+        pump.simulation.run(10)
+
+        assert judged(pump).healthy and history(pump)[0]["seconds"] == 6
+
+
+PROVED = """
+    flow = machine.Pin(33, machine.Pin.IN)
+    a, b = (node.output(pin, lock="pump", proof=%s) for pin in (25, 27))
+
+    @node.schedule("pump", every_s=900)
+    async def water(run):
+        for valve in (a, a, a, b):
+            valve.on()
+            await run.sleep(%d)
+            valve.off()
+            await run.sleep(0.5)
+"""
+
+
+def test_short_pulses_without_proof_add_up_and_a_flow_by_hand_hides_nothing(tmp_path):
+    with running(tmp_path, PROVED % ("flow", 2), 1) as pump:
+        pump.boards[0].circuit.set_input(33, 0)
+        ended(pump, 1)
+        assert history(pump)[0]["result"] == "failed"
+        for level in 1, 0:
+            pump.boards[0].circuit.set_input(33, level)
+            pump.simulation.run(6)
+
+        assert ("job pump on node 1", "no_proof") in judged(pump).problems
+
+
+def test_zones_may_share_a_sensor(tmp_path):
+    with running(tmp_path, PROVED % ("lambda: a.value() or b.value()", 5), 1) as pump:
+        ended(pump, 1)
+
+        assert said(pump, "result=done") and not said(pump, " proof ")

@@ -25,24 +25,28 @@ class Proof:
         if not callable(proof):
             raise ValueError("proof is another pin or a function: %.20r" % (proof,))
         self._output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
+        self._lacks_proof = self._is_stuck = False
         self._fault, self._jobs = "", []  # that it has reported, and to which jobs
         node.beside("proof", self._watch)
 
     async def _watch(self) -> None:
-        output, before, since = self._output, "", ticks_ms()
+        output, before = self._output, ticks_ms()
+        unproved_ms = stuck_ms = 0  # the first adds up over short pulses
         while True:
             await sleep_ms(POLL_MS)
-            is_on, runs = output.is_active, self._runs()
-            if runs == is_on and self._fault == (NO_PROOF if is_on else STUCK):
-                self._report("")
-            fault = NO_PROOF if is_on and not runs else ""
-            if runs and not is_on and await self._is_undriven():
-                fault = STUCK
-            if fault != before or not fault:
-                before, since = fault, ticks_ms()
-            elif ticks_diff(ticks_ms(), since) >= self._allowed_ms:
-                since = ticks_ms()
-                self._report(fault)
+            now, is_on, runs = ticks_ms(), output.is_active, self._runs()
+            passed_ms, before = ticks_diff(now, before), now
+            if runs:
+                unproved_ms = 0
+                self._lacks_proof = self._lacks_proof and not is_on
+            elif is_on:
+                unproved_ms += min(passed_ms, 2 * POLL_MS)  # it may have gone on only just now
+            if unproved_ms > self._allowed_ms:
+                unproved_ms, self._lacks_proof = 0, True
+                self._give_way()
+            stuck_ms = stuck_ms + passed_ms if runs and await self._is_undriven() else 0
+            self._is_stuck = runs and (self._is_stuck or stuck_ms > self._allowed_ms)
+            self._report(NO_PROOF if self._lacks_proof else STUCK * self._is_stuck)
 
     def _runs(self) -> bool:
         try:
@@ -52,8 +56,10 @@ class Proof:
         return bool(found) and not hasattr(found, "send")  # nor does a coroutine
 
     async def _is_undriven(self) -> bool:
-        """Whether no other board can have the output on."""
+        """Whether no board can have the output on, or another one that may share its sensor."""
         job = self._output.job
+        if any([output.is_active for output in job.guard.outputs]):
+            return False
         if self._output.taking or job.is_idle:
             return True
         if job.is_lasting:  # its holder is the one to know
@@ -63,18 +69,20 @@ class Proof:
         except ClusterError:
             return False
 
+    def _give_way(self) -> None:
+        output = self._output
+        self._report(NO_PROOF)
+        reason = "pin %d has no proof that its load runs" % output.number
+        for user in [job.run for job in output.owners if job.run] or [output.taking]:
+            user.give_way(reason)
+        output.rest()
+
     def _report(self, fault: str) -> None:
         output = self._output
         if fault != self._fault:
             output.job.node.events("proof", pin=output.number, fault=fault or "none")
-        for job in self._jobs:
-            job.fault = ""
-        self._fault, self._jobs = fault, [output.job] + output.owners
-        for job in self._jobs if fault else ():
-            job.fault = fault
-        if fault == NO_PROOF:
-            reason = "pin %d has no proof that its load runs" % output.number
-            runs = [job.run for job in output.owners if job.run]
-            for user in runs or [output.taking]:
-                user.give_way(reason)
-            output.rest()
+            for job in self._jobs:
+                job.fault = ""
+            self._fault, self._jobs = fault, [output.job] + output.owners
+        for job in self._jobs if fault else ():  # again, since the job may have several proofs
+            job.fault = NO_PROOF if job.fault == NO_PROOF else fault

@@ -15,6 +15,7 @@ MAX_S = 600
 MAX_DECLINED_S = 60
 # A failure starts a new series after a run of WELL_S, or of RESTED_S with all outputs off.
 WELL_S, RESTED_S = 3600, 300
+MAX_BENCHED = 64  # turns of other boards
 POLL_MS = 500
 
 
@@ -25,6 +26,9 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
+    job.failed_ms = events.uptime()
+    if job.rotates:  # or a board that always fails would lose every third run
+        job.benched = job.strikes = min(2 * job.strikes or 2, MAX_BENCHED)
     job.state = "declined" if has_declined else "failed"
     job.pause_s = min(pause_s, MAX_DECLINED_S if has_declined else MAX_S)
     job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
@@ -37,6 +41,9 @@ async def pause(job, taking) -> None:
     while job.pause_s and job.wanted != job.node.id:
         words, now = (await taking.look() or b"").split(), ticks_ms()
         watch.note(words, now)
+        # Boards that take turns never leave the lock free. The failed one sits out instead.
+        if job.rotates and job.node.events.uptime() - job.failed_ms >= 1000 * job.pause_s:
+            return
         # A lock that has an owner is free once it wasn't renewed for its time.
         expiry_ms = 1000 * taking.ttl_s * (len(words) > 1)
         is_free = ticks_diff(now, watch.changed_at) >= expiry_ms

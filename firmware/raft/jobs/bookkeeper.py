@@ -35,7 +35,8 @@ class Bookkeeper:
     and since when it is that.
     """
 
-    _seen = _stored = _noted = None
+    _seen = _noted = None
+    _stored: tuple = BLANK
     _started_ms = _history_ms = 0
     _asked = None, 0
     _is_request_new = False  # whether this board has seen it appear

@@ -76,6 +76,7 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
         is_known = bool(run) or record[RESULT] == "skipped"
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
     code = RESULTS.index(record[RESULT])
+    seconds *= record[RESULT] != "running"  # if its board fails, its length stays unknown
     entry = struct.pack(ENTRY, record[NUMBER], code, record[BOARD], utc, stamp, seconds, reason)
     return entry + entries[ENTRY_BYTES * is_listed :]
 

@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 REASON_CHARACTERS = 60  # in the status
+FAILED_MS = 3600000  # for which the status shows a failure
 # A job is unstable after five changes of holders. One change is forgotten every two minutes.
 CHANGE_MS, UNSTABLE_MS, MAX_UNSTABLE_MS = 120000, 480000, 780000
 
@@ -29,6 +30,7 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
                     await function(number)
                 finally:
                     job.end_work()
+                job.strikes = 0
                 if not (job.rotates or job.is_scheduled):
                     job.state = "done"
                     return
@@ -64,6 +66,8 @@ class Job:
     is_lasting = False  # whether a board keeps its lock while all is well
     rotates = False
     holders: tuple = ()  # see turns.py
+    benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
+    failed_ms = 0  # the uptime then
     fault = ""  # see board/app/proof.py
     # By its schedule's record: the board that a request names, the pause that is left, whether no
     # run is going on, and whether one should have started
@@ -90,6 +94,8 @@ class Job:
     def as_list(self) -> list:
         """As the status has it."""
         of_schedule = [self.due_s, self.paused_s] * self.is_scheduled
+        if self.state == "failed" and self.node.events.uptime() - self.failed_ms > FAILED_MS:
+            return ["waiting", 0, ""] + of_schedule  # no other board need ever hold it for long
         return [self.state, self.pause_s, self.reason] + of_schedule
 
     def trouble(self) -> str:

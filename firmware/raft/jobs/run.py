@@ -28,6 +28,7 @@ from raft.jobs.locking import LockLost
 STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
+MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
 PLANNED_S = 10  # a shorter sleep may be part of a loop that waits for something
 MAX_SLEEP_S = 366 * 24 * 3600
 
@@ -45,7 +46,7 @@ class Run:
     shortfall = ""  # why it can't count as done any more
     planned_s = 0  # the sum of its long sleeps
     _result = "cut"  # if it has a shortfall
-    _is_cancelled = False
+    _stops = _ended_ms = 0
     error: "Exception | None" = None  # that made it fail
 
     def __init__(self, job, record: list, taking) -> None:
@@ -67,7 +68,7 @@ class Run:
                 if self.state == REPLAYING:  # its end may never have run
                     self.cut("nothing was left to resume")
         except asyncio.CancelledError:
-            if not self._is_cancelled or job.taking.left_ms() <= 0:
+            if not self._stops or job.taking.left_ms() <= 0:
                 raise
         except Exception as e:
             if self.state != ENDED:
@@ -77,13 +78,14 @@ class Run:
         finally:
             self.state = ENDED
             job.end_work()
-        if self._is_cancelled:
+        if self._stops:
             uncancel(asyncio.current_task())
         return "failed" if self.error else self._result if self.shortfall else "done"
 
     def seconds(self) -> int:
         """Since it started, with the time that earlier boards have done."""
-        return self.done_s + (self.job.node.events.uptime() - self._started_ms + 500) // 1000
+        now_ms = self._ended_ms or self.job.node.events.uptime()
+        return self.done_s + (now_ms - self._started_ms + 500) // 1000
 
     def reason(self) -> str:
         """Why it isn't done; otherwise empty."""
@@ -95,12 +97,12 @@ class Run:
         raise LockLost(self.shortfall)
 
     def stop(self, reason: str, result: str) -> None:
-        """From another task: end it now. A function that goes on anyway loses the lock."""
+        """From another task: end it now. Call each second until its function has ended."""
         task = self.job.task
-        if self._is_cancelled:
+        self._stops += 1
+        if self._stops > MAX_STOPS:
             self.job.taking.abandon("a run goes on after it was stopped")
         self.cut(reason, result)
-        self._is_cancelled = True
         if task:
             task.cancel()
 
@@ -113,6 +115,7 @@ class Run:
         """From any state to ENDED. Its function gets LockLost from its next sleep."""
         if self.state != ENDED:
             self.state, self.shortfall, self._result = ENDED, reason, result
+            self._ended_ms = self.job.node.events.uptime()
             self.job.end_work()
 
     def defers(self, output) -> bool:

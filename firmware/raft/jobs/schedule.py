@@ -69,7 +69,7 @@ class Schedule(Bookkeeper):
     async def _lead(self, number: int) -> None:
         """Start the runs that are due, until this board passes its turn or loses the lock."""
         job, epoch, is_first = self.job, b"", True
-        self._has_run = self._noted = False
+        self._has_run, self._noted = False, None
         while not (job.rotates and self._has_run):
             if IS_CLIENT:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()

@@ -10,13 +10,14 @@ from raft.jobs.locking import LOOK_MS, READ_MS
 SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
 MAX_BOARDS = 12  # that are remembered
 UNWANTED_MS = 4000  # for all but the board that a request names
-FAULTY_MS = 5000  # in addition, for a board whose load has given no proof
+FAULTY_MS = 5000  # in addition, for a board that sits out after a failure
 
 
 def note_holder(job, board: int) -> None:
     """job.holders has the most recent last. Those before this one were passed over."""
     holders = job.holders
     if holders[-1:] != (board,):
+        job.benched = max(0, job.benched - 1)
         holders = holders[holders.index(board) + 1 :] if board in holders else holders
         job.holders = holders[1 - MAX_BOARDS :] + (board,)
 
@@ -31,11 +32,16 @@ async def wait(job, taking) -> None:
             return
 
 
+def _sits_out(job) -> bool:
+    """A schedule's owner can try a repaired board. Other jobs have to do that themselves."""
+    return job.benched > 0 or job.fault == "no_proof" and (job.is_scheduled or not job.rotates)
+
+
 def _delay_ms(job, is_released: bool) -> int:
     board, holders = job.node.id, job.holders
     if job.wanted:
         return UNWANTED_MS * (job.wanted != board)
-    delay_ms = FAULTY_MS + SLOT_MS * len(holders) if job.fault else 0
+    delay_ms = FAULTY_MS + SLOT_MS * len(holders) if _sits_out(job) else 0
     if is_released and board in holders:
         delay_ms += SLOT_MS * holders.index(board) + SLOT_MS // 2
     return delay_ms

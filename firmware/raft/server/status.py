@@ -136,9 +136,9 @@ def _trouble(node) -> dict:
 
 
 def _jobs(node) -> dict:
-    jobs = getattr(node, "known_jobs", None)  # a node without an app has none
+    jobs = getattr(node, "known_jobs", None) or {}  # a node without an app has none
     found: dict = {"jobs": {key.decode(): jobs[key].as_list() for key in jobs}} if jobs else {}
-    troubles = [(key.decode(), jobs[key].trouble()) for key in jobs or () if jobs[key].trouble()]
+    troubles = [(key.decode(), jobs[key].trouble()) for key in jobs if jobs[key].trouble()]
     if troubles:
         found["troubles"] = troubles[:MAX_TROUBLES]
     return found

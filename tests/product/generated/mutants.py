@@ -77,6 +77,6 @@ GENERATED_MUTANTS = {
     ),
     "repaired-relay-stays-a-problem": Mutant(
         1, "bad_relay", "all is well",
-        ("board.app.proof", 'self._report("")', "pass"),
+        ("board.app.proof", "runs and (self._is_stuck or", "self._is_stuck or (False or"),
     ),
 }  # fmt: skip

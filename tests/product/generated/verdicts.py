@@ -59,7 +59,7 @@ def _tried_dead_relays(program, diary, at_s):
         if relay.type == "dead" and at_s < relay.end_s
         if any(
             board == relay.board and min(end + 0.5, at_s - 1) - max(start, relay.start_s) > PROOF_S
-            and end - max(start, relay.start_s) > PROOF_S + 0.2
+            and end - max(start, relay.start_s) > PROOF_S + 0.5
             for start, end, board in _periods(program, diary)
         )
     ]  # fmt: skip
