@@ -21,7 +21,7 @@ class Proof:
         if not (isinstance(proof_s, (int, float)) and 1 <= proof_s <= MAX_S):
             raise ValueError("proof_s is 1 to %d seconds: %.20r" % (MAX_S, proof_s))
         if type(proof) is int and proof != output.number:
-            proof = machine.Pin(proof, machine.Pin.IN)
+            proof = machine.Pin(proof, machine.Pin.IN, machine.Pin.PULL_DOWN)  # for a broken wire
         if not callable(proof):
             raise ValueError("proof is another pin or a function: %.20r" % (proof,))
         self._output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
