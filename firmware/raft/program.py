@@ -177,7 +177,7 @@ class Node(Driver):
         """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""
         from raft.jobs.clock import clock_of
 
-        return clock_of(self).seconds()
+        return clock_of(self).utc()
 
     def local_time(self):
         """The same as (year, month, day, hour, minute, second, weekday) in the cluster's zone."""

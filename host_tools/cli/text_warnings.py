@@ -1,7 +1,8 @@
-"""The warning for a value that looks like a number or a truth value, but is text to an app."""
+"""Warnings for a write that an app would miss, or read as text though it looks like none."""
 
 # mypy: allow-untyped-calls
 
+import difflib
 import os
 import re
 from contextlib import suppress
@@ -14,6 +15,22 @@ NUMBER = re.compile(r"[+-]?(\d+([.,_ ]\d{3})*[.,]?\d*|[.,]\d+)(e[+-]?\d+)?")
 
 def for_write(client: Client, key: str, value: bytes) -> str:
     """Empty unless the key is a dict's, and no app declares it."""
+    declared = []
+    if settings.is_setting(key):
+        with suppress(ClusterError):
+            declared = [
+                os.fsdecode(one.key) for one in client._run(settings.in_force(client._asks))
+            ]
+    return "" if key in declared else _misspelled(key, declared) or _text(key, value)
+
+
+def _misspelled(key: str, declared: list[str]) -> str:
+    names = {one.partition("/")[2].lower(): one for one in declared}
+    similar = difflib.get_close_matches(key.partition("/")[2].lower(), names, 1, 0.8)
+    return f"no board declares {key}: did you mean {names[similar[0]]}?" if similar else ""
+
+
+def _text(key: str, value: bytes) -> str:
     word, truths = value.decode(errors="replace").strip().lower(), setting_entry.WORDS.split()
     if "/" not in key or not isinstance(shared.decoded(value), str):
         return ""
@@ -23,8 +40,4 @@ def for_write(client: Client, key: str, value: bytes) -> str:
         meant = "write a number like 5 or 0.5"
     else:
         return ""
-    with suppress(ClusterError):
-        declared = client._run(settings.in_force(client._asks)) if settings.is_setting(key) else []
-        if any(one.key == os.fsencode(key) for one in declared):
-            return ""
     return f"an app's dict reads {key} as the text {value.decode()!r}: if that isn't meant, {meant}"

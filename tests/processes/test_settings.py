@@ -51,6 +51,8 @@ def test_commands_and_clients_read_values_by_their_types(rig):
     raftctl(file, "cas", "settings/enabled", "off", "on")
     for word in "05", "off", "False", "1,5":
         assert "as the text" in raftctl(file, "put", "garden/other", word).stderr
+    assert "mean settings/enabled?" in raftctl(file, "put", "settings/Enable", "false").stderr
+    rig.client.delete("settings/Enable")
     for key, word in ("garden/other", "5"), ("garden/other", '"off"'), ("lamp", "on"):
         assert not raftctl(file, "put", key, word).output
 

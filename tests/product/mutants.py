@@ -373,7 +373,7 @@ MUTANTS = {
     "resumed-run-skips-nothing": Mutant(
         45,
         "on for too long",
-        (("raft.jobs.resume", "length_ms - skipped_ms\n", "length_ms\n"),),
+        (("raft.jobs.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(

@@ -138,3 +138,30 @@ def test_only_an_orderly_restart_keeps_the_time(tmp_path, fault, is_kept):
         pump.simulation.run(10)
 
         assert abs(error_s(pump)) < 2 if is_kept else board.node.utc() is None
+
+
+def test_a_first_time_from_a_stopped_chip_is_withdrawn_and_yields_to_another_chip(tmp_path):
+    with running(tmp_path, dosing()) as pump:
+        start_without_server(pump, SIX + 9 * 3600)
+        board = pump.boards[0]
+        for _ in range(4):
+            board.boot.loop.call_soon(board.node.set_time, SIX - 30)
+            pump.simulation.run(12)
+        assert [board.node.utc() for board in pump.boards] == [None] * 3
+        assert "from app on node 1" in judged(pump).text
+
+        read_chip(pump, 0, board=1)
+        assert abs(error_s(pump, 2)) < 3 and not doses(pump)
+
+
+def test_a_sole_reading_that_is_doubted_is_given_to_no_app_and_holds_in_the_end(tmp_path):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX + 600)
+        read_chip(pump, 3600)
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(4)
+        read_chip(pump, 0)
+        assert pump.boards[0].node.local_time() is None
+        pump.simulation.run(175)
+
+        assert abs(error_s(pump)) < 2

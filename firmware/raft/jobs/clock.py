@@ -92,7 +92,7 @@ class Clock(Timekeeper):
 
     def in_zone(self):
         """See `Node.local_time`."""
-        utc = self.seconds()
+        utc = self.utc()
         return utc and local_time(self.zone, utc)
 
     def correct(self, utc_ms: int, source: str) -> bool:
@@ -122,8 +122,8 @@ class Clock(Timekeeper):
             await self._pause()
 
     async def _pause(self) -> None:
-        about, utc = self.node.about, self.seconds()
-        about["clock"] = [utc, self.set_at, self.source] if self.is_settled else None
+        about, utc = self.node.about, self.seconds() and self.utc()
+        about["clock"] = [utc, self.set_at, self.source] if utc and self.is_settled else None
         about.pop("doubted", None)
         if self.doubt:
             about["doubted"] = self.doubt
@@ -148,8 +148,8 @@ class Clock(Timekeeper):
                 # News that this board has yet to offer yields to a source of a higher rank.
                 is_outranked = source == OWNER or self.source == CHIP != source
                 self.has_news &= self.is_settled and self.differs(utc_ms) and not is_outranked
-                is_known = self.is_settled and set_at == self.set_at and not self.differs(utc_ms)
-                if not (self.has_news or is_known):
+                is_known = self.is_settled and (set_at, source) == (self.set_at, self.source)
+                if not (self.has_news or is_known and not self.differs(utc_ms)):
                     self.adopt(utc_ms, set_at, source)
         return state, set_at
 

@@ -77,7 +77,7 @@ class Daily(Schedule):
     def _now(self) -> int:
         """0 while the time is unknown or provisional."""
         clock = clock_of(self.node)
-        return clock.seconds() if clock.is_settled else 0
+        return clock.is_settled and clock.utc() or 0
 
     def _follow_clock(self, record: list, now: int) -> None:
         """Times that the clock has jumped over don't count as missed."""

@@ -8,9 +8,10 @@ A wrong time reaches all boards alike, so a known time yields to a reading only 
   a day without them. It makes another chip's time jump only once that one has long been silent.
 
 A board's first reading is provisional until its clock has learned whether the cluster has a time.
+If its chip then repeats it, all boards get that time as STOPPED, and none uses it.
 """
 
-from raft.jobs.timekeeper import CHIP, JUMP_S, STEP_MS
+from raft.jobs.timekeeper import CHIP, JUMP_S, STEP_MS, STOPPED
 
 REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
 ADVANCE_MS = 10000  # between two readings, at least, for the second to confirm the first
@@ -23,25 +24,43 @@ def take_reading(clock, utc_ms: int, source: str) -> bool:
     """Returns whether it is believed."""
     utc = utc_ms // 1000
     has_stopped, clock.given = utc == clock.given and clock.differs(utc_ms), utc
-    if has_stopped and source == CHIP or not EARLIEST_DAY <= utc // DAY_S < LATEST_DAY:
+    has_stopped = has_stopped and source == CHIP
+    if has_stopped or not EARLIEST_DAY <= utc // DAY_S < LATEST_DAY:
         clock.node.events("clock_refused", source=source, utc=utc)
+        if has_stopped and clock.set_at:
+            _note_stop(clock, utc)
         return False
-    is_confirmed = _confirms(clock, utc_ms, source)
-    if clock.is_settled or source == CHIP and clock.source not in ("", CHIP):
+    return _judge(clock, utc_ms, source, _confirms(clock, utc_ms, source))
+
+
+def _judge(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:
+    clock.is_confirmed |= is_confirmed
+    is_outranked = source == CHIP and clock.source not in ("", CHIP)
+    if clock.source != STOPPED and (clock.is_settled or is_outranked):
         return weigh(clock, utc_ms, source, is_confirmed)
     if is_confirmed or source != clock.source or clock.differs(utc_ms):
-        clock.is_confirmed = is_confirmed
+        clock.is_confirmed, clock.doubt = is_confirmed, None
         _take(clock, utc_ms, source)
     return True
+
+
+def _note_stop(clock, utc: int) -> None:
+    if clock.source == CHIP and clock.set_at == utc and not clock.is_confirmed:
+        clock.source, clock.has_news, clock.doubt = STOPPED, True, None
+    against = "a running clock" if clock.source in (CHIP, STOPPED) else clock.source
+    _doubt(clock, CHIP, against, utc - clock.seconds())
 
 
 def settle(clock, last_set_at: int) -> None:
     """The cluster has no time, so a provisional one holds. last_set_at: of its last, or 0."""
     step_s = clock.seconds() - (last_set_at or clock.set_at)
-    if clock.is_confirmed or -JUMP_S <= step_s <= MAX_OUTAGE_S:
+    is_sole = clock.seconds() - clock.set_at > JUMP_S  # an app may read its chip only once
+    if clock.source == STOPPED:
+        return
+    if clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S:
         clock.is_settled, clock.doubt = True, None
     else:
-        _doubt(clock, clock.source, "before", step_s)
+        _doubt(clock, clock.source, "before the outage", step_s)
 
 
 def weigh(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:

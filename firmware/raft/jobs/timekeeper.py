@@ -7,6 +7,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 CHIP, OWNER = "app", "raftctl"  # the sources `Node.set_time` and `raftctl time --set`
+STOPPED = "stopped"  # as a source: the chip that gave the time has turned out to stand still
 STEP_MS = 2000  # a smaller difference is no news to the other boards
 JUMP_S = 180  # a larger one needs confirmation (readings.py)
 
@@ -22,7 +23,7 @@ class Timekeeper:
     source = ""
     doubt: "Any" = None
     is_settled = has_news = False
-    # For readings.py: the last reading; whether a provisional time is confirmed; whether this
+    # For readings.py: the last reading; whether one has been confirmed; whether this
     # board's chip agrees with the time
     given = is_confirmed = has_own_chip = 0
 
@@ -38,6 +39,11 @@ class Timekeeper:
         self._utc_ms += ticks_diff(now, self._ticks)
         self._ticks = now
         return self._utc_ms // 1000 if self.set_at else None
+
+    def utc(self):
+        """The same, but None also while there is reason not to use it."""
+        is_unsure = self.source == STOPPED or self.doubt and not self.is_settled
+        return None if is_unsure else self.seconds()
 
     def steady_ms(self) -> int:
         """A time that never steps."""

@@ -65,7 +65,7 @@ GENERATED_MUTANTS = {
     ),
     "any-reading-is-believed": Mutant(
         9, "wrong_times", "off by",
-        ("raft.jobs.readings", "if clock.is_settled or source", "if False and source"),
+        ("raft.jobs.readings", "(clock.is_settled or is_outranked)", "False"),
     ),
     "bad-setting-is-used": Mutant(
         19, "is_declared=True&storm", "pin",
