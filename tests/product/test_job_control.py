@@ -266,3 +266,18 @@ def test_zones_may_share_a_sensor(tmp_path):
         ended(pump, 1)
 
         assert said(pump, "result=done") and not said(pump, " proof ")
+
+
+def test_a_run_in_a_pause_is_not_made_up_if_the_time_was_unknown(tmp_path):
+    with running(tmp_path, watering("at='6:00'"), 1, date=SIX - 20) as pump:
+        pump.simulation.run(8)
+        command(pump, control.pause)
+        pump.simulation.time_server.is_on = False
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(20)
+        command(pump, control.unpause)
+        pump.simulation.time_server.is_on = True
+        until(pump, lambda: len(said(pump, "clock_set")) == 2, 90)
+        pump.simulation.run(15)
+
+        assert not periods(pump) and judged(pump).healthy

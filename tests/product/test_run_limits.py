@@ -230,3 +230,12 @@ def test_a_lead_time_is_repeated_after_the_valve_before_it_has_closed(tmp_path):
     with running(tmp_path, TWO_VALVES % body, 1) as pump:
         assert interrupted(pump, 15).result == "done"
         assert on_s(pump, 26)[1][0] - on_s(pump, 27)[1][0] == pytest.approx(4, abs=0.1)
+
+
+def test_a_step_with_several_outputs_is_not_taken_for_a_lead_time(tmp_path):
+    body = (
+        "relay.on(); await run.sleep(25); b.on(); await run.sleep(5); a.off(); await run.sleep(5)"
+    )
+    with running(tmp_path, TWO_VALVES % body, 1) as pump:
+        assert interrupted(pump, 8).result == "done"
+        assert on_s(pump, 25)[-1][1] - on_s(pump, 27)[0][0] == pytest.approx(5, abs=0.1)

@@ -31,12 +31,13 @@ class Proof:
 
     async def _watch(self) -> None:
         output, before = self._output, ticks_ms()
-        unproved_ms = stuck_ms = 0  # the first adds up over short pulses
+        unproved_ms = stuck_ms = off_ms = 0  # the first adds up over short pulses
         while True:
             await sleep_ms(POLL_MS)
             now, is_on, runs = ticks_ms(), output.is_active, self._runs()
             passed_ms, before = ticks_diff(now, before), now
-            if runs:
+            off_ms = 0 if is_on else min(off_ms + passed_ms, self._allowed_ms)
+            if runs and off_ms < self._allowed_ms:  # later, it is another board's doing
                 unproved_ms = 0
                 self._lacks_proof = self._lacks_proof and not is_on
             elif is_on:

@@ -21,6 +21,7 @@ class Daily(Schedule):
     _checked = 0  # a DUE that rightly lies ahead
 
     def plan(self, record: list):
+        forget("raft.jobs", "replan")  # if the last call has loaded it
         at, days = self.when
         before, self.zone = self.timetable, clock_of(self.node).zone
         self.timetable = parse(at() if callable(at) else at, days() if callable(days) else days)
@@ -38,7 +39,6 @@ class Daily(Schedule):
             record[NEXT] = moved_run(self, record, now, before) or self.after(record, now)
         elif not 0 < due <= now:
             record[NEXT] = self.after(record, now)
-        forget("raft.jobs", "replan")
         return 1000 * (record[NEXT] - now)
 
     async def take_due(self, record: list, wait_ms, is_trusted: bool, is_asked: bool) -> bool:

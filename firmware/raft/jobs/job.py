@@ -135,7 +135,7 @@ class Job:
             from raft.jobs.backoff import pause
 
             await pause(self, taking)
-        if self.rotates or self.wanted or self.fault:
+        if self.rotates or self.wanted or self.fault or self.benched:
             from raft.jobs.turns import wait
 
             await wait(self, taking)

@@ -6,8 +6,8 @@ leaves. If the booking reaches past the step, later steps are shortened by the r
 
 A step is a *lead time* if its outputs stay on while others join them. After a replay the outputs go
 on in that order again. A step with `repeat=True` gets its time in addition. A short one without
-that argument gets it out of the time that the run has left, so that no output is on for longer than
-the app has asked.
+that argument, in which one output is on alone, gets it out of the time that the run has left. So no
+output is on for longer than the app has asked.
 """
 
 from raft.jobs.ledger import ALL_DONE_S, PLACE_PREFIX, unpack
@@ -87,7 +87,7 @@ class Replay:
         self._last_mask = mask
         if repeat and not left_ms:
             self._note_lead(mask & ~before or mask, length_ms, True)
-        elif repeat is None and length_ms <= MAX_LEAD_MS:
+        elif repeat is None and length_ms <= MAX_LEAD_MS and not mask & (mask - 1):
             self._note_lead(mask, length_ms, False)
         self._lead()
 

@@ -49,12 +49,12 @@ class ResumableRun(Run):
         """It may cut the run. Raises LockLost."""
         from raft.jobs.replay import replay_of
 
-        forget("raft.jobs", "replay")
         self._replay = await replay_of(self)
 
     async def book(self, record: list) -> None:
         """Call each second. Stores its place, and notes its progress in the record."""
         if self._replay:
+            forget("raft.jobs", "replay")
             self._replay.check_progress()
         wanted_s, place = min(self.slept_ms // 1000 + self._ahead_s, ALL_DONE_S), self._place
         if wanted_s - record[DONE_S] >= self.taking.ttl_s // BOOKINGS:

@@ -92,8 +92,11 @@ class Run:
         return self.shortfall or (repr(self.error) if self.error else "")
 
     def skip(self, reason) -> None:
-        """End the run here, because it isn't needed. This call doesn't return."""
-        self.cut(str(reason) or "the app has skipped it", "skipped")
+        """End the run here, because it isn't needed. This call doesn't return.
+
+        A resumed run may have done a part of its work, and so counts as cut.
+        """
+        self.cut(str(reason) or "the app has skipped it", "cut" if self.done_s else "skipped")
         raise LockLost(self.shortfall)
 
     def stop(self, reason: str, result: str) -> None:

@@ -70,7 +70,7 @@ class Schedule(Bookkeeper):
         """Start the runs that are due, until this board passes its turn or loses the lock."""
         job, epoch, is_first = self.job, b"", True
         self._has_run, self._noted = False, None
-        while not (job.rotates and self._has_run):
+        while not (job.rotates and self._has_run or self._shared and self._shared.must_pass(job)):
             if IS_CLIENT:
                 epoch = epoch if any(epoch) else await self.node.ask_epoch()
             else:
@@ -113,6 +113,8 @@ class Schedule(Bookkeeper):
         is_due = await self.take_due(record, wait_ms, is_trusted, is_asked)
         if asked < 0:  # a paused schedule misses nothing
             record[RESULT], record[MISSED] = before
+            if wait_ms is None:  # else the run that was next would be made up after the pause
+                record[NEXT] = 0
         if is_due:
             record[NUMBER] += 1
             record[DONE_S] = 0

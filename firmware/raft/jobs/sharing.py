@@ -5,6 +5,7 @@ from raft.jobs.locking import HELD, LockLost
 
 YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
 EARLY_MS = 2000
+FOR_GOOD = 1 << 29  # turns
 
 
 class Sharing:
@@ -12,6 +13,7 @@ class Sharing:
 
     _taking = None
     _epoch = 0
+    _lacks_proof = False
 
     def __init__(self, job, ttl_s: int) -> None:
         self._job = job
@@ -36,6 +38,16 @@ class Sharing:
         """While `take_turn` waits for the lock, runs may be missed, and a pause may begin."""
         if self._taking and not self.is_held():
             await schedule.advance(self._epoch, False, None)
+
+    def must_pass(self, job) -> bool:
+        """Whether this board has newly lacked proof of a shared load. job: the schedule's.
+
+        It then passes that schedule on too, and comes last for it (turns.py).
+        """
+        before, self._lacks_proof = self._lacks_proof, self._job.fault == "no_proof"
+        if before != self._lacks_proof:
+            job.benched = FOR_GOOD * self._lacks_proof
+        return self._lacks_proof and not before
 
     def is_held(self) -> bool:
         return self._taking is not None and self._taking.state >= HELD

@@ -30,6 +30,7 @@ async def keep_time(clock, host: str, port: int) -> None:
             elif not clock.set_at:
                 pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << failures
             failures += FIRST_RETRY_S << failures < MAX_RETRY_S
+        forget("raft.jobs", "sntp_query")
         doubts = doubts + 1 if _is_doubted(clock) else 0
         await _pause(clock, draw(pause_s, 2 * pause_s), CONFIRM_S << min(doubts + failures, 4))
 
@@ -37,7 +38,6 @@ async def keep_time(clock, host: str, port: int) -> None:
 def _query(names, host: str, port: int):
     from raft.jobs.sntp_query import query
 
-    forget("raft.jobs", "sntp_query")
     return query(names, host, port)
 
 

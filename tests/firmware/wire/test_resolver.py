@@ -45,11 +45,11 @@ class Server:
 
 def look_up(server: Server, found: Names, *wanted: str, first: int = 0) -> "list[str | None]":
     """What is known of them when they were looked up once more."""
-    server.until(lambda: not found._is_busy)
+    server.until(lambda: not found.is_busy)
     for name in wanted:
         found.find(name)
     found.go_on(first)
-    server.until(lambda: not found._is_busy)
+    server.until(lambda: not found.is_busy)
     return [found.find(name) for name in wanted]
 
 

@@ -18,9 +18,12 @@ def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkey
     node = largest()
     node.facts = [fields]
     client = SimpleNamespace(
-        cluster=on_desk(tmp_path / "cluster.toml", 1), statuses=lambda: {1: status(node)}
+        cluster=on_desk(tmp_path / "cluster.toml", 1),
+        statuses=lambda: {1: status(node)},
+        busy_nodes=[],
     )
     monkeypatch.setattr(command, "_survey", lambda client: (client.statuses(), []))
+    monkeypatch.setattr(command, "_misfits", lambda client: [])
     monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext(client))
 
     shown = json.loads(CliRunner().invoke(main, ["status", "--json"]).stdout)

@@ -120,7 +120,7 @@ def test_two_pumps_alternate_and_a_dead_one_is_left_out(tmp_path):
         pumps = [draw_water() for _ in range(6)]
 
         assert {*pumps} == {1, 3} and pumps[:2] * 3 == pumps
-        assert len(project._observer.periods(26, 1, {2})) == 1
+        assert len(project._observer.periods(26, 1, {2})) <= 2, "it is tried ever more seldom"
         (trouble,) = jobs.troubles(project._client.statuses(), {})
         assert trouble.where == "job duty on node 2" and "relay" in trouble.remedy
 

@@ -74,7 +74,7 @@ def _doses(program, run, diary):
         least, most = [min(one) for one in values], [max(one) for one in values]
         loss_s = TTL_S
         if step.type in LEADS:
-            if step.type == "repeated lead" or most[0] <= MAX_LEAD_S:
+            if step.type == "repeated lead" or most[0] <= MAX_LEAD_S and not program.pump:
                 yield from _lead(step, least[0], run, diary)
             loss_s += min(TTL_S, most[0]) * (step.type == "lead")
             repeats = 1 + run.resumptions * (step.type == "repeated lead")
