@@ -99,7 +99,8 @@ class Schedule(Bookkeeper):
         is_trusted = record[EPOCH] in (0, epoch)
         if record[RESULT] == "running":
             has_overrun = self._run and self._is_own(record, self._run)
-            if is_trusted and self._run_type.IS_RESUMABLE and not has_overrun:
+            # Without progress in the record, the run was started by an app without `resume`.
+            if is_trusted and self._run_type.IS_RESUMABLE and record[DONE_S] and not has_overrun:
                 if record[PROBLEM] == "time":
                     await self._save(value, record)
                     return await sleep_ms(POLL_MS)

@@ -13,6 +13,7 @@ class Run:
     end_s: float = math.inf
     result: str = "running"
     resumptions: int = 0
+    next_s: float = math.inf  # when the run after it started
 
 
 @dataclass

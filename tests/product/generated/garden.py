@@ -240,6 +240,8 @@ class Garden(Pump):
                 is_told = not is_new and record.result != "missed"
                 runs[-1].end_s, runs[-1].result = self.now_s, record.result if is_told else "cut"
             if is_new:
+                if runs:
+                    runs[-1].next_s = self.now_s
                 runs.append(Run(record.number, self.now_s))
                 if record.result == "skipped":
                     runs[-1].end_s, runs[-1].result = self.now_s, record.result

@@ -51,6 +51,10 @@ GENERATED_MUTANTS = {
         76, "lead'&takeover", "lead time",
         (REPLAY, "self._leads.append([mask, ms, is_repeated])", "pass"),
     ),
+    "run-without-progress-is-resumed": Mutant(
+        555, "resume=False&storm", "too long",
+        ("raft.jobs.schedule", " and record[DONE_S] and", " and"),
+    ),
     "moved-run-vanishes": Mutant(
         26, "moved", "results for",
         ("raft.jobs.daily", "moved_run(self, record, now, before) or ", ""),

@@ -35,7 +35,8 @@ def complaints(app, diary):
 
 
 def _within(run, pin, diary):
-    return [one for one in diary.periods[pin] if _covers(run, one[0], one[0] + 0.001, diary)]
+    periods = [one for one in diary.periods[pin] if one[0] < run.next_s]
+    return [one for one in periods if _covers(run, one[0], one[0] + 0.001, diary)]
 
 
 def _end_s(run, diary):

@@ -100,6 +100,8 @@ def _wrong_times(garden, random):
     for _ in range(random.randint(1, 2)):
         board, error_s = random.choice(garden.boards), random.choice(CLOCK_ERRORS_S)
         source = random.choice(("stopped chip", "running chip", "server"))
+        if source == "server" and garden.happened["wrong times by a server"]:
+            break  # a server that is wrong again confirms itself, and is believed
         garden.happened[f"wrong times by a {source}"] += 1
         if source == "server":
             server.error_s = error_s
