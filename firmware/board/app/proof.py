@@ -7,11 +7,21 @@ no board can be driving the load.
 import machine
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.job import GiveWay
 from raft.requests import ClusterError
 
 NO_PROOF, STUCK = "no_proof", "stuck"
 POLL_MS = 250
 MAX_S = 3600
+
+
+def _end_run(run, reason: str) -> None:
+    """Another board may do the rest only of a run that can be resumed."""
+    if run.IS_RESUMABLE:
+        run.taking.give_way(reason)
+    else:
+        run.error = GiveWay(reason)
+        run.stop(reason, "failed")
 
 
 class Proof:
@@ -74,8 +84,11 @@ class Proof:
         output = self._output
         self._report(NO_PROOF)
         reason = "pin %d has no proof that its load runs" % output.number
-        for user in [job.run for job in output.owners if job.run] or [output.taking]:
-            user.give_way(reason)
+        runs = [job.run for job in output.owners if job.run]
+        for run in runs:
+            _end_run(run, reason)
+        if not runs:
+            output.taking.give_way(reason)
         output.rest()
 
     def _report(self, fault: str) -> None:

@@ -145,8 +145,9 @@ class Clock(Timekeeper):
                 self._offer = utc, 1000 * utc + 500 + ticks_diff(now, before) // 2, now
             elif state == CONFIRMED and offer and offer[0] == utc:
                 utc_ms = offer[1] + ticks_diff(now, offer[2])
-                # News that this board has yet to offer yields to a source of a higher rank.
-                is_outranked = source == OWNER or self.source == CHIP != source
+                # News that this board has yet to offer yields to the owner, and a chip's to SNTP.
+                # A computer only answers requests, so its offer may just have crossed the news.
+                is_outranked = source == OWNER or self.source == CHIP and source == "sntp"
                 self.has_news &= self.is_settled and self.differs(utc_ms) and not is_outranked
                 is_known = self.is_settled and (set_at, source) == (self.set_at, self.source)
                 if not (self.has_news or is_known and not self.differs(utc_ms)):

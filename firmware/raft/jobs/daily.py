@@ -17,8 +17,8 @@ class Daily(Schedule):
     timetable: tuple = ()  # by the settings, when this board last planned
     # What this board has seen last of the record: the run's number, with when that was due by a
     # clock that never steps; and the next due time, with the sum of the clock's steps by then
-    _last = _next = -1, 0
-    _checked = 0  # a DUE that rightly lies ahead
+    last_run = announced = -1, 0
+    checked = 0  # a DUE that rightly lies ahead
 
     def plan(self, record: list):
         forget("raft.jobs", "replan")  # if the last call has loaded it
@@ -69,10 +69,10 @@ class Daily(Schedule):
 
     def note(self, record: list) -> None:
         stepped_s = clock_of(self.node).stepped_ms // 1000
-        if self._now() and record[NUMBER] != self._last[0]:
-            self._last = record[NUMBER], record[DUE] - stepped_s
-        if self._now() and record[NEXT] != self._next[0]:
-            self._next = record[NEXT], stepped_s
+        if self._now() and record[NUMBER] != self.last_run[0]:
+            self.last_run = record[NUMBER], record[DUE] - stepped_s
+        if self._now() and record[NEXT] != self.announced[0]:
+            self.announced = record[NEXT], stepped_s
 
     def _now(self) -> int:
         """0 while the time is unknown or provisional."""
@@ -83,18 +83,11 @@ class Daily(Schedule):
         """Times that the clock has jumped over don't count as missed."""
         self.note(record)
         stepped_s = clock_of(self.node).stepped_ms // 1000
-        step_s, announced = stepped_s - self._next[1], record[NEXT]
-        if abs(step_s) > JUMP_S:
-            from raft.jobs.replan import after_jump
+        is_ahead = self.checked != record[DUE] > now + JUMP_S
+        if is_ahead or abs(stepped_s - self.announced[1]) > JUMP_S:
+            from raft.jobs.replan import follow_jump
 
-            since = now - max(0, min(step_s, self.late_s))
-            after_jump(self, record, min(now, self._last[1] + stepped_s), since, now)
-            if record[NEXT] == announced:  # else `note` learns it, once the record is saved
-                self._next = announced, stepped_s
-        elif self._checked != record[DUE] > now + JUMP_S:  # set back before this board started
-            from raft.jobs.replan import nearest
-
-            self._checked = record[DUE] = min(record[DUE], nearest(self, now))
+            follow_jump(self, record, now, stepped_s)
 
     def after(self, record: list, utc: int) -> int:
         """The first time of the schedule after that one which hasn't had its run."""

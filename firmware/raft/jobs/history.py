@@ -71,7 +71,7 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_listed = number == record[NUMBER] and code > _MISSED
     if run or not is_listed:
-        seconds, reason = (run.seconds(), run.reason().encode()) if run else (0, b"")
+        seconds, reason = (run.seconds(), _reason(run)) if run else (0, b"")
     if not is_listed:
         is_known = bool(run) or record[RESULT] == "skipped"
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
@@ -79,6 +79,10 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
     seconds *= record[RESULT] != "running"  # if its board fails, its length stays unknown
     entry = struct.pack(ENTRY, record[NUMBER], code, record[BOARD], utc, stamp, seconds, reason)
     return entry + entries[ENTRY_BYTES * is_listed :]
+
+
+def _reason(run) -> bytes:
+    return (run.shortfall or (repr(run.error) if run.error else "")).encode()
 
 
 def _longest_s(value: bytes) -> int:

@@ -9,9 +9,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 REASON_CHARACTERS = 60  # in the status
-FAILED_MS = 3600000  # for which the status shows a failure
-# A job is unstable after five changes of holders. One change is forgotten every two minutes.
-CHANGE_MS, UNSTABLE_MS, MAX_UNSTABLE_MS = 120000, 480000, 780000
+# Each change of holders counts for two minutes, and all of them for at most thirteen.
+CHANGE_MS, MAX_UNSTABLE_MS = 120000, 780000
 
 
 class GiveWay(Exception):
@@ -74,7 +73,7 @@ class Job:
     wanted = paused_s = 0
     is_idle = is_late = False
     _number = 0  # the latest fencing number
-    _unstable_until = 0
+    unstable_until = 0
     is_shared = False  # whether schedules take its lock for each run
     due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
 
@@ -91,23 +90,11 @@ class Job:
         """Show that text or error in the status."""
         self.reason = str(reason)[:REASON_CHARACTERS]
 
-    def as_list(self) -> list:
-        """As the status has it."""
-        of_schedule = [self.due_s, self.paused_s] * self.is_scheduled
-        if self.state == "failed" and self.node.events.uptime() - self.failed_ms > FAILED_MS:
-            return ["waiting", 0, ""] + of_schedule  # no other board need ever hold it for long
-        return [self.state, self.pause_s, self.reason] + of_schedule
-
-    def trouble(self) -> str:
-        """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
-        is_unstable = self._unstable_until - self.node.events.uptime() > UNSTABLE_MS
-        return self.fault or "late" * self.is_late or "unstable" * is_unstable
-
     def note_change(self) -> None:
         """The lock has changed hands, and not by a turn."""
         now = self.node.events.uptime()
-        until = max(self._unstable_until, now) + CHANGE_MS
-        self._unstable_until = min(until, now + MAX_UNSTABLE_MS)
+        until = max(self.unstable_until, now) + CHANGE_MS
+        self.unstable_until = min(until, now + MAX_UNSTABLE_MS)
 
     def owned(self) -> list:
         """The outputs that it has switched on, whichever lock guards them."""

@@ -7,10 +7,23 @@ Each function takes the daily.Daily, and times in UTC.
 """
 
 from raft.jobs.ledger import DUE, NEXT, RESULT
+from raft.jobs.timekeeper import JUMP_S
 from raft.jobs.timetable import local_time, next_time
 
 
-def after_jump(daily, record: list, last: int, since: int, now: int) -> None:
+def follow_jump(daily, record: list, now: int, stepped_s: int) -> None:
+    """stepped_s: the sum of the clock's steps."""
+    step_s, announced = stepped_s - daily.announced[1], record[NEXT]
+    if abs(step_s) > JUMP_S:
+        since = now - max(0, min(step_s, daily.late_s))
+        _after_jump(daily, record, min(now, daily.last_run[1] + stepped_s), since, now)
+        if record[NEXT] == announced:  # else `Daily.note` learns it, once the record is saved
+            daily.announced = announced, stepped_s
+    else:  # the clock was set back before this board started
+        daily.checked = record[DUE] = min(record[DUE], nearest(daily, now))
+
+
+def _after_jump(daily, record: list, last: int, since: int, now: int) -> None:
     """last: when the last run was. Of the times from `since` to now, the latest is made up."""
     if record[DUE]:
         record[DUE] = nearest(daily, last)

@@ -67,9 +67,6 @@ class ResumableRun(Run):
             except ClusterError:
                 pass  # as in a full store: the run goes on, but it may not be resumable
 
-    def give_way(self, reason: str) -> None:
-        self.taking.give_way(reason)
-
     def defers(self, output) -> bool:
         return self._replay and self._replay.holds_back(output)
 

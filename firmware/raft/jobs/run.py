@@ -21,7 +21,6 @@ the next holder of the lock, which resumes it or records it as cut.
 import asyncio
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
-from raft.jobs.job import GiveWay
 from raft.jobs.ledger import DONE_S, NUMBER
 from raft.jobs.locking import LockLost
 
@@ -87,10 +86,6 @@ class Run:
         now_ms = self._ended_ms or self.job.node.events.uptime()
         return self.done_s + (now_ms - self._started_ms + 500) // 1000
 
-    def reason(self) -> str:
-        """Why it isn't done; otherwise empty."""
-        return self.shortfall or (repr(self.error) if self.error else "")
-
     def skip(self, reason) -> None:
         """End the run here, because it isn't needed. This call doesn't return.
 
@@ -108,11 +103,6 @@ class Run:
         self.cut(reason, result)
         if task:
             task.cancel()
-
-    def give_way(self, reason: str) -> None:
-        """From another task: this board can't do it. No other may either, without `resume`."""
-        self.error = GiveWay(reason)
-        self.stop(reason, "failed")
 
     def cut(self, reason: str, result: str = "cut") -> None:
         """From any state to ENDED. Its function gets LockLost from its next sleep."""

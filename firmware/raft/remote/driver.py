@@ -11,6 +11,7 @@ from raft.kv import DELETE
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
 from raft.requests import ClusterError
 from raft.server.events import Events
+from raft.server.job_fields import job_fields
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
 MAY_DECLARE = True  # the linker knows whether the app declares settings
@@ -200,10 +201,7 @@ class Driver:
             if declared:
                 status.update(declared.status_fields())
         if self.known_jobs:
-            status["jobs"] = {key.decode(): job.as_list() for key, job in self.known_jobs.items()}
-            troubles = [(key.decode(), job.trouble()) for key, job in self.known_jobs.items()]
-            if troubles := [one for one in troubles if one[1]]:
-                status["troubles"] = troubles[:2]
+            status.update(job_fields(self.known_jobs, self.events.uptime()))
         return status
 
     def _report(self) -> None:

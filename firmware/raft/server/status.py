@@ -5,12 +5,12 @@ import struct
 
 from raft import interpreter
 from raft.members import DEAD, LEARNER, STANDBY
+from raft.server.job_fields import job_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
 MAY_DECLARE = True  # the linker knows whether the app declares settings
-MAX_TROUBLES = 2
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
@@ -136,12 +136,8 @@ def _trouble(node) -> dict:
 
 
 def _jobs(node) -> dict:
-    jobs = getattr(node, "known_jobs", None) or {}  # a node without an app has none
-    found: dict = {"jobs": {key.decode(): jobs[key].as_list() for key in jobs}} if jobs else {}
-    troubles = [(key.decode(), jobs[key].trouble()) for key in jobs if jobs[key].trouble()]
-    if troubles:
-        found["troubles"] = troubles[:MAX_TROUBLES]
-    return found
+    jobs = getattr(node, "known_jobs", None)  # a node without an app has none
+    return job_fields(jobs, node.events.uptime()) if jobs else {}
 
 
 def packed(found: list, room: memoryview) -> memoryview:

@@ -186,8 +186,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     for name in "get", "set", "name":
         circles[f"raft.settings.setting:{name}"] = (BESIDE,)
-    for name in "as_list", "trouble":
-        circles[f"raft.jobs.job:{name}"] = ("raft.server.status", DRIVER)
+    circles["raft.jobs.job"] = (*circle, "raft.server.job_fields")
     circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}

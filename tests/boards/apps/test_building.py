@@ -125,7 +125,7 @@ def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
     figures = dict(re.findall(r"^(\S.*?) +([\d,]+) *$", printed.stdout, re.M))
     heap = int(figures.pop("heap").replace(",", ""))
     assert heap == budget.HEAP + built.budget.loan
-    assert figures.pop("of that, from the radio") == f"{built.budget.loan:,}"
+    assert figures.pop("of that, from the radio", "0") == f"{built.budget.loan:,}"
     assert set(figures) == {"node", *row["modules"], "keys and values", "reserve"}
     assert sum(int(figure.replace(",", "")) for figure in figures.values()) == heap
     assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8

@@ -77,7 +77,7 @@ GENERATED_MUTANTS = {
     ),
     "dead-relay-goes-unnoticed": Mutant(
         38, "bad_relay", "is dead",
-        ("raft.jobs.job", "return self.fault or", "return"),
+        ("raft.server.job_fields", "return job.fault or", "return"),
     ),
     "repaired-relay-stays-a-problem": Mutant(
         1, "bad_relay", "all is well",

@@ -1,0 +1,28 @@
+"""What a board's status says of its jobs (jobs/job.py). A node loads this with its status."""
+
+FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
+UNSTABLE_MS = 480000  # four changes of holders: see `Job.note_change`
+MAX_TROUBLES = 2
+
+
+def job_fields(jobs: dict, now_ms: int) -> dict:
+    """jobs: by key. now_ms: the board's uptime."""
+    found: dict = {"jobs": {key.decode(): _entry(jobs[key], now_ms) for key in jobs}}
+    troubles = [(key.decode(), _trouble(jobs[key], now_ms)) for key in jobs]
+    troubles = [one for one in troubles if one[1]]
+    if troubles:
+        found["troubles"] = troubles[:MAX_TROUBLES]
+    return found
+
+
+def _entry(job, now_ms: int) -> list:
+    of_schedule = [job.due_s, job.paused_s] * job.is_scheduled
+    if job.state == "failed" and now_ms - job.failed_ms > FAILED_MS:
+        return ["waiting", 0, ""] + of_schedule
+    return [job.state, job.pause_s, job.reason] + of_schedule
+
+
+def _trouble(job, now_ms: int) -> str:
+    """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
+    is_unstable = job.unstable_until - now_ms > UNSTABLE_MS
+    return job.fault or "late" * job.is_late or "unstable" * is_unstable
