@@ -75,6 +75,8 @@ def unpacked(value) -> list:
 class Clock(Timekeeper):
     """zone: see timetable.py."""
 
+    _is_first = False  # whether the last read has shown that no board has ever had the time
+
     def __init__(self, node) -> None:
         super().__init__(node)
         config = node.clock_config
@@ -99,7 +101,9 @@ class Clock(Timekeeper):
         """Take a reading of one of this board's sources. Returns whether it is believed."""
         from raft.jobs.readings import take_reading
 
-        return take_reading(self, utc_ms, source)
+        is_believed = take_reading(self, utc_ms, source)
+        self.is_settled |= is_believed and self._is_first
+        return is_believed
 
     def adopt(self, utc_ms: int, set_at: int, source: str) -> None:
         """Take a time that the cluster has had. A provisional one then counts as a reading."""
@@ -119,6 +123,7 @@ class Clock(Timekeeper):
                 await self._act(*await self._read())
             except ClusterError:
                 self._read_at = self._offer = None
+                self._is_first = False
             await self._pause()
 
     async def _pause(self) -> None:
@@ -155,8 +160,8 @@ class Clock(Timekeeper):
         return state, set_at
 
     async def _act(self, state, set_at: int) -> None:
-        # Without `set_at`, no board has ever had the time.
-        is_unanswered = not set_at or state == ASKED and self._same_polls == SETTLE_POLLS
+        self._is_first = not set_at
+        is_unanswered = self._is_first or state == ASKED and self._same_polls == SETTLE_POLLS
         if self.set_at and not self.is_settled and is_unanswered:
             from raft.jobs.readings import settle
 
