@@ -1,5 +1,6 @@
 """Generated apps: a few seeds, the proof that their judge can fail, and runs across versions."""
 
+from itertools import count, islice
 from random import Random
 
 import pytest
@@ -12,6 +13,7 @@ from tests.product.generated.seeds import plan, simulate
 from tests.support.release import checked_out
 
 REPLAY = "python -m tests.product --generated --seed %d --trace"
+MAX_TRIES = 25  # seeds: a change of the firmware may move the one that shows a fault
 ZONES = {4: 25, 5: 25, 13: 25}
 
 
@@ -24,7 +26,7 @@ def test_a_few_seeds_pass(seed):
     result = simulate(seed)
 
     assert not result.failure, REPLAY % seed
-    assert any(what.startswith("runs") and count for what, count in result.happened.items())
+    assert any(what.startswith("runs") and times for what, times in result.happened.items())
 
 
 @pytest.mark.slow
@@ -37,7 +39,7 @@ def test_more_seeds_pass(seed):
 @pytest.mark.parametrize("name", GENERATED_MUTANTS)
 def test_a_fault_that_is_put_back_is_found(name):
     mutant = GENERATED_MUTANTS[name]
-    seeds = (seed for seed in range(mutant.seed, mutant.seed + 1000) if has(seed, mutant.needs))
+    seeds = islice((seed for seed in count(mutant.seed) if has(seed, mutant.needs)), MAX_TRIES)
 
     assert any(mutant.says in simulate(seed, mutant=name).failure for seed in seeds)
 

@@ -13,7 +13,7 @@ def complaints(app, diary):
     for verdict in diary.verdicts:
         at_s = verdict.at_s
         problems = [text for one in app.programs for text in _problems(one, diary, at_s)]
-        dead = _tried_dead_relays(app.programs[0], diary, at_s)
+        dead = _tried_dead_relays(app, diary, at_s)
         if verdict.is_healthy and problems:
             yield f"at {at_s} s {problems[0]}, but the verdict is: {verdict.text}"
         if dead and f" {dead[0]} has no proof" not in verdict.text:
@@ -51,18 +51,19 @@ def _periods(program, diary):
     return [period for pin in program.pins for period in diary.periods[pin]]
 
 
-def _tried_dead_relays(program, diary, at_s):
+def _tried_dead_relays(app, diary, at_s):
     """The boards that have driven their dead relay for long enough to know."""
-    return [
+    program = app.programs[0]
+    return [*{
         relay.board
         for relay in diary.relays
         if relay.type == "dead" and at_s < relay.end_s
-        if any(
-            board == relay.board and min(end + 0.5, at_s - 1) - max(start, relay.start_s) > PROOF_S
-            and end - max(start, relay.start_s) > PROOF_S + 0.5
-            for start, end, board in _periods(program, diary)
-        )
-    ]  # fmt: skip
+        for pin in program.pins
+        for start, end, board in diary.periods[pin]
+        if board == relay.board and end < at_s - 1 and relay.start_s < end
+        # A period that ends early shows that the board has noticed; a long one, that it should.
+        if end - start < app.defaults[pin] - 1 or end - max(start, relay.start_s) > PROOF_S + 0.5
+    }]  # fmt: skip
 
 
 def _is_all_well(app, diary, at_s):
