@@ -12,6 +12,7 @@ POWER_ON = "tests.boards.micropython.power_on"
 BLOCK_BYTES, PIECE_BYTES = 16, 256
 EVERY_MS = 500
 MAX_CUTS = 8
+SPARE_MODULES = 16
 
 sys.modules[POWER_ON] = sys  # not yet
 from tests.boards.micropython import in_world  # noqa: E402
@@ -51,8 +52,17 @@ def has_longer_piece():
     return True
 
 
+def widen_modules():
+    """The imitated hardware fills `sys.modules`, which would grow by a piece that no board needs."""
+    for number in range(SPARE_MODULES):
+        sys.modules[number] = sys
+    for number in range(SPARE_MODULES):
+        del sys.modules[number]
+
+
 def cut_completely():
     """Repeat `cut`: a stale pointer on the stack can keep garbage alive through one collection."""
+    widen_modules()
     for _ in range(MAX_CUTS):
         cut()
         if not has_longer_piece():

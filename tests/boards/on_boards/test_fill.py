@@ -52,4 +52,4 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
     more = config("")["room_kb"] + 1
     assert config(f"room_kb = {more}")["room_kb"] == more
     assert not plan.too_large(config(f"room_kb = {more}"), tmp_path)
-    assert "lower `room_kb`" in plan.too_large(config("room_kb = 16"), tmp_path)
+    assert "lower `room_kb`" in plan.too_large(config("room_kb = 24"), tmp_path)
