@@ -11,12 +11,13 @@ HANDLER = 3  # of whatever may catch an exception, and isn't on the same stack
 CAUGHT = 4  # of an exception, and where to go on behind it
 LEFT = 3  # of that, when it was compared or has got a name
 ASYNC_WITH = 4
-SUPER = 4  # with the class and the object
+SUPER = 3  # with the class and the object
 
 
 def depth(function: Function) -> int:
     """The most, at any time."""
-    return _block(function.body) + HANDLER * _levels(function.body)
+    has_class = any(getattr(node, "id", "") == "super" for node in walk(function))  # in a cell
+    return has_class + _block(function.body) + HANDLER * _levels(function.body)
 
 
 def _levels(body: list[ast.stmt]) -> int:
@@ -94,7 +95,6 @@ def _value(node: ast.expr) -> int:
     """Until the value is there, with that."""
     if isinstance(node, ast.Call):
         own = 2 if isinstance(node.func, ast.Attribute) else 1
-        own += any(getattr(inner, "id", "") == "super" for inner in walk(node.func))
         values = [*node.args, *(word.value for word in node.keywords)]
         found = [own, _value(node.func)]
         for value in values:
