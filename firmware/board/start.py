@@ -200,7 +200,7 @@ class Board:
         if IS_CLIENT:
             open_client(node, tasks, self._lives.saved)
         else:
-            open_node(node)  # while the radio joins
+            open_node(node, tasks)  # while the radio joins
         if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
             if "espnow" in board:
                 from board.radio.setup import second_link
@@ -297,11 +297,16 @@ def prepared(board, folder, settings, events, tasks):
     return entry
 
 
-def open_node(node):
+def open_node(node, tasks):
     from board.storage import identity  # here, so that nothing keeps it when it is unloaded
     from board.storage.flash import raft_partition
 
-    node.open(getattr(node, "log_device", None) or raft_partition(), identity)
+    def postpone(rewrite) -> None:
+        from board.supervision.last_repair import LastRepair
+
+        tasks.parts.append(LastRepair(tasks, node, rewrite))
+
+    node.open(getattr(node, "log_device", None) or raft_partition(), identity, postpone)
     identity.restore_commit(node)
 
 

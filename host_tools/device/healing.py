@@ -17,6 +17,7 @@ CAUSES = {
     ),
     "espnow": ("ESP-NOW could no longer send", "check the board's signal and power supply"),
     "radio_memory": ("ESP-IDF's heap, which the radio needs, was nearly empty", MEMORY_REMEDY),
+    "flash": ("no leader had a copy of a record in which it then repaired a bit", "replace it"),
     "app": ("its app had ended with an error", "see the traceback with `raftctl logs`"),
     "soft_reset": ("a soft reset had left too little memory in one piece", "press RESET instead"),
     "clock": (

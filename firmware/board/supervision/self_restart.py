@@ -13,11 +13,12 @@ from raft.interpreter import IS_CLIENT, unload
 MAX_COUNT = 255
 
 
-def restart(tasks, node, cause: str, futile: int) -> None:
+def restart(tasks, node, cause: str, futile: int, at_last=None) -> None:
     """End the jobs, give their locks back, and reset the board.
 
     futile: how many such restarts in a row haven't helped. The caller has to call again later,
     because a deployment is completed first, and a leader first transfers its leadership.
+    at_last: called when no other code will run before the reset.
     """
     if _is_deploying(tasks) or _hands_over(node, cause):
         return
@@ -26,6 +27,8 @@ def restart(tasks, node, cause: str, futile: int) -> None:
     mark = bytes((SELF_RESTART, min(futile + 1, MAX_COUNT))) + cause.encode()
 
     def reset() -> None:
+        if at_last:
+            at_last()
         tasks.lives.note_running(mark)
         machine.reset()
 

@@ -12,17 +12,17 @@ from raft.storage.store import Store
 MAX_REPAIRS = 8
 
 
-def mend(store, device, may_repair: bool) -> tuple:
+def mend(store, device, may_repair: bool, postpone=None) -> tuple:
     """(the bits that were repaired, the sectors that were reclaimed). Raises StoreError, OSError.
 
     may_repair: False if an earlier version may start next. A repair of the newest sector erases it
-    for a moment, and such a version wouldn't notice that.
+    for a moment, and such a version wouldn't notice that. postpone: see `repair`.
     """
     spare = journal_in(store)
     if spare >= 0:
         Journal(store, device, spare).resume()
         _recover(store, device)
-    repaired = _repair(store, device) if may_repair and is_broken(store) else 0
+    repaired = _repair(store, device, postpone) if may_repair and is_broken(store) else 0
     newest = store.newest
     if has_broken_snapshot(store):
         _reclaim(store, device, store.coming.first)
@@ -32,12 +32,12 @@ def mend(store, device, may_repair: bool) -> tuple:
     return repaired, newest - store.newest
 
 
-def _repair(store, device) -> int:
+def _repair(store, device, postpone) -> int:
     from raft.storage.repair import repair
 
     forget("raft.storage", "repair")
     repaired = 0
-    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device):
+    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postpone):
         repaired += 1
         _recover(store, device)
     return repaired

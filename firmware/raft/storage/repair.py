@@ -1,17 +1,23 @@
 """Corrects one flipped bit in a record or a header.
 
 At these lengths CRC-32 has a Hamming distance of at least four. So only one flip can make a record
-sound, and none can if two bits are wrong. Worse damage passes for one bit in 1 of 400,000 cases.
+sound, and none can if two bits are wrong. Up to SURE_BYTES the distance is five, so none can if
+three are wrong either. Worse damage passes for one bit in 1 of 400,000 cases.
 """
 
 from raft.storage.journal import PIECE_BYTES, Journal, is_sealed
 from raft.storage.sector import HEADER_BYTES, MAX_RECORD_BYTES, RECORD_BYTES, SECTOR_BYTES
 
 MAX_SEARCHES = 4  # one in a long record takes a board seconds
+SURE_BYTES = 375  # of a record, with its CRC
 
 
-def repair(store, device) -> bool:
-    """Rewrite one sector that has a flipped bit. Returns whether `store` is outdated then."""
+def repair(store, device, postpone=None) -> bool:
+    """Rewrite one sector that has a flipped bit. Returns whether `store` is outdated then.
+
+    postpone: gets the function that would repair a longer record, for which a leader's copy is
+    better. A torn write is never postponed, because the node wouldn't know that it lacks an entry.
+    """
     if store.newest + 1 - store.safe >= store.sectors:
         return False  # there is no spare sector
     searches = 0
@@ -21,10 +27,20 @@ def repair(store, device) -> bool:
         if at >= 0 and searches < MAX_SEARCHES:
             searches += 1
             bit = _flipped_bit(store.reader, at)
-            if bit >= 0:
-                _rewrite(store, device, sequence, 8 * at + bit)
-                return True
+            if bit < 0:
+                continue
+            bit += 8 * at
+            is_torn = store.torn and sequence == store.newest
+            if postpone and at and not is_torn and store.reader.next(at) - at > SURE_BYTES:
+                postpone(_later(store, device, sequence, bit))
+                return False
+            _rewrite(store, device, sequence, bit)
+            return True
     return False
+
+
+def _later(store, device, sequence: int, bit: int):
+    return lambda: _rewrite(store, device, sequence, bit)
 
 
 def _first_unsound(store, sequence: int) -> int:
