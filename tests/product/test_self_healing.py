@@ -220,3 +220,18 @@ def test_a_flipped_bit_in_the_rtcs_memory_keeps_no_node_from_starting(tmp_path, 
         board.press_reset()
 
         until(pump, lambda: board.node and board.node.core.leading, 10)
+
+
+@pytest.mark.quick
+def test_a_board_whose_output_is_on_stays_at_its_access_point(tmp_path):
+    with running(tmp_path, STEADY) as pump:
+        holder = settled_holder(pump)
+        for board in pump.boards:
+            board.boot.chip.signals = lambda: [-85, -50]
+            board.boot.importer.module("raft.interpreter").free_heap = lambda: 20_000  # for a scan
+
+        pump.simulation.run(100)
+
+        moved = [board for board in pump.boards if uptimes_s(pump, board, "reason=roaming")]
+        assert moved == [board for board in pump.boards if board is not holder]
+        assert settled_holder(pump) is holder and not said(pump, "finally")

@@ -12,6 +12,7 @@ BETTER_DB = 8  # signals vary by some dB from one moment to the next
 SCAN_BYTES = 8192  # of heap: an access point takes 110 in the result of a scan
 TURN_MS = 5000  # between the scans of boards that started together: a majority has to stay
 HAND_OVER_MS = 500
+OUTPUT_ON_MS = 60_000  # until it looks again whether its outputs are off
 FIRST_PAUSE_MS, MAX_PAUSE_MS = 240_000, 86_400_000
 
 
@@ -24,6 +25,8 @@ def look_around(wifi) -> int:
     if not wifi.scan_pause_ms:
         wifi.scan_pause_ms = FIRST_PAUSE_MS // 4
         return node.id % 10 * TURN_MS
+    if _drives_output(node):  # without its link it would lose the lock, and cut the run
+        return OUTPUT_ON_MS
     if IS_CLIENT:
         pass
     elif node.core.leading and node.core.members.quorum > 1:
@@ -40,6 +43,11 @@ def look_around(wifi) -> int:
         if wifi.bssid:
             wifi.wlan.disconnect()
     return wifi.scan_pause_ms
+
+
+def _drives_output(node) -> bool:
+    jobs = getattr(node, "known_jobs", None) or {}  # a node without an app has none
+    return any([output.is_active for job in jobs.values() for output in job.outputs])
 
 
 def _hand_over(core) -> int:
