@@ -2,10 +2,17 @@
 
 from board.record import MARK_BYTES
 
+# These tasks of the library load code, which is nothing that an app could change. A task of such a
+# name that takes longer than any loading is the app's own.
+LIBRARY_TASKS = "cache clock min_off_s schedule settings sntp"
+MAX_LOADING_MS = 1000
+
 
 def report(node, facts, mark: bytes, ms: int) -> None:
     """facts: keep the longest for the status. mark: see watched.py."""
     name = mark.decode()[1:MARK_BYTES]
+    if ms < MAX_LOADING_MS and name in LIBRARY_TASKS.split():
+        return
     if ms > facts.get("blocked_ms", 0):
         facts["blocked"] = name
         facts["blocked_ms"] = ms

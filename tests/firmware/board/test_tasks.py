@@ -146,6 +146,22 @@ def test_a_task_goes_on_though_there_is_no_memory_to_report_that_it_has_blocked(
     assert steps == [0, 1, 2]
 
 
+def test_the_loading_of_a_task_of_the_library_is_not_blamed_on_the_app():
+    from board.supervision.blocked import report
+
+    reported, facts = [], {}
+
+    class Node:
+        def events(self, what, task, ms, remedy):
+            reported.append((task, ms))
+
+    for name, ms in ("sntp", 400), ("pump", 300), ("clock", 2000), ("sntp", 900):
+        report(Node(), facts, b"+" + name.encode(), ms)
+
+    assert reported == [("pump", 300), ("clock", 2000)]
+    assert facts == {"blocked": "clock", "blocked_ms": 2000}
+
+
 def lives_of_a_task(function, told, is_enough):  # type: ignore[no-untyped-def]
     """What is known of the board's lives once that is enough, and the task is stopped."""
     machine.RTC().memory(b"")
