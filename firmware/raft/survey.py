@@ -8,9 +8,9 @@ from raft.jobs.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
 from raft.server.memory import make_room
-from raft.verdict import judge, schedule_names, summary
+from raft.verdict import UNREACHABLE, judge, schedule_names, summary
 from raft.wire.client_codec import caller_of
-from raft.wire.messages import MAX_NUMBER, OK, STATUS
+from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
 from raft.wire.udp import Endpoint
 
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
@@ -32,26 +32,33 @@ async def survey(node) -> dict:
     else:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
-    summaries, newest, last = {}, (0, 0), 0
+    summaries, busy, newest, last = {}, [], (0, 0), 0
     for member in pending:
         status = await _status(node, member)
-        if status:
+        if status == BUSY:
+            busy.append(member)
+        elif status:
             summaries[member] = summary(status)
             last = max(last, status["last"])
             newest = max(newest, (status["term"], member * (status["role"] == "leader")))
             if status["members"]["index"] > members["index"]:
                 members = status["members"]
         status = None  # freed before the next one arrives
+    leader = node.core.leader if node.core.leader in busy else newest[1]
+    for member in busy:
+        summaries[member] = ("busy", leader) + UNREACHABLE[2:]
+    if busy and members["index"] < 0:
+        raise NotCommitted("no node has the heap for a status now")
     if IS_CLIENT:
         summaries[node.id], clients = summary(node.describe()), [node.id]
     else:
         clients = []
         _add_heard(node.core, summaries)
     runs = {}
-    if newest[1]:
+    if leader:
         for name in schedule_names(summaries):
             runs[name] = await _last_run(node, name)
-    return judge(members, newest[1], last, summaries, runs, clients)
+    return judge(members, leader, last, summaries, runs, clients)
 
 
 def _add_heard(core, summaries: dict) -> None:
@@ -69,12 +76,14 @@ def _add_heard(core, summaries: dict) -> None:
 
 
 async def _status(node, member: int):
-    """A dict, or None if the member sends none."""
+    """A dict; BUSY if the member has no heap for one; None if it doesn't reply."""
     if IS_CLIENT:
         for _ in range(ATTEMPTS):
             reply = await node.connection.ask(member, STATUS, b"", WAIT_MS, POLL_MS)
             if reply and reply[0] == OK:
                 return json.loads(reply[1])
+            if reply and reply[0] == BUSY:
+                return BUSY
         return None
     if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
         raise NotCommitted("the heap has no room for a status now")
@@ -102,6 +111,8 @@ async def _request(node, member: int, address):
                 reply = frame and caller.read(frame)
             if reply and reply[:3] == (member, number, OK):
                 return json.loads(reply[4])
+            if reply and reply[:3] == (member, number, BUSY):
+                return BUSY
     finally:
         endpoint.close()
 

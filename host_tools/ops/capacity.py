@@ -128,11 +128,16 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
 
 def statuses(described: Cluster, nodes: Iterable[int]) -> Statuses:
     """Of those that answer soon."""
+    return replies(described, nodes)[0]
+
+
+def replies(described: Cluster, nodes: Iterable[int]) -> tuple[Statuses, dict[int, int]]:
+    """The same, and the nodes that reply without a status, as a client's `busy_nodes`."""
     try:
         with Rooms(described, ASK_S) as asks:
-            return asks.statuses(nodes)
+            return asks.statuses(nodes), asks.busy_nodes
     except (ClusterError, FileError, OSError):
-        return {}
+        return {}, {}
 
 
 def shrinks(told: Statuses, node: int, room: Room) -> bool:

@@ -1,7 +1,7 @@
 """What is wrong with boards and their cluster, and what to do about it: judged, not measured."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -12,7 +12,7 @@ from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
-from host_tools.ops import health
+from host_tools.ops import health, verdict
 from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure, overfull, shortages
 from host_tools.ops.remote_logs import NETWORK
@@ -84,12 +84,14 @@ def findings(
     marks: Mapping[int, str],
     statuses: Mapping[int, Mapping[str, Any]] | None = None,
     remote: Sequence[Probed] = (),
+    busy: Collection[int] = (),
 ) -> list[Finding]:
     """All that is wrong, the worst first.
 
     described: None where there is no cluster.toml; boards that aren't in it are left alone.
     marks: by nodes that run, what a deployment of now would be marked with (deploying.mark).
     statuses: of the nodes that answer over the network. remote: other boards that do (`as_told`).
+    busy: the nodes that reply, but can't send their status.
     """
     ours = [board for board in boards if described is None or member_of(board, described)]
     found = [*_ports(silent), *_doubles(boards), *_versions(ours)]
@@ -112,7 +114,8 @@ def findings(
     statuses = statuses or {}
     found += _room(statuses)
     found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
-    found += _cluster(ours, described, statuses)
+    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy)]
+    found += _cluster(ours, described, statuses, busy)
     found += _links(measured, answering(ours), _starved(ours, statuses), link)
     if described:
         found += timing(described.heartbeat_ms, described.election_ms, measured)
@@ -395,9 +398,12 @@ def _starved(boards: Sequence[Probed], statuses: Mapping[int, Mapping[str, Any]]
 
 
 def _cluster(
-    boards: Sequence[Probed], described: Cluster | None, statuses: Mapping[int, Mapping[str, Any]]
+    boards: Sequence[Probed],
+    described: Cluster | None,
+    statuses: Mapping[int, Mapping[str, Any]],
+    busy: Collection[int],
 ) -> Iterator[Finding]:
-    alive = answering(boards) | statuses.keys()
+    alive = answering(boards) | {*statuses, *busy}
     known = alive | {link.peer for board in boards for link in board.links}
     for member in described.nodes.values() if described else ():
         known.add(member.id)
@@ -412,7 +418,7 @@ def _cluster(
             yield Finding(ERROR, f"node {member.id}", what, remedy)
     voters = set(described.voters) if described else known
     without = [board for board in boards if board.runs in (LEARNER, OUT)]
-    damage = health.damaged_majority(statuses)
+    damage = None if busy else health.damaged_majority(statuses)
     for board in without:
         if board.asked.node in voters and not damage:
             yield _without_a_vote(board)

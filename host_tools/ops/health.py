@@ -12,7 +12,9 @@ Statuses = Mapping[int, Mapping[str, Any]]
 
 HEARD_MS = 2000  # a member that has replied to the leader since then is running
 FAR_BEHIND = 20  # entries; fewer may be in flight
+EASY_RADIO_BYTES = 24_000  # a chip whose heap wasn't measured may have this much to spare
 DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual backup`'
+HEAP_REMEDY = "delete keys or make the app smaller (`raftctl manual memory`)"
 LINK_REMEDY = (
     "its link probably loses long datagrams, so move it nearer to the access point, or check the "
     "network's MTU"
@@ -38,6 +40,10 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
             yield Trouble(f"node {node}", what, _full_log_remedy(node, status))
         elif behind and not status.get("overfull"):
             yield Trouble(f"node {node}", lag, LINK_REMEDY)
+        taken = status.get("idf_taken")
+        if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
+            what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"
+            yield Trouble(f"node {node}", what, f"reset it; if that repeats, {HEAP_REMEDY}")
     yield from _last_index(max((status.get("last", 0) for status in statuses.values()), default=0))
 
 

@@ -10,7 +10,7 @@ from host_tools.client import schedules
 from host_tools.client.status import leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops.health import Statuses, Trouble
+from host_tools.ops.health import HEAP_REMEDY, Statuses, Trouble
 from host_tools.raftlib import verdict as rules
 
 
@@ -68,8 +68,7 @@ def members_among(
 def busy_troubles(busy: Collection[int]) -> Iterator[Trouble]:
     for node in sorted(busy):
         what = "it replies, but has too little heap or too many requests to send its status"
-        remedy = "if that lasts, delete keys or make the app smaller (`raftctl manual memory`)"
-        yield Trouble(f"node {node}", what, remedy)
+        yield Trouble(f"node {node}", what, f"if that lasts, {HEAP_REMEDY}")
 
 
 def sleepers(cluster: Cluster) -> list[int]:

@@ -7,7 +7,7 @@ import gc
 
 import esp32
 
-from raft.interpreter import IS_CLIENT, WAKES_LATE, free_heap
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, WAKES_LATE, free_heap
 from raft.limits import HEAL_BYTES, RADIO_BYTES
 
 INTERNAL_DATA = 0x804  # MALLOC_CAP_INTERNAL | MALLOC_CAP_8BIT: the radio can't do with PSRAM alone
@@ -78,8 +78,8 @@ class Health:
             node.events("alone", heard=0, of=expected, **self.wifi.facts)
             self.check_memory()
 
-    def _measure(self) -> int:
-        """Put ESP-IDF's free and lowest heap into the status. Returns its largest free block."""
+    def _measure(self) -> bool:
+        """Put ESP-IDF's heap into the status. Returns whether Python's has taken a part of it."""
         free = largest = lowest = 0
         for region in esp32.idf_heap_info(INTERNAL_DATA):
             free += region[1]
@@ -87,14 +87,16 @@ class Health:
             lowest += region[3]
         facts = self.tasks.lives.facts
         facts["idf_free"], facts["idf_min"] = free, lowest
-        return largest
+        # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
+        taken = SMALL_HEAP and WAKES_LATE and gc.mem_free() - largest - free_heap()
+        if taken > GROWTH_BYTES:
+            facts["idf_taken"] = taken
+        return taken > GROWTH_BYTES
 
     def check_memory(self) -> None:
         """End the node if Python's heap has taken what the radio needs: it never gives it back."""
-        largest = self._measure()
+        has_grown = self._measure()
         left = self.tasks.lives.facts["idf_free"]
-        # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
-        has_grown = WAKES_LATE and gc.mem_free() - largest - free_heap() > GROWTH_BYTES
         if has_grown and left < RADIO_BYTES:
             self.node.failed("wifi", MemoryError(
                 "Wi-Fi has %d bytes left, too few to send: the app or the store is too "

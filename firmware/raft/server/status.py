@@ -19,7 +19,7 @@ SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
-    "doubted", "troubles",
+    "idf_taken", "doubted", "troubles",
 )  # fmt: skip
 
 

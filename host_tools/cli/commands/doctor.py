@@ -76,14 +76,15 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
                 examined = [_read(board, cluster_file.parent) for board in examined]
             report("comparing what was deployed")
             marks, unknown = _marks(described, examined)
-            statuses = capacity.statuses(described, described.nodes) if described else {}
+            statuses, busy = capacity.replies(described, described.nodes) if described else ({}, {})
             clients = client_boards.statuses(described) if described else {}
             unknown += _absent_clients(described, examined, clients) if described else []
             remote = _remote(described, examined, {**statuses, **clients}) if described else []
     except (PortError, DeployError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     silent = [board for board in found if isinstance(board, Silent)]
-    findings = [*judging.findings(examined, silent, described, marks, statuses, remote), *unknown]
+    findings = judging.findings(examined, silent, described, marks, statuses, remote, busy)
+    findings += unknown
     answering = {node: status for node, status in {**statuses, **clients}.items() if status}
     findings += [Finding(WARNING, *job) for job in jobs.summaries(answering) if job.remedy]
     findings += [Finding(WARNING, *job) for job in jobs.troubles(answering, {})]

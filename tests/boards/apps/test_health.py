@@ -13,6 +13,7 @@ from host_tools.device.app_failures import LONG_MS
 from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import MICROPYTHON
 from host_tools.local.supervisor import Processes
+from host_tools.raftlib import messages
 from host_tools.testing import Project
 from host_tools.virtual.library import requests
 from tests.boards.apps.broker import HOST, free_port
@@ -61,6 +62,19 @@ def test_leader_followers_and_a_client_board_agree(tmp_path):
         project.boards[1].restore_power()
         project.boards[2].restore_power()
         until_all_say(project, HEALTHY)
+
+
+@pytest.mark.parametrize("leads", [False, True])
+def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads):
+    with Project(projects.make(tmp_path, ASKING, more=projects.CLIENT)) as project:
+        until_all_say(project, HEALTHY)
+        nodes = [project.boards[id] for id in (1, 2, 3)]
+        short = next(board for board in nodes if (board is project.leader) == leads)
+        service = project._simulation.boards[short.id].node.service
+        service._tell = lambda client, kind: service.reply(client, messages.BUSY)
+
+        others = [board for board in project.boards.values() if board is not short]
+        until_all_say(project, f"Not healthy: node {short.id} is too busy to send its", others)
 
 
 def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):

@@ -64,6 +64,24 @@ def with_second(**changes: Any) -> list[Probed]:
     return [healthy(1), changed(healthy(2), **changes), healthy(3)]
 
 
+def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
+    lines = [one.line for one in findings([], [], described(), MARKS, busy=NODES)]
+
+    assert [line.partition(", but")[0] for line in lines] == [
+        f"node {node}: it replies" for node in NODES
+    ]
+
+
+@pytest.mark.parametrize("idf_min, is_named", [(400, True), (18_000, True), (60_000, False)])
+def test_a_heap_that_has_taken_memory_of_the_radio_is_named(idf_min, is_named):
+    statuses = {2: {"idf_taken": 22_000, "idf_min": idf_min}}
+
+    found = findings([healthy(node) for node in NODES], [], described(), MARKS, statuses)
+
+    named = [one.where for one in found if "22,000 bytes of the radio's memory" in one.what]
+    assert named == ["node 2"] * is_named
+
+
 @pytest.mark.parametrize("trouble", [{"heap": -20_000}, {"clock": Clock(-900, 4001, 3900, 4200)}])
 def test_a_board_that_is_out_of_memory_is_not_taken_for_isolated(trouble: dict[str, Any]) -> None:
     boards = [changed(healthy(1), links=(link(1, 2, **ALL_LOST), link(1, 3))), healthy(3)]
@@ -367,7 +385,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     boards = [healthy(node) for node in NODES]
     monkeypatch.setattr(detect, "ask_all", lambda names: [board.asked for board in boards])
     monkeypatch.setattr(command, "examine", lambda found, report: boards)
-    monkeypatch.setattr(capacity, "statuses", lambda described, nodes: {})
+    monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, {}))
     monkeypatch.setattr(plan, "mark", lambda *args: MARK)
     return tmp_path
 
@@ -476,7 +494,7 @@ def test_sick_members_and_jobs_are_findings_and_repairs_and_versions_are_notes(f
     status = {"behind": 9, "repaired": 2, "state_version": [2, 1, 3]}
     statuses = {1: {"jobs": {"pump": ["done", 0, ""]}, "state_version": [2, 1, 3]}, 2: status}
     monkeypatch.setattr(command, "examine", lambda found, report: with_second())
-    monkeypatch.setattr(capacity, "statuses", lambda described, nodes: statuses)
+    monkeypatch.setattr(capacity, "replies", lambda described, nodes: (statuses, {}))
 
     shown = json.loads(run("--json").stdout)
 
