@@ -28,6 +28,7 @@ RESETS = 3  # the program may have been faster
 QUIET_S = 0.3  # without an answer, after which none is under way any more
 ENTER_S = 5.0  # for a soft reset, boot.py included
 READ_S = 10.0  # the longest that a board may be silent in the middle of something
+COMPACTING = 9  # times as long for work on files: any write may make littlefs compact a folder
 SLOW_BYTES_PER_S = 2048  # allowed for a file system that has to erase and move blocks
 CHUNK = 2048  # bytes of a file sent at a time; a board holds them three times over
 PROMPT = b">>> "
@@ -134,7 +135,8 @@ class Repl:
 
         size: the bytes of flash that the code works on, for which it gets more time.
         """
-        printed: bytes = self._call(self._execute, code, READ_S + size / SLOW_BYTES_PER_S)
+        wait_s = COMPACTING * READ_S + size / SLOW_BYTES_PER_S if size else READ_S
+        printed: bytes = self._call(self._execute, code, wait_s)
         return printed.decode(errors="replace")
 
     def _execute(self, code: str, wait_s: float) -> Any:

@@ -111,7 +111,7 @@ def synchronise(
     repl.run(ON_BOARD)
     largest = max(map(len, wanted.values()), default=0)
     held = repl.value("print('{', end='')\nheld()\nprint('}')", largest)
-    free, listed, has_versions, has_old_config = repl.value("facts()")
+    free, listed, has_versions, has_old_config = repl.value("facts()", BLOCK_BYTES)
     if ROM in wanted:
         held[ROM] = romfs.hash_there(repl, len(wanted[ROM]))
     data = {path.decode(errors="replace") for path in listed}
@@ -127,19 +127,19 @@ def synchronise(
     _check_room(repl.port, sizes + [2 * BLOCK_BYTES] * len(folders - _folders(held)), free)
 
     for path in [MAIN] * (is_code_new and MAIN in held) + stale:
-        repl.run(f"os.remove({path!r})")
+        repl.run(f"os.remove({path!r})", BLOCK_BYTES)
     if has_versions:
         repl.run(f"drop({VERSIONS!r})", sum(map(len, wanted.values())))
     if stale or ROM in wanted:  # an empty folder would hide a module, or a package in ROMFS
-        repl.run(f"for name in os.listdir():\n    name in {FOLDERS!r} and prune(name)")
+        repl.run(f"for name in os.listdir():\n    name in {FOLDERS!r} and prune(name)", BLOCK_BYTES)
     differing.sort(key=lambda path: (path == MAIN, path == CONFIG))  # these last
     try:
-        repl.run(f"for name in {sorted(folders)}:\n    make(name)")
+        repl.run(f"for name in {sorted(folders)}:\n    make(name)", BLOCK_BYTES)
         _write(repl, {path: wanted[path] for path in differing}, report)
     except BoardFailed as e:
         raise (_full(repl.port) if e.is_full else e) from e
     if has_old_config:
-        repl.run(f"os.remove({OLD_CONFIG!r})")
+        repl.run(f"os.remove({OLD_CONFIG!r})", BLOCK_BYTES)
     return tuple(differing), (*stale, *[OLD_CONFIG] * has_old_config)
 
 

@@ -19,5 +19,6 @@ def test_the_wait_grows_with_the_size_of_the_file(tmp_path, monkeypatch):
         line.send("write", data, sent.append)
 
         assert sent[-1] == len(data)
+        line.run("time.sleep(1.5)", 1)  # even one byte may make the file system compact
         with pytest.raises(repl.Unstoppable):
             line.run("time.sleep(3)")
