@@ -84,6 +84,10 @@ class Budget:
     app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
     has_thread: whether the node or its app starts one. gain: GAIN or 0, a part of `heap`.
     for_tls: TLS_BYTES or 0, by which `heap` is smaller.
+
+    running: what the node takes besides, once it runs (analysis/running.py). It lowers the reserve,
+    and a radio with Bluetooth's memory lends it. It changes neither the room nor what is refused,
+    so an upgrade keeps every app and every store.
     """
 
     node: int
@@ -98,10 +102,13 @@ class Budget:
     has_thread: bool = False
     gain: int = 0
     for_tls: int = 0
+    running: int = 0
 
     @property
     def usual_loan(self) -> int:
         """The bytes that the radio can spare under every MicroPython."""
+        if self.gain:  # it has 10 KB more then
+            return self.max_loan
         return min(self.max_loan, USUAL_LOAN_BESIDE_STACK if self.has_thread else USUAL_LOAN)
 
     @property
@@ -137,7 +144,8 @@ class Budget:
     @property
     def wanted(self) -> int:
         """The heap that should be free: for the full reserve and the room, and for a start."""
-        return max(self.full_reserve + 1024 * self.room_kb, STARTING if self.max_loan else 0)
+        least = max(self.full_reserve + 1024 * self.room_kb, STARTING if self.max_loan else 0)
+        return least + (self.running if self.gain else 0)
 
     @property
     def loan(self) -> int:
@@ -149,7 +157,13 @@ class Budget:
 
     @property
     def reserve(self) -> int:
-        return self.free + self.loan - 1024 * self.room_kb
+        """What stays free beside a full store."""
+        return self.free + self.loan - self.running - 1024 * self.room_kb
+
+    @property
+    def is_short(self) -> bool:
+        """Whether a node with a full store would lack the heap even for its status."""
+        return self.reserve < limits.CLIENT_CODE_BYTES
 
     @property
     def is_tight(self) -> bool:
@@ -160,7 +174,7 @@ class Budget:
     def missing(self) -> int:
         """0 if it fits."""
         least = RESERVE - ROUNDING - YIELDED if self.max_loan else LEAST_RESERVE
-        return max(0, least + self.roaming + self.counting - self.reserve)
+        return max(0, least + self.roaming + self.counting - self.reserve - self.running)
 
     def config(self) -> dict[str, int]:
         """The plan's keys in the node's configuration."""
@@ -177,8 +191,9 @@ class Budget:
         """What takes how much, largest modules first. Beside `missing` it adds up to `heap` and
         `loan`."""
         modules = sorted(self.modules.items(), key=lambda item: -item[1])
+        node = "node", self.node + self.running
         keys = "keys and values", 1024 * self.room_kb
-        return [("node", self.node), *modules, keys, ("reserve", self.reserve + self.missing)]
+        return [node, *modules, keys, ("reserve", self.reserve + self.missing)]
 
     def refusal(self) -> str:
         """One line."""
@@ -215,11 +230,13 @@ def estimate(
     modules: Iterable[bytes],
     board: Collection[str] = (),
     parts: Collection[str] = (),
+    running: int = 0,
 ) -> Budget:
     """firmware, modules: the files of the node and of the app that stay loaded.
 
     asks: whether the app asks the cluster. board: the keys of its configuration. parts: of the API
-    that it uses (features.py). What the app allocates when it runs isn't known here.
+    that it uses (features.py). running: see `Budget`. What the app itself allocates when it runs
+    isn't known here.
     """
     is_node = CLIENT not in board
     node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
@@ -254,7 +271,7 @@ def estimate(
     return Budget(
         node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
         is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
-        (TLS in board) * TLS_BYTES,
+        (TLS in board) * TLS_BYTES, is_node * running,
     )  # fmt: skip
 
 

@@ -13,7 +13,7 @@ from typing import Any
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain import budget
-from host_tools.toolchain.analysis import chip_check, conflicts, jobs, outputs, pins, tls
+from host_tools.toolchain.analysis import chip_check, conflicts, jobs, outputs, pins, running, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
 from host_tools.toolchain.analysis.settings import heap_bytes
 from host_tools.toolchain.apps import sharing, short_names
@@ -137,7 +137,8 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     if not name:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
-        return Built(node.files, node.symbols, budget.estimate(loaded, False, [], board))
+        estimated = budget.estimate(loaded, False, [], board, running=running.NODE_BYTES)
+        return Built(node.files, node.symbols, estimated)
     main = main_file(name, project)
     machine_code = min(board & set(MACHINE_CODES.values()), default="")
     app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
@@ -164,6 +165,7 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
             [app.files[path] for path in app.loaded],
             board,
             used.parts,
+            running.heap_bytes(app.sources, used.parts, used.has_clock),
         )
         if "setting" in used.parts:
             estimated = replace(estimated, node=estimated.node + heap_bytes(app.sources))

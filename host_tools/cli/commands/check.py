@@ -197,7 +197,15 @@ def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[st
             f"{signs[0]}, but TLS needs 33 KB of the radio's memory, which a node without PSRAM "
             f"({kind}) can't spare: {budget.MORE_MEMORY}"
         )
-    if not built.budget.missing and built.budget.is_tight:
+    if built.budget.missing:
+        return notes
+    if built.budget.is_short or built.budget.is_tight and built.budget.gain:
+        notes.append(
+            f"node and app nearly fill the heap, and leave {max(0, built.budget.reserve):,} bytes "
+            "beside a full store, so the board may fail to send its status, or take the radio's "
+            f"memory: {budget.MORE_MEMORY}"
+        )
+    elif built.budget.is_tight:
         notes.append(
             f"node and app nearly fill the heap, which borrows {built.budget.loan:,} bytes from "
             "the radio: many clients at once are slower, and MicroPython 1.29 may not lend as much"
@@ -213,7 +221,7 @@ def _as_object(kind: str, built: Built, is_small: bool, notes: list[str]) -> dic
     ]
     return {
         "board": kind,
-        "node": built.budget.node,
+        "node": built.budget.node + built.budget.running,
         "modules": built.budget.modules,
         "room_kb": built.budget.room_kb if is_small else None,
         "reserve": built.budget.reserve + built.budget.missing if is_small else None,
@@ -225,7 +233,7 @@ def _as_object(kind: str, built: Built, is_small: bool, notes: list[str]) -> dic
 
 
 def _print(kind: str, estimated: Budget, is_small: bool) -> None:
-    rows = [("node", estimated.node), *estimated.modules.items()]
+    rows = [("node", estimated.node + estimated.running), *estimated.modules.items()]
     if is_small:
         last = ("missing", estimated.missing) if estimated.missing else None
         rows = [*estimated.rows(), ("heap", estimated.heap + estimated.loan)]

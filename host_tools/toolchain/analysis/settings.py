@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.raftlib import node_parameters, setting_form
-from host_tools.toolchain.analysis import conflicts
-from host_tools.toolchain.analysis.expressions import Evaluator
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
+from host_tools.toolchain.analysis.running import called_methods
 
 PARAMETERS = node_parameters("setting")
 POSITIONAL = 2
@@ -20,10 +19,7 @@ SETTING_BYTES = 180  # of heap, with its name and its declaration; measured on a
 
 def heap_bytes(sources: Mapping[str, Path]) -> int:
     """What the settings in those files take when they are made. A constant loop is unrolled."""
-    trees = {path: conflicts.parsed(file) for path, file in sources.items()}
-    evaluator = Evaluator(trees, {})
-    calls = (call for path, tree in trees.items() for call, _ in evaluator.calls(path, tree, {}))
-    return SETTING_BYTES * sum(getattr(call.func, "attr", "") == "setting" for call in calls)
+    return SETTING_BYTES * list(called_methods(sources)).count("setting")
 
 
 def rows(app: Declared) -> Iterator[tuple[Any, ...]]:

@@ -9,6 +9,7 @@ import pytest
 from host_tools.config.model import BOTH, WIFI
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
+from host_tools.toolchain.analysis import running
 from tests.boards import deployed
 from tests.boards.fill import NODES
 
@@ -67,6 +68,31 @@ def test_releasing_bluetooth_leaves_radio_and_keys_no_less_and_takes_larger_apps
 
         assert not released.missing and released.room_kb >= stock.room_kb, size
         assert stock.missing or not released.loan, size
+
+
+@pytest.mark.parametrize("gain", [0, budget.GAIN])
+def test_what_a_node_takes_when_it_runs_is_borrowed_or_warned_of_but_refuses_nothing(gain):
+    for size in range(0, 60_000, 250):
+        static = budget.Budget(92_000, {"app": size}, heap=budget.HEAP + gain, gain=gain)
+        plan = replace(static, running=12_000)
+
+        assert (plan.room_kb, plan.missing) == (static.room_kb, static.missing), size
+        assert plan.reserve == static.reserve - 12_000 + plan.loan - static.loan
+        assert plan.is_tight or plan.is_short or plan.reserve >= budget.LEAST_RESERVE, size
+
+
+# What the leader had in use on an emulated ESP32 beyond the linked files, without its keys
+@pytest.mark.parametrize(
+    "schedules, outputs, has_clock, measured",
+    [(0, 0, False, 3_900), (0, 1, False, 5_300), (1, 4, True, 12_200), (3, 3, True, 15_600)],
+)
+def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, has_clock, measured):
+    file = tmp_path / "mine.py"
+    jobs = "@node.schedule('a', at='06:00')\nasync def run(run): pass\n" * schedules
+    file.write_text(f"valves = [node.output(pin, lock='a') for pin in range({outputs})]\n{jobs}")
+    parts = ["output"] + ["schedule"] * schedules
+
+    assert abs(running.heap_bytes({"mine.py": file}, parts, has_clock) - measured) < 1000
 
 
 def limits_of(is_small):
