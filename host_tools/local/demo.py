@@ -1,7 +1,8 @@
-"""The demonstration: a cluster that loses its leader again and again, and nothing else."""
+"""The demonstration: a cluster that loses its leader three times, and then its majority."""
 
 # mypy: allow-untyped-calls
 
+import itertools
 import statistics
 import threading
 import time
@@ -10,11 +11,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
 
-from host_tools.client import Client
+from host_tools import text
+from host_tools.client import Client, ClusterError
 from host_tools.client.status import leader_of
 from host_tools.compat import IS_WINDOWS
 from host_tools.config.cluster import Cluster
-from host_tools.device import log_parser
+from host_tools.device import event_words, log_parser
+from host_tools.local.elections import Elections, Line
 from host_tools.local.launcher import FLASH_FILE, state_folder
 from host_tools.local.load import Load
 from host_tools.local.replay import Replay, ReplayError, replay
@@ -24,6 +27,9 @@ from host_tools.raftlib import requests
 WRITE_PAUSE_S = 0.01
 WRITE_KEYS = 64  # written in turn
 WRITE_TIMEOUT_S = 5.0
+MINORITY_WRITE_S = 1.0  # how long a write to a minority is tried
+LEADER_KILLS = 3  # before the majority is lost
+REPORT_VOTES = {"RAFT_DESK_VOTES": "1"}  # see virtual/votes.py
 POLL_S = 0.2  # between two looks at all nodes, and the longest wait for an answer
 STEADY_S = 1.0  # of undisturbed work before each thing that happens
 ROUND_S = 4.0  # what one round of the demonstration takes, about
@@ -40,8 +46,10 @@ class DemoError(Exception):
 class Screen(Protocol):
     """What the demonstration shows itself on."""
 
-    def say(self, node: int | None, text: str) -> None:
-        """One thing that has happened, at a node or (None) done by the demonstration."""
+    def say(self, line: Line) -> None:
+        """One thing that has happened."""
+
+    def new_paragraph(self) -> None: ...
 
     def show(self, statuses: dict[int, dict[str, Any]], result: "Result") -> None:
         """How things stand."""
@@ -117,32 +125,51 @@ class Writer(Load):
 
 
 class Demo:
-    """Runs on `processes` of `cluster` until `seconds` are over, or the screen says quit."""
+    """Runs the nodes of `cluster` until `seconds` are over, or the screen says quit.
 
-    def __init__(self, cluster: Cluster, interpreter: str, seconds: float, screen: Screen) -> None:
+    seconds: None goes through the story once. is_raw: show every event with its fields, in place
+    of the elections in words.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        interpreter: str,
+        seconds: float | None,
+        screen: Screen,
+        is_raw: bool = False,
+    ) -> None:
         self.result = Result()
         self._cluster = cluster
         self._screen = screen
-        self._end = time.monotonic() + seconds
+        self._is_raw = is_raw
+        self._end = None if seconds is None else time.monotonic() + seconds
         self._processes = Processes(cluster, interpreter, self._take_line)
         self._writer = Writer(cluster.path)
         self._watcher = Client(cluster.path, POLL_S)
         self._statuses: dict[int, dict[str, Any]] = {}
-        self._counting = threading.Lock()
+        self._elections = Elections(len(cluster.nodes))
+        self._elections_lock = threading.Lock()  # each node has a thread that reads its lines
+        self._said_at = 0.0
+        self._recovered: dict[int, int] = {}  # the last entry in each node's log at its start
         self._contents: dict[bytes, bytes] | None = None  # of a node's flash, in the end
 
     def run(self) -> Result:
         """Raises DemoError if the cluster doesn't work."""
+        story = [*[self._lose_leader] * LEADER_KILLS, self._lose_majority]
         with self._processes, self._watcher:
-            for node in self._cluster.nodes:
-                self._processes.start(node)
+            self._start(sorted(self._cluster.nodes), "; a client will keep writing to them")
             self._until(self._is_complete, UP_S, "nodes or leader did not come up")
+            self._show_election()
             with self._writer:
                 self._wait(STEADY_S)
-                while True:
-                    self._lose_leader()
+                for act in story if self._end is None else itertools.cycle(story):
+                    self._screen.new_paragraph()
+                    act()
+                    self._wait(STEADY_S)
                     if self._is_over():
                         break
+            self._screen.new_paragraph()
             self._check()
         return self.result
 
@@ -151,7 +178,7 @@ class Demo:
         killed_at = time.monotonic()
         count = len(self._writer.acknowledged)
         self._processes.kill(leader)
-        self._screen.say(None, f"killed node {leader}, the leader (kill -9)")
+        self._say(f"killed node {leader}, the leader (kill -9)", "killed", killed_at)
 
         def successors_write() -> Write | None:
             writes = self._writer.acknowledged[count:]
@@ -162,18 +189,71 @@ class Demo:
         assert write
         ms = 1000 * (write.at - killed_at)
         self.result.fail_overs_ms.append(ms)
-        self._screen.say(None, f"node {write.leader} took a write {ms:.0f} ms after the kill")
+        self._show_election()
+        self._say(f"node {write.leader} took a write {ms:.0f} ms after the kill", at=write.at)
         self._wait(STEADY_S)
-        self._processes.start(leader)
-        self._screen.say(None, f"started node {leader} again, with the flash it had")
-        self._catch_up({leader})
-        self._wait(STEADY_S)
+        self._start([leader], " again, with the flash that it had")
+        commit = self._catch_up({leader})
+        self._say(f"node {leader} has caught up, from entry {self._recovered[leader]} to {commit}")
 
-    def _catch_up(self, nodes: set[int]) -> None:
-        """Until these have applied all that is committed now."""
+    def _lose_majority(self) -> None:
+        leader, count = self._leader(), len(self._cluster.nodes)
+        left = count // 2
+        killed = [node for node in sorted(self._cluster.nodes) if node != leader][left - 1 :]
+        for node in killed:
+            self._processes.kill(node)
+        self._say(f"killed {text.nodes(killed)}, which leaves {left} of {count}", "killed")
+        self._look()
+        self._until(self._has_no_leader, FAIL_OVER_S, "the minority's leader did not step down")
+        self._say(f"no node leads any more: that takes {left + 1} of {count} votes")
+        self._write_in_vain()
+        self._start(killed, " again")
+        self._catch_up(set(killed))
+        self._show_election()
+        acknowledged = len(self._writer.acknowledged)
+        self._until(
+            lambda: self._writer.acknowledged[acknowledged:], UP_S, "no write was acknowledged"
+        )
+        self._say("the majority is back, and takes writes again")
+
+    def _write_in_vain(self) -> None:
+        with Client(self._cluster.path, MINORITY_WRITE_S) as client:
+            try:
+                client.put("minority", "written")
+            except ClusterError:
+                self._say(
+                    f"a minority can't write: the client gave up after {MINORITY_WRITE_S:g} s"
+                )
+            else:
+                raise DemoError("a minority has acknowledged a write")
+
+    def _start(self, nodes: list[int], remark: str) -> None:
+        for node in nodes:
+            self._processes.start(node, REPORT_VOTES)
+        self._say(f"started {text.nodes(nodes)}{remark}")
+
+    def _show_election(self) -> None:
+        lines: list[Line] = []
+
+        def is_described() -> bool:
+            with self._elections_lock:
+                lines.extend(self._elections.describe(self._said_at))
+            return bool(lines)
+
+        if not self._is_raw:
+            self._until(is_described, UP_S, "no majority has reported its votes")
+        for line in lines:
+            self._screen.say(line)
+
+    def _say(self, words: str, topic: str = "", at: float | None = None) -> None:
+        self._said_at = at or time.monotonic()
+        self._screen.say(Line(self._said_at, None, words, topic))
+
+    def _catch_up(self, nodes: set[int]) -> int:
+        """Wait until these have applied all that is committed now, and return that index."""
         self._look()
         self._until(self._is_complete, UP_S, "not all nodes came up again")
-        commit = max(status["commit"] for status in self._statuses.values())
+        commit: int = max(status["commit"] for status in self._statuses.values())
         best, deadline = -1, 0.0
         while (applied := min(self._statuses[node]["applied"] for node in nodes)) < commit:
             if applied > best:
@@ -182,21 +262,21 @@ class Demo:
                 raise DemoError(f"stuck at entry {applied} of {commit}: {nodes}")
             self._look()
             self._until(self._is_complete, UP_S, "not all nodes stayed up")
-        names = " and ".join(str(node) for node in sorted(nodes))
-        self._screen.say(None, f"applied all {commit} entries: {names}")
+        return commit
 
     def _check(self) -> None:
         """What was acknowledged must stand in every node's flash log, and be applied once."""
         writes = self._writer.acknowledged
         self.result.writes = len(writes)
-        self._screen.say(None, f"stopped writing after {len(writes)} acknowledged writes")
+        self._say(f"stopped writing after {len(writes)} acknowledged writes")
         self._catch_up(self._processes.nodes)
         self._until(self._is_settled, UP_S, "the nodes do not agree on the end of the log")
         commit = self._statuses[self._leader()]["commit"]
+        self.result.elections = self._elections.count  # without the handovers of nodes that stop
         for node, status in self._processes.stop().items():
             if status != 0:
                 raise DemoError(f"node {node} ended with status {status} at SIGTERM")
-        self._screen.say(None, f"stopped all nodes; reading their flash up to entry {commit}")
+        self._say("stopped all nodes, to look for each write in their flash")
         for node in self._cluster.nodes:
             self._check_flash(node, commit, writes)
 
@@ -206,7 +286,7 @@ class Demo:
         except ReplayError as e:
             raise DemoError(f"node {node}: {e}") from e
         if replayed.base:
-            self._screen.say(node, f"its snapshot stands for the first {replayed.base} entries")
+            self._say(f"node {node} has its first {replayed.base} entries in a snapshot")
         self.result.compare(writes, replayed)
         if self._contents not in (None, replayed.after):
             raise DemoError(f"node {node} has other keys and values than those before it")
@@ -246,20 +326,32 @@ class Demo:
         leaders = {status["leader"] for status in self._statuses.values()}
         return len(self._statuses) == len(self._cluster.nodes) and len(leaders - {0}) == 1
 
+    def _has_no_leader(self) -> bool:
+        """Whether all running nodes answer, and none of them leads."""
+        roles = [status["role"] for status in self._statuses.values()]
+        return len(roles) == len(self._processes.nodes) and "leader" not in roles
+
     def _is_settled(self) -> bool:
         """Whether all that is in any log is committed and applied everywhere."""
         ends = {status[name] for status in self._statuses.values() for name in ("applied", "last")}
         return self._is_complete() and len(ends) == 1
 
     def _is_over(self) -> bool:
-        return self._screen.wants_to_quit() or time.monotonic() + ROUND_S > self._end
+        is_late = self._end is not None and time.monotonic() + ROUND_S > self._end
+        return self._screen.wants_to_quit() or is_late
 
     def _take_line(self, node: int, line: str) -> None:
-        event = log_parser.parse(line)
+        event, now = log_parser.parse(line), time.monotonic()
         if event is None:
-            self._screen.say(node, f"| {line}")
-        elif event.what != "stat":
-            with self._counting:  # each node has a thread that reads its lines
-                self.result.elections += event.what == "leader"
-            facts = " ".join(f"{name}={value}" for name, value in event.facts.items())
-            self._screen.say(node, f"{event.what} {facts}".rstrip())
+            self._screen.say(Line(now, node, f"| {line}"))
+            return
+        with self._elections_lock:
+            self._elections.take(event, now)
+        if event.what == "recovered":
+            self._recovered[node] = int(event.facts["last"])
+        if self._is_raw and event.what != "stat":
+            fields = (f"{name}={value}" for name, value in event.facts.items())
+            self._screen.say(Line(now, node, " ".join([event.what, *fields]), event.what))
+        elif event.what in event_words.TROUBLES:
+            words = event_words.sentence(event.what, event.facts)
+            self._screen.say(Line(now, node, words, event.what))

@@ -4,6 +4,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections import deque
+from collections.abc import Iterator
 from typing import Any, Self
 
 from rich.console import Console, Group
@@ -13,11 +14,13 @@ from rich.text import Text
 from host_tools import compat
 from host_tools.config.cluster import Cluster
 from host_tools.local.demo import Result
+from host_tools.local.elections import Line
 from host_tools.ui import tables
 
 QUIT_KEYS = b"qQ"
 DOWN = "down"
 MIN_LINES = 5  # below the head, however small the terminal
+MIN_WIDTH = 20  # of a wrapped line's text
 STYLES = {
     **dict.fromkeys(("leader", "trusted"), "green"),
     **dict.fromkeys(("precandidate", "candidate", "learner"), "yellow"),
@@ -26,6 +29,7 @@ STYLES = {
     "blamed": "red",
     **dict.fromkeys(("out", "swapped", "wiped"), "red"),
     "killed": "bold red",  # said by the demo
+    "voted": "yellow",
 }
 
 
@@ -36,9 +40,13 @@ class Lines:
         self._start = time.monotonic()
         self._lock = threading.Lock()
 
-    def say(self, node: int | None, text: str) -> None:
+    def say(self, line: Line) -> None:
         with self._lock:
-            print(_timed(self._start, node, text), flush=True)
+            print(_prefix(self._start, line) + line.text, flush=True)
+
+    def new_paragraph(self) -> None:
+        with self._lock:
+            print(flush=True)
 
     def show(self, statuses: dict[int, dict[str, Any]], result: Result) -> None:
         """Only a terminal has room for what changes all the time."""
@@ -63,7 +71,7 @@ class Screenful(ABC):
 
     def __init__(self, console: Console) -> None:
         self._console = console
-        self._latest: deque[Text] = deque(maxlen=200)
+        self._latest: deque[tuple[Text, Text]] = deque(maxlen=200)
 
     def __enter__(self) -> Self:
         # Only here, for it asks for the head
@@ -74,8 +82,9 @@ class Screenful(ABC):
     def __exit__(self, *exc_info: Any) -> None:
         self._live.__exit__(*exc_info)
 
-    def add(self, line: Text) -> None:
-        self._latest.append(line)
+    def add(self, prefix: Text, text: Text) -> None:
+        """A text that is too long continues on further lines, indented as far as its prefix."""
+        self._latest.append((prefix, text))
 
     def refresh(self) -> None:
         self._live.refresh()
@@ -88,8 +97,16 @@ class Screenful(ABC):
         head = self.head()
         height = self._console.height - len(self._console.render_lines(head)) - 1
         lines = max(MIN_LINES, height)
-        latest = list(self._latest)[-lines:]
+        entries = list(self._latest)[-lines:]
+        latest = [row for entry in entries for row in self._wrapped(*entry)][-lines:]
         return Group(head, *latest, *[Text("")] * (lines - len(latest)))
+
+    def _wrapped(self, prefix: Text, text: Text) -> Iterator[Text]:
+        if self._console.width - prefix.cell_len < MIN_WIDTH:
+            prefix, text = Text(), Text.assemble(prefix, text)
+        for row in text.wrap(self._console, self._console.width - prefix.cell_len):
+            yield Text.assemble(prefix, row, no_wrap=True)
+            prefix = Text(" " * prefix.cell_len)
 
 
 class Terminal(Screenful):
@@ -114,10 +131,13 @@ class Terminal(Screenful):
         finally:
             self._keyboard.__exit__(*exc_info)
 
-    def say(self, node: int | None, text: str) -> None:
-        style = STYLES.get(text.split(" ")[0], "" if node else "bold")
-        self.add(Text(_timed(self._start, node, text), style, no_wrap=True))
+    def say(self, line: Line) -> None:
+        style = STYLES.get(line.topic, "" if line.node else "bold")
+        self.add(Text(_prefix(self._start, line), style), Text(line.text, style))
         self.refresh()
+
+    def new_paragraph(self) -> None:
+        self.add(Text(), Text())
 
     def show(self, statuses: dict[int, dict[str, Any]], result: Result) -> None:
         self._shown = statuses, result
@@ -138,5 +158,5 @@ class Terminal(Screenful):
         )
 
 
-def _timed(start: float, node: int | None, text: str) -> str:
-    return f"{time.monotonic() - start:7.3f}  {'--' if node is None else f'n{node}'}  {text}"
+def _prefix(start: float, line: Line) -> str:
+    return f"{line.at - start:7.3f}  {'--' if line.node is None else f'n{line.node}'}  "

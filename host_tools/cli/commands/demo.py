@@ -19,7 +19,6 @@ from host_tools.ui.screens import Lines, Terminal
 from host_tools.virtual.habits import ALL, HABITS
 
 NODES = 5
-SECONDS = 12.0
 FLASH_KB = 8192
 MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
 
@@ -38,7 +37,7 @@ MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
     "--seconds",
     type=click.FloatRange(0, MAX_SECONDS),
     metavar="SECONDS",
-    help=f"Approximate duration.  [default: on a terminal until q is pressed, else {SECONDS:g}]",
+    help="Approximate duration.  [default: on a terminal until q is pressed, else each step once]",
 )
 @click.option(
     "--habit",
@@ -48,12 +47,15 @@ MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
     metavar="NAME",
     help="A board quirk to imitate (`raftctl manual esp32`), or all; repeatable.",
 )
-def demo(nodes: int, interpreter: str, seconds: float | None, habits: tuple[str, ...]) -> None:
+@click.option("--raw", "is_raw", is_flag=True, help="Show the nodes' events with their fields.")
+def demo(
+    nodes: int, interpreter: str, seconds: float | None, habits: tuple[str, ...], is_raw: bool
+) -> None:
     """Watch a cluster lose its leader and elect another one.
 
-    Starts local nodes, writes continuously, and repeatedly kills and restarts the leader. Then
-    checks that every node's flash has every acknowledged write. The exit status is 1 if one was
-    lost.
+    Starts local nodes, writes continuously, and kills and restarts the leader three times, and
+    then a majority. At the end it checks that every node's flash has every acknowledged write. The
+    exit status is 1 if one was lost.
     """
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
@@ -67,7 +69,7 @@ def demo(nodes: int, interpreter: str, seconds: float | None, habits: tuple[str,
         cluster.path.write_text(cluster.to_toml(), encoding="utf-8")
         keys.ensure(cluster.path, cluster.name)
         try:
-            result = perform(cluster, interpreter, seconds)
+            result = perform(cluster, interpreter, seconds, is_raw)
         except DemoError as e:
             raise Failure(str(e), NEGATIVE) from e
     summarize(result, nodes)
@@ -75,15 +77,15 @@ def demo(nodes: int, interpreter: str, seconds: float | None, habits: tuple[str,
         click.get_current_context().exit(NEGATIVE)
 
 
-def perform(cluster: Cluster, interpreter: str, seconds: float | None) -> Result:
+def perform(cluster: Cluster, interpreter: str, seconds: float | None, is_raw: bool) -> Result:
     """The demonstration, as a terminal shows it or as lines."""
     title = f"{len(cluster.nodes)} nodes under {interpreter}"
     console = tables.console()
     if console.is_terminal and has_keyboard():
         with Terminal(cluster, title, console) as terminal:
-            return Demo(cluster, interpreter, seconds or MAX_SECONDS, terminal).run()
+            return Demo(cluster, interpreter, seconds or MAX_SECONDS, terminal, is_raw).run()
     click.echo(f"{title}, their state in {cluster.path.parent}")
-    return Demo(cluster, interpreter, SECONDS if seconds is None else seconds, Lines()).run()
+    return Demo(cluster, interpreter, seconds, Lines(), is_raw).run()
 
 
 def summarize(result: Result, nodes: int) -> None:

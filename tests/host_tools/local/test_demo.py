@@ -66,6 +66,47 @@ def test_it_kills_the_leader_loses_nothing_and_leaves_nothing_behind(
     assert processes_in(tmp_path) == []
 
 
+def printed_by(tmp_path: Path, *arguments: str) -> str:
+    done = subprocess.run(
+        [*COMMAND, *arguments], cwd=FIRMWARE.parent, capture_output=True, text=True,
+        timeout=3 * PATIENCE_S, env={**os.environ, "TMPDIR": str(tmp_path), "FORCE_COLOR": ""},
+    )  # fmt: skip
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+@pytest.mark.slow
+def test_without_a_terminal_it_tells_the_whole_story_in_sixty_lines(tmp_path: Path) -> None:
+    printed = printed_by(tmp_path)
+
+    _, *kills, minority, _, summary = printed.split("\n\n")
+    assert len(printed.splitlines()) <= 60 and "=" not in printed.partition("\n")[2], printed
+    assert len(kills) == 3
+    for part in kills:
+        killed = r"killed node (?P<old>\d), the leader(?s:.*)"
+        election = r"n(?P<new>\d)  it stands .*\n.* vote for node (?P=new), .* [345] of 5 votes\n"
+        end = r".*n(?P=new)  it leads(?s:.*)node (?P=old) has caught up, from entry \d+ to \d+"
+        assert re.search(killed + election + end, part), part
+    assert re.search("leaves 2 of 5(?s:.*)can't write(?s:.*)it leads(?s:.*)writes again", minority)
+    assert summary.endswith("\nlost: 0\n")
+
+    # The README shows the lines of such a run, with other numbers.
+    readme = (FIRMWARE.parent / "README.md").read_text("utf-8")
+    quoted = re.findall(r"^ +\d+\.\d{3}  (?:--|n\d)  (.+)$", readme, re.MULTILINE)
+    assert len(quoted) >= 6
+    for line in quoted:
+        assert re.search(re.sub(r"\d+(,\\ \d)*", r"[\\d, ]+", re.escape(line)), printed), line
+
+
+@pytest.mark.slow
+def test_raw_shows_the_events_with_their_fields(tmp_path: Path) -> None:
+    printed = printed_by(tmp_path, "--raw", "--nodes", "3", "--seconds", "1")
+
+    assert re.search(r"n\d  voted candidate=(\d) term=\d+\n", printed)
+    assert re.search(r"n\d  leader last=\d+ term=\d+\n", printed)
+    assert "it leads" not in printed and printed.endswith("\nlost: 0\n")
+
+
 @pytest.mark.slow
 def test_on_a_terminal_it_shows_the_cluster_until_a_key_is_pressed(tmp_path: Path) -> None:
     env = {**os.environ, "TERM": "xterm-256color", "NO_COLOR": "", "TMPDIR": str(tmp_path)}
@@ -91,7 +132,7 @@ def test_interrupted_it_leaves_nothing_behind(tmp_path: Path, number: int) -> No
         told = ""
         for line in process.stdout:
             told += line
-            if " leader " in line:
+            if " it leads " in line:
                 break
         (secrets,) = tmp_path.glob(f"*/{secrets_file.FILE}")
         (key,) = secrets_file.load(secrets).keys
@@ -120,7 +161,7 @@ def test_its_nodes_have_the_habits_that_are_named(
 ) -> None:
     performed = []
 
-    def perform(cluster: Cluster, interpreter: str, seconds: float | None) -> Result:
+    def perform(cluster: Cluster, interpreter: str, seconds: float | None, is_raw: bool) -> Result:
         performed.append(load(cluster.path))
         return Result()
 
