@@ -233,11 +233,8 @@ class Terminal(Screenful):
             for line in shown(item, self._in_words):
                 clock, rest = prefix(item, self._width).split(" ", 1)
                 name, at = rest[: self._width], rest[self._width :]
-                text = Text.assemble(
-                    (clock, "dim"), " ", (name, colour), (at, "dim"), " ",
-                    (line, style), no_wrap=True, overflow="ellipsis",
-                )  # fmt: skip
-                self.add(text)
+                start = Text.assemble((clock, "dim"), " ", (name, colour), (at, "dim"), " ")
+                self.add(start, Text(line, style))
         now = time.monotonic()
         if now - self._refreshed >= REFRESH_S:
             self._refreshed = now
@@ -260,11 +257,18 @@ class Filter:
     """What of the boards' lines is shown: where the pattern is found in `n2 leader term=4`."""
 
     def __init__(self, pattern: str, in_words: bool = False) -> None:
-        """in_words: it may also be found in an event's sentence. Raises re.error."""
+        """Raises re.error.
+
+        in_words: the pattern may also be found in an event's sentence, and the periodic `stat` is
+        left out unless the pattern names it.
+        """
+        self._hides_stat = in_words and not re.search(r"stat(?![a-z])", pattern)
         self._in_words = in_words
         self._pattern = re.compile(pattern)
 
     def passes(self, item: Item) -> bool:
+        if self._hides_stat and item.what == "stat":
+            return False
         texts = [item.text, *(shown(item, True) if self._in_words and item.what else ())]
         return item.kind == "port" or any(self._pattern.search(f"{label(item)} {t}") for t in texts)
 

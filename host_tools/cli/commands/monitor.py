@@ -68,7 +68,8 @@ def monitor(
     Tracebacks get their names and messages back from symbols/ beside cluster.toml, for boards that
     were deployed from here.
 
-    On a terminal, a summary of the cluster stays above the lines, and Ctrl-] quits.
+    On a terminal, each board's status stays in a table, and elections and the app's lines scroll
+    below it. Ctrl-] quits. --raw also prints the status, which boards send every two seconds.
 
     \b
       --filter '^n2 '                          only node 2

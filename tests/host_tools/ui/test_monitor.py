@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 from click.testing import CliRunner
+from rich.console import Console
 
 from host_tools.cli import main
 from host_tools.config.cluster import on_free_ports
@@ -25,7 +26,7 @@ from host_tools.device.log_parser import MAX_LINE, QUIET_S, Item, LogParser
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import FIRMWARE
 from host_tools.ui import tables
-from host_tools.ui.monitor import Filter, Glance, JsonLines, Lines, Logs
+from host_tools.ui.monitor import Filter, Glance, JsonLines, Lines, Logs, Terminal
 from tests.support.clusters import INTERPRETERS, write
 from tests.support.pty_board import PATIENCE_S, PtyBoard, text_of, watched
 from tests.support.terminals import Shown, open_terminal
@@ -337,6 +338,36 @@ def test_the_filter_finds_nodes_events_and_text(pattern: str, passing: str) -> N
     assert "".join(str(i) for i, x in enumerate(items) if chosen.passes(x)) == passing
 
 
+@pytest.mark.parametrize(
+    ("pattern", "in_words", "passing"),
+    [
+        ("", True, ["leader"]),
+        ("^n2 ", True, ["leader"]),
+        (" (stat|leader) ", True, ["stat", "leader"]),
+        ("", False, ["stat", "leader"]),
+    ],
+)
+def test_in_words_the_periodic_status_is_left_out_unless_it_is_asked_for(
+    pattern: str, in_words: bool, passing: list[str]
+) -> None:
+    chosen = Filter(pattern, in_words)
+
+    assert [one.what for one in fed(text_of(STAT, LEADER)) if chosen.passes(one)] == passing
+
+
+@pytest.mark.parametrize("width", [40, 80])
+def test_a_long_line_is_wrapped_and_the_table_stays_on_the_screen(width: int) -> None:
+    console = Console(file=StringIO(), width=width, height=14)
+    blocked = "[raft] n2 0001532 blocked ms=900 task=read_the_slow_sensor"
+
+    with Terminal(["/dev/ttyUSB0"], Glance(), console, True) as terminal:
+        terminal.show(fed(text_of(*[blocked] * 20)))
+
+    lines = console.file.getvalue().splitlines()
+    assert "".join(lines).replace(" ", "").endswith("for900ms:usenode.in_thread")
+    assert len(lines) <= 14 and "Ctrl-] quits" in lines[0]
+
+
 def test_logs_hold_what_came_with_the_time_a_file_per_node(tmp_path: Path) -> None:
     for _ in range(2):  # appended
         Logs(tmp_path / "logs").write(fed(b"\xff\xfe...........\n" + text_of(LEADER, *TRACEBACK)))
@@ -534,6 +565,7 @@ def test_on_a_terminal_the_cluster_stands_above_the_lines_and_a_key_leaves(
         shown.until("2 boards, leader: 2", "Ctrl-] quits", "-61 dBm", "| hello", "| OSError")
         boards[0].say(LEADER)
         shown.until("it leads in term")
+        assert "committed up to" not in shown.text  # the status is in the table only
         os.write(terminal, b"\x1d")
         assert process.wait(PATIENCE_S) == 0
 
