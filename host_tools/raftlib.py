@@ -13,7 +13,7 @@ from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw
-from raft.jobs import clock, control, history, ledger, schedule, timetable
+from raft.jobs import clock, control, history, ledger, schedule, spelling, timetable
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
@@ -69,6 +69,7 @@ __all__ = [
     "setting_form",
     "setting_rules",
     "shared",
+    "spelling",
     "timetable",
     "udp",
     "verdict",

@@ -5,7 +5,7 @@ from raft.jobs.clock import clock_of
 from raft.jobs.ledger import DUE, EVERY_S, MISSED, NEXT, NUMBER, PROBLEM, RESULT, WAIT_S
 from raft.jobs.schedule import Schedule
 from raft.jobs.timekeeper import JUMP_S
-from raft.jobs.timetable import next_time, parse
+from raft.jobs.timetable import next_time
 
 MIN_LATE_S = 5  # even a run that is on time starts a little late
 MAX_MISSED = 1000  # that are counted at a time
@@ -15,6 +15,7 @@ class Daily(Schedule):
     """when: (at, days)."""
 
     timetable: tuple = ()  # by the settings, when this board last planned
+    spelled = ""  # the times and days that `timetable` was read from
     # What this board has seen last of the record: the run's number, with when that was due by a
     # clock that never steps; and the next due time, with the sum of the clock's steps by then
     last_run = announced = -1, 0
@@ -24,7 +25,12 @@ class Daily(Schedule):
         forget("raft.jobs", "replan")  # if the last call has loaded it
         at, days = self.when
         before, self.zone = self.timetable, clock_of(self.node).zone
-        self.timetable = parse(at() if callable(at) else at, days() if callable(days) else days)
+        given = at() if callable(at) else at, days() if callable(days) else days
+        if repr(given) != self.spelled:  # as a text, since an app may change a list in place
+            from raft.jobs.spelling import parse
+
+            self.timetable, self.spelled = parse(*given), repr(given)
+            forget("raft.jobs", "spelling")
         record[WAIT_S] = record[EVERY_S] = 0
         now = self._now()
         if not now:

@@ -1,5 +1,6 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
+from raft.interpreter import forget
 from raft.jobs.job import job_of
 from raft.jobs.ledger import PREFIX
 from raft.jobs.run import Run
@@ -32,9 +33,10 @@ def declare(
     if MAY_USE_CLOCK:
         from raft.jobs.clock import clock_of
         from raft.jobs.daily import Daily
-        from raft.jobs.timetable import parse
+        from raft.jobs.spelling import parse
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
+        forget("raft.jobs", "spelling")
         clock_of(node)
         return Daily(job, shared, (at, days), run_type, late_s, ttl_s)
     raise ValueError("write at= in the app")

@@ -13,46 +13,8 @@ integers on a 32-bit board and need no heap.
 """
 
 
-def parse(at, days=None) -> tuple:
-    """Return a plan: (sorted seconds after midnight, a bit per weekday). Raises ValueError."""
-    times = []
-    for text in _items(at):
-        hour, minute, second = (text.split(":", 2) + ["00", ""])[:3]
-        if not (
-            0 < len(hour) <= len(minute) == len(second) == 2
-            and not (hour + minute + second).strip("0123456789")
-            and int(hour) < 24
-            and max(minute, second) < "60"
-        ):
-            raise ValueError("at=%.40r: give 1 to 24 times like '06:00, 18:30'" % (at,))
-        times.append((int(hour) * 60 + int(minute)) * 60 + int(second))
-    mask = 0
-    for text in _items("mon-sun" if days is None else days):
-        ends = text.split("-", 1)
-        first = _weekday(ends[0], days)
-        for day in range((_weekday(ends[-1], days) - first) % 7 + 1):
-            mask |= 1 << (first + day) % 7
-    return sorted(times), mask
-
-
-def _items(given) -> list:
-    """Split a list or a string. Too few or too many items give one that is invalid."""
-    if not isinstance(given, (list, tuple)):
-        given = str(given).split(",", 24)
-    return [str(item).strip() for item in given] if 0 < len(given) <= 24 else [""]
-
-
-def _weekday(name: str, days) -> int:
-    name = name.strip().lower()
-    names = "mon tue wed thu fri sat sun"
-    day = names.find(name)
-    if len(name) != 3 or day % 4:
-        raise ValueError("days=%.40r: give days like 'mon,thu' or 'mon-fri'" % (days,))
-    return day // 4
-
-
 def next_time(plan: tuple, zone, utc: int) -> int:
-    """Return the first time of the plan after `utc`.
+    """Return the first time of the plan (spelling.py) after `utc`.
 
     A time in a repeated hour counts the first time only. One in a skipped hour is later by the
     length of the gap.

@@ -4,7 +4,7 @@ import ast
 from collections.abc import Iterator
 
 from host_tools.config.model import Clock, Cluster, Member
-from host_tools.raftlib import node_parameters, schedule, timetable
+from host_tools.raftlib import node_parameters, schedule, spelling
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 
 KEYWORDS = node_parameters("schedule")
@@ -34,9 +34,9 @@ def _check(name: str | None, value: object) -> None:
     if value is None:
         return
     if name == "at":
-        timetable.parse(value)
+        spelling.parse(value)
     elif name == "days":
-        timetable.parse("0:00", value)
+        spelling.parse("0:00", value)
     elif name == "every_s":
         schedule.interval(value)
     elif name in ("late_s", "ttl_s") and not (isinstance(value, int) and value >= 0):

@@ -48,7 +48,7 @@ FOR_PROGRAMS = (
     "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME, TURNS,
     "raft.jobs.bookkeeper", "raft.jobs.history", "raft.jobs.control", SHARING,
     "raft.jobs.replay", "raft.jobs.replan", READINGS, "raft.jobs.sntp_query",
-    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", TIMEKEEPER,
+    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", "raft.jobs.spelling", TIMEKEEPER,
     "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
     "raft.settings.rules",
 )  # fmt: skip

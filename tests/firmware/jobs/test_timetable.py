@@ -1,6 +1,7 @@
 """Timetables under each interpreter. tests/host_tools/config/test_timezones.py has all zones."""
 
-from raft.jobs.timetable import local_time, next_time, parse
+from raft.jobs.spelling import parse
+from raft.jobs.timetable import local_time, next_time
 from tests.support.asserts import raises
 
 PORTABLE = True
@@ -15,6 +16,17 @@ def test_spellings_of_a_time_are_read_alike():
     assert parse("23:59:59, 0:08", None)[0] == [480, 86399]
 
 
+def test_times_may_have_am_or_pm():
+    assert parse("6:00 AM, 6:30pm, 7 pm, 11:59:59 PM") == parse("6:00, 18:30, 19:00, 23:59:59")
+    assert parse(["12:10 am", "12:10 pm"]) == parse("0:10, 12:10")
+
+
+def test_days_may_be_spelled_out():
+    assert parse("6:00", "Monday, tues, thursday-Saturday")[1] == 0b0111011
+    assert parse("6:00", "weekdays")[1] == 0b0011111
+    assert parse("6:00", "Weekends")[1] == parse("6:00", "weekend")[1] == 0b1100000
+
+
 def test_days_are_lists_and_ranges():
     assert parse("6:00", "Mon, thu")[1] == parse("6:00", ["mon", "thu"])[1] == 0b0001001
     assert parse("6:00", "mon-fri")[1] == 0b0011111
@@ -22,14 +34,27 @@ def test_days_are_lists_and_ranges():
 
 
 def test_bad_times_are_refused_with_a_short_message():
-    texts = "|6|6:0|:00|24:00|6:60|6:00:60|6.00|6:00 pm|-6:00|6:+1|6:00,|6:00:00:00|\u0666:00"
+    texts = "|6|6:0|:00|24:00|6:60|6:00:60|6.00|-6:00|6:+1|6:00,|6:00:00:00|\u0666:00"
+    texts += "|pm|0:30 am|13:00 pm|6:00 xm|6:00 am pm"
     for bad in texts.split("|"), [None, 6, True, [], [["6:00"]], ["6:00"] * 25, "x" * 999]:
         for at in bad:
             assert len(str(raises(ValueError, parse, at, None))) < 100
 
 
 def test_bad_days_are_refused():
-    for days in "", "mo", "n t", "mon tue", "mon-", "mon-wed-fri", "daily", 1, []:
+    for days in (
+        "",
+        "mo",
+        "n t",
+        "mon tue",
+        "mon-",
+        "mon-wed-fri",
+        "daily",
+        "month",
+        "weekdays-sun",
+        1,
+        [],
+    ):
         raises(ValueError, parse, "6:00", days)
 
 

@@ -11,7 +11,7 @@ import pytest
 from host_tools.config import app_settings, cluster, keys, timezones, zone_data
 from host_tools.config.cluster import ClusterFileError
 from raft import config
-from raft.jobs import timetable
+from raft.jobs import spelling, timetable
 from tests.support.clusters import KEYS, give_key
 
 ZONES = [
@@ -37,7 +37,7 @@ def load(folder, text):
     ],
 )
 def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
-    zone, rule, plan = zone_data.zone(name), timezones.rule(name), timetable.parse(at, days)
+    zone, rule, plan = zone_data.zone(name), timezones.rule(name), spelling.parse(at, days)
     dates = [datetime.now().date() + timedelta(days=n) for n in range(2, 12 * 366)]
     expected = {
         int(datetime.fromisoformat(f"{date} {clock}").replace(tzinfo=zone).timestamp())

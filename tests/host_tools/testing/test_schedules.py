@@ -135,7 +135,7 @@ def test_a_seed_lasts_until_the_first_run_has_ended(tmp_path):
 @pytest.mark.parametrize(
     "when, wait, expected",
     [
-        ("at=lambda: '6 am'", "pass", "setting: pump runs nothing.*'6 am'"),
+        ("at=lambda: 'dawn'", "pass", "setting: pump runs nothing.*'dawn'"),
         ("every_s=5", "while True: await run.sleep(9)", "lost: run 1 .* two intervals"),
         (
             HOURLY,

@@ -58,7 +58,7 @@ def project(tmp_path):
         ("at='6.30'", ZONE, "2: at='6.30': give"),
         ("\nat=LATE", ZONE, "3: at='24:00'"),
         ("at=node.settings['hour']", ZONE, "2: at=6"),
-        ("at=f, days='weekdays'", ZONE, "2: days='weekdays'"),
+        ("at=f, days='holidays'", ZONE, "2: days='holidays'"),
         ("every_s=-5 * 60", ZONE, "2: every_s=-300"),
         ("every=5", ZONE, "2: node.schedule() has no every="),
         ("at='6:00', late_s='1h'", ZONE, "2: late_s='1h'"),
