@@ -12,12 +12,16 @@ from host_tools.ops.deploy.rollout import Report
 
 @contextmanager
 def reporting(console: Console, is_silent: bool) -> Iterator[Report]:
-    """What to call with the progress of whatever is done meanwhile, from any thread."""
+    """What to call with the progress of whatever is done meanwhile, from any thread.
+
+    The bars disappear at the end, when the caller prints the outcome.
+    """
     if is_silent:
         yield lambda name, step, share: None
     elif console.is_terminal:
         columns = TextColumn("{task.fields[name]}"), BarColumn(), TaskProgressColumn()
-        with Progress(*columns, TextColumn("{task.description}"), console=console) as progress:
+        step = TextColumn("{task.description}")
+        with Progress(*columns, step, console=console, transient=True) as progress:
             yield _Bars(progress).report
     else:
         yield _Lines().report
@@ -31,10 +35,10 @@ class _Bars:
     def report(self, name: str, step: str, share: float | None) -> None:
         if name not in self._tasks:
             self._tasks[name] = self._progress.add_task("", name=name)
-        total = None if share is None else 1
-        self._progress.update(
-            self._tasks[name], description=step, total=total, completed=share or 0, refresh=True
-        )
+        # `update` would keep the former total if given None, and show 0 % for this step.
+        task = next(task for task in self._progress.tasks if task.id == self._tasks[name])
+        task.total = None if share is None else 1
+        self._progress.update(task.id, description=step, completed=share or 0, refresh=True)
 
 
 class _Lines:

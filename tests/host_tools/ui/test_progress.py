@@ -1,0 +1,27 @@
+"""The progress bars of `up`, `deploy` and `flash`, as a terminal shows them."""
+
+from io import StringIO
+
+import pyte
+from rich.console import Console
+
+from host_tools.ui.progress import reporting
+
+
+def on_screen(out: StringIO) -> str:
+    screen = pyte.Screen(80, 10)
+    pyte.Stream(screen).feed(out.getvalue().replace("\n", "\r\n"))
+    return "\n".join(screen.display).strip()
+
+
+def test_a_step_of_unknown_length_shows_no_percentage_and_no_bar_stays_behind() -> None:
+    out = StringIO()
+    console = Console(file=out, force_terminal=True, width=80, _environ={"TERM": "xterm"})
+
+    with reporting(console, is_silent=False) as report:
+        report("node 1", "writing files", 0.5)
+        assert "50% writing files" in on_screen(out)
+        report("node 1", "starting the node", None)
+        assert "starting the node" in on_screen(out) and "%" not in on_screen(out)
+
+    assert on_screen(out) == ""
