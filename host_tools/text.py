@@ -1,9 +1,12 @@
 """Numbers, lists and counts as messages and tables show them."""
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 UNTOLD = "-"
+# The repr of an exception with at most one argument. A board may have cut off its end.
+EXCEPTION = re.compile(r"""([A-Z]\w*)\((?:(['"])(.*?)(?:\2,?\)?)?|(\d*),?\))""")
 
 
 def failed(restarts: int, tasks: int) -> str:
@@ -14,6 +17,12 @@ def failed(restarts: int, tasks: int) -> str:
     if tasks:
         told.append(f"background tasks have failed {times(tasks)}")
     return f"{' and '.join(told)} since power-on" if told else ""
+
+
+def reason(given: str) -> str:
+    """A board's reason as a traceback would end: OSError('no water',) becomes OSError: no water."""
+    match = EXCEPTION.fullmatch(given)
+    return ": ".join(filter(None, match.group(1, 3, 4))) if match else given
 
 
 def times(count: int) -> str:

@@ -18,14 +18,16 @@ from host_tools.version import version
 # `node` starts at once.
 SECTIONS = {
     "First steps": {
+        "demo": "demo",
         "init": "init",
+        "view": "view",
+        "firmware": "firmware",
         "up": "up",
-        "deploy": "up",
         "status": "status",
         "manual": "manual",
     },
-    "Cluster": {"node": "node", "view": "view", "demo": "demo"},
     "Apps": {
+        "deploy": "up",
         "simulate": "simulate",
         "logs": "logs",
         "jobs": "jobs",
@@ -41,7 +43,7 @@ SECTIONS = {
         "transfer": "transfer",
         "recover": "recover",
     },
-    "Values": {
+    "Keys and values": {
         "put": "values",
         "get": "values",
         "delete": "values",
@@ -55,10 +57,9 @@ SECTIONS = {
         "salvage": "salvage",
     },
     "Home Assistant": {"bridge": "bridge"},
-    "Keys": {"key": "key", "credential": "credential"},
+    "Security": {"key": "key", "credential": "credential"},
     "Boards": {
         "boards": "boards",
-        "firmware": "firmware",
         "flash": "flash",
         "monitor": "monitor",
         "doctor": "doctor",
@@ -66,9 +67,19 @@ SECTIONS = {
         "repl": "repl",
         "erase": "erase",
     },
-    "This computer": {"micropython": "micropython"},
+    "This computer": {"node": "node", "micropython": "micropython"},
 }
 COMMANDS = {name: module for section in SECTIONS.values() for name, module in section.items()}
+EXIT_STATUSES = """\b
+Exit status:
+  0  success: any write is committed
+  1  negative result: no such key, cas found another value, or a check such
+     as doctor or simulate found a problem
+  2  invalid command line or configuration, port in use, request refused,
+     or deployment failed
+  3  not committed, no effect: no reply, or no majority
+  4  outcome unknown: it may have taken effect, or still may
+"""
 
 
 class Commands(click.Group):
@@ -128,7 +139,9 @@ def _command(name: str) -> click.Command:
     return command
 
 
-@click.command(cls=Commands, context_settings={"help_option_names": ["-h", "--help"]})
+@click.command(
+    cls=Commands, context_settings={"help_option_names": ["-h", "--help"]}, epilog=EXIT_STATUSES
+)
 @click.option(
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=_tell_version,
     help="Show the version and exit.",
@@ -137,15 +150,6 @@ def main() -> None:
     """Run, monitor and use a Raft cluster of ESP32 boards, or of processes on this machine.
 
     A cluster is described by a file, cluster.toml, which `raftctl init` writes. Every command
-    locates the leader automatically.
-
-    \b
-    Exit status:
-      0  success: any write is committed
-      1  negative result: no such key, cas found another value, or simulate
-         found a fault
-      2  invalid command line or configuration, port in use, or request
-         refused by the cluster
-      3  not committed, no effect: no reply, or no majority
-      4  outcome unknown: it may have taken effect, or still may
+    locates the leader automatically. If you are new here, try `raftctl demo`, and then read
+    `raftctl manual first-app`.
     """

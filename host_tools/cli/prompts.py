@@ -19,6 +19,10 @@ from host_tools.terminal import is_somebody_there
 MOST_NAMED = 8  # files
 FOLDER = "backup"  # beside cluster.toml, unless another one is named
 YES, NO, SAVE = "yes", "no", "save"
+HOW_TO_SEE_PSRAM = (
+    "A module has PSRAM if its metal cover says WROVER, or has an R in a code such as N8R2.\n"
+    "If you aren't sure, answer no, which works on every board."
+)
 
 backup_option = click.option(
     "--backup",
@@ -163,7 +167,22 @@ def kind_of(board: Asked, wanted: str | None, project: Path) -> Board:
             f"{board.port} may be one of {', '.join(choices)}: choose one with --board",
             NOT_POSSIBLE,
         )
+    return boards.load(_asked_kind(board, fitting, default), project=project)
+
+
+def _asked_kind(board: Asked, fitting: list[Board], plain: str | None) -> str:
+    """The name of the kind that the user chooses. plain: the only one without PSRAM, if any."""
+    which = f"{board.port} ({board.mac})"
+    choices = [kind.name for kind in fitting]
+    if plain:
+        click.echo(HOW_TO_SEE_PSRAM)
+        if not click.confirm(f"Does {which} have PSRAM?"):
+            return plain
+        choices.remove(plain)
+    if len(choices) == 1:
+        return choices[0]
     for kind in fitting:
-        click.echo(f"  {kind.name}: {kind.title}")
-    chosen = click.prompt(f"{board.port} ({board.mac}) is a", default, type=click.Choice(choices))
-    return boards.load(chosen, project=project)
+        if kind.name in choices:
+            click.echo(f"  {kind.name}: {kind.title}")
+    chosen: str = click.prompt(f"Which of these is {which}?", type=click.Choice(choices))
+    return chosen

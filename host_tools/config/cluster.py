@@ -171,8 +171,10 @@ def parse(path: Path, text: str) -> Cluster:
 
 def _cluster(path: Path, root: Table) -> Cluster:
     _refuse_stray_timezone(root)
+    _refuse_cpu_mhz(root)
     root.known("cluster", "desk", "app", "clock", "dead", "node", "client", "mqtt", "entity")
     cluster = root.table("cluster")
+    _refuse_cpu_mhz(cluster)
     cluster.known(
         "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
         "broadcast", "link", "channel", "room_kb", *board_settings.KEYS,
@@ -206,6 +208,16 @@ def _cluster(path: Path, root: Table) -> Cluster:
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
         clock=_clock(root),
     )
+
+
+def _refuse_cpu_mhz(table: Table) -> None:
+    if "cpu_mhz" in table.values:
+        table.fail(
+            "cpu_mhz",
+            "belongs to a kind of board: move it to boards/mine/board.toml beside this file, with "
+            'like = "esp32_generic" or your present kind, and set board = "mine" here '
+            "(`raftctl manual boards add-a-kind`)",
+        )
 
 
 def _refuse_stray_timezone(root: Table) -> None:
@@ -393,6 +405,7 @@ def _nodes(root: Table, app: dict[str, Any]) -> dict[int, Member]:
     nodes: dict[int, Member] = {}
     taken: dict[tuple[str, int], str] = {}
     for entry in root.entries("node"):
+        _refuse_cpu_mhz(entry)
         entry.known(
             "id", "mac", "board", "host", "port", "client_port", "voter", "priority", "app",
             *board_settings.KEYS,
@@ -434,6 +447,7 @@ def _nodes(root: Table, app: dict[str, Any]) -> dict[int, Member]:
 def _clients(root: Table, app: dict[str, Any], nodes: dict[int, Member]) -> dict[int, Member]:
     clients: dict[int, Member] = {}
     for entry in root.entries("client") if "client" in root.values else ():
+        _refuse_cpu_mhz(entry)
         entry.known(
             "id", "mac", "board", "host", "client_port", "app", "role", "sleeps", "cache_kb",
             *board_settings.KEYS,

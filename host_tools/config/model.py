@@ -45,16 +45,22 @@ name = {quoted}
 heartbeat_ms = {heartbeat_ms}
 # A node that hears no leader for a random time between these two stands for election.
 election_ms = [{election_ms[0]}, {election_ms[1]}]
-# The nodes that a new cluster begins with. Any other waits until `raftctl add` makes it a member:
-# two parts of a cluster that was made larger in this file alone could each elect a leader.
+# The first members. Leave this as it is, and use `raftctl add` for any further node.
 founders = {founders}{options}
-
-# A voter unheard of for so long is named by `raftctl status`, and removed if `remove` is true and
-# so many others stay.
+"""
+DEAD = """
+# `raftctl status` names a voter that has been silent for `after_s`. With `remove`, it also loses
+# its vote, as long as `least` voters remain.
 [dead]
 after_s = {dead.after_s}
 remove = {remove}
 least = {dead.least}
+"""
+NO_CLOCK = """
+# A schedule with times of day, such as at="06:00", needs your time zone and an NTP server.
+# [clock]
+# timezone = "Europe/Berlin"
+# server = "pool.ntp.org"
 """
 LINK_KEYS = """
 # How boards reach each other: "wifi" (the default: through the router), "both" (also directly, by
@@ -311,15 +317,20 @@ class Cluster:
             options += LINK_KEYS.format(link=link, channel=channel)
         text = HEADER.format(
             how=how, quoted=_quoted(self.name), founders=self.founders,
-            options=options, remove=str(self.dead.remove).lower(), **vars(self),
+            options=options, **vars(self),
         )  # fmt: skip
-        text += self.clock.to_toml()
+        # A file with an app is a beginner's, and leaves out the sections that have only defaults.
+        if not app or self.dead != Dead():
+            text += DEAD.format(dead=self.dead, remove=str(self.dead.remove).lower())
+        text += self.clock.to_toml() or (NO_CLOCK if app else "")
         table = APP + tomlkit.dumps({"app": app}) if app else ""
         if self.has_boards:
             text += (table or APP + NO_APP) + NODES + BOARD_NODES
         else:
             habits = f"\nhabits = {json.dumps(self.habits)}" if self.habits else ""
-            text += DESK.format(**vars(self) | {"habits": habits}) + table + NODES
+            if not app or (self.flash_kb, self.state_kb, habits) != (FLASH_KB, STATE_KB, ""):
+                text += DESK.format(**vars(self) | {"habits": habits})
+            text += table + NODES
         return text + "".join("\n" + node_text(member) for member in self.nodes.values())
 
 

@@ -4,11 +4,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
+from host_tools import text
 from host_tools.client import schedules
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.health import Statuses, Trouble
 from host_tools.raftlib import CLIENT, verdict
-from host_tools.text import duration
 
 # By the type of a problem in the verdict. {board}: the board that reports it.
 REMEDIES = {
@@ -40,6 +40,7 @@ def summaries(statuses: Statuses, free: Collection[str] = ()) -> Iterator[Troubl
         board = _board(statuses, node)
         for name, (state, seconds, reason, *more) in status.get("jobs", {}).items():
             paused_s = more[1] if more[1:] else 0
+            reason = text.reason(reason)
             jobs[name].append(_Job(node, board, state, seconds, reason, bool(more), paused_s))
     for name, boards in sorted(jobs.items()):
         what, remedy = _summary(boards, name in free)
@@ -66,7 +67,7 @@ def pause_words(seconds: int | None) -> str:
     """seconds: as `Job.paused_s`."""
     if seconds is None:
         return "it is paused until you end that with `raftctl jobs --unpause NAME`"
-    return f"it is paused for another {duration(1000 * seconds)}"
+    return f"it is paused for another {text.duration(1000 * seconds)}"
 
 
 def _board(statuses: Statuses, node: int) -> str:
@@ -83,8 +84,8 @@ def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:
         others += [
             job.reason for job in jobs if job.state == "running" and job.is_schedule and job.reason
         ]
-        verb = "is scheduled" if any(job.is_schedule for job in jobs) else "runs"
-        return "; ".join([f"{verb} on {' and '.join(running)}", *others]), ""
+        verb = "keeps its schedule" if any(job.is_schedule for job in jobs) else "runs it"
+        return "; ".join([*(f"{board} {verb}" for board in running), *others]), ""
     if is_free and any(job.state == "waiting" and not job.reason for job in jobs):
         others = [_why(job) for job in jobs if job.state != "waiting" or job.reason]
         return "; ".join(["its lock is free", *others]), ""

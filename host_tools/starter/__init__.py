@@ -4,8 +4,10 @@ import re
 from collections.abc import Collection
 from pathlib import Path
 
-PINS = 26, 4  # for the relay, if they are free: most boards have them on a header
+PINS = 26, 4, 2  # for the relay, if they are free: most boards have them on a header
 FILES = "apps/pump.py", "test_pump.py"
+# What raftctl writes that is secret, or that belongs to one computer
+IGNORED = "secrets.toml", "/credentials/", "/backup/", "/state/", "/symbols/", "__pycache__/"
 
 
 def existing(folder: Path) -> list[Path]:
@@ -23,7 +25,17 @@ def write(folder: Path, free: Collection[int]) -> dict[str, object]:
     for name in FILES:
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_bytes(_contents(name).replace(b"{pin}", b"%d" % pin))
+    _ignore(folder / ".gitignore")
     return {"name": "pump", "pin": pin}
+
+
+def _ignore(file: Path) -> None:
+    """Append the lines of IGNORED that the file lacks."""
+    old = file.read_bytes() if file.exists() else b""
+    missing = [line.encode() for line in IGNORED if line.encode() not in old.splitlines()]
+    if missing:
+        gap = b"\n" if old and not old.endswith(b"\n") else b""
+        file.write_bytes(old + gap + b"\n".join(missing) + b"\n")
 
 
 def _without_pin(file: Path) -> bytes:

@@ -67,7 +67,7 @@ def test_boards_with_broken_sensors_give_way_to_the_healthy_one_and_come_back(tm
         pump.broken = set(pump.boards) - {healthy}
 
         until(pump, lambda: pump.holder() is healthy, 2)
-        assert f"runs on node {healthy.id}" in summary(pump) and "no sensor" in summary(pump)
+        assert f"node {healthy.id} runs it" in summary(pump) and "no sensor" in summary(pump)
         assert bool(said(pump, " failure ")) == (error == "OSError")
 
         pump.broken = {healthy}

@@ -33,7 +33,8 @@ MAX_NODES = 9
 DEFAULT_NODES = 3
 PASSWORD_VARIABLE = "RAFTCTL_WIFI_PASSWORD"
 STARTER_STEPS = """\
-Wrote the app {} and its test {}. Try it without boards:
+Wrote the app {} and its test {}; .gitignore keeps the secrets out of git.
+Try it without boards:
   raftctl view --desk    shows the boards in a browser, where you can pull their plugs
   raftctl simulate       runs the app through an hour of faults
   pytest                 runs the test, after `pip install pytest`"""

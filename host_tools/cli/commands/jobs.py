@@ -18,7 +18,7 @@ from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import jobs as advice
 from host_tools.ops import time_of_day
 from host_tools.raftlib import control
-from host_tools.text import UNTOLD, duration
+from host_tools.text import UNTOLD, duration, reason
 from host_tools.ui import tables
 
 REMEDIES = {
@@ -172,7 +172,8 @@ def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
         lasted = None if run.seconds is None else duration(1000 * run.seconds)
         result = f"{run.count} {run.result}" if run.count > 1 else run.result
         cells = run.number, _when(cluster, run.utc, run.age_s), run.board, lasted, result
-        table.add_row(*(Text(_safe(cell or UNTOLD)) for cell in cells), Text(_safe(run.reason)))
+        why = Text(_safe(reason(run.reason)))
+        table.add_row(*(Text(_safe(cell or UNTOLD)) for cell in cells), why)
     tables.console().print(table)
 
 
@@ -207,7 +208,7 @@ def _last(cluster: Cluster, job: Job) -> str:
         return UNTOLD
     words = job.result
     if job.last_board and job.result != schedules.MISSED:
-        words += f" on {job.last_board}"
+        words += f" on board {job.last_board}"
     when = _when(cluster, job.last_start_utc or job.last_utc, job.last_age_s)
     return f"{words}, {when}" if when else words
 
@@ -224,16 +225,16 @@ def _next(cluster: Cluster, job: Job) -> str:
 
 
 def _notes(job: Job) -> Iterator[str]:
-    reason = f" ({job.reason})" if job.reason else ""
+    why = f" ({reason(job.reason)})" if job.reason else ""
     if not job.boards:
         key = schedules.PREFIX.decode() + job.name
         yield f"no board reports it: if no app has it any more, delete the key {key}"
     elif not (job.holder or job.is_free):
-        yield f"no board reports holding it{reason}: see `raftctl status`"
+        yield f"no board reports holding it{why}: see `raftctl status`"
     elif job.problem in REMEDIES:
-        yield f"{schedules.REMARKS[job.problem]}{reason}: {REMEDIES[job.problem]}"
+        yield f"{schedules.REMARKS[job.problem]}{why}: {REMEDIES[job.problem]}"
     elif job.reason:
-        yield job.reason
+        yield reason(job.reason)
     if job.paused_s != 0:
         yield advice.pause_words(job.paused_s)
     if job.result == schedules.FAILED:

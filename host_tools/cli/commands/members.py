@@ -306,8 +306,10 @@ def _start(member: Member) -> str:
 
 def _farewell(member: Member) -> str:
     if member.mac:
-        return "Its LED and its serial line say `out`; `raftctl erase` empties the board."
-    return f"If it runs it says `out`; its data is in state/node-{member.id}."
+        return (
+            "If its board still works, `raftctl erase` removes the cluster's key and data from it."
+        )
+    return f"If it still runs, stop it. Its data is in state/node-{member.id}."
 
 
 def _tell_waiting(member: Member) -> None:

@@ -42,7 +42,7 @@ TABLES = {
         uarts="0-2", i2cs="0-1", mhz=_XTENSA["mhz"], lacks=_C_LACKS,
     ),
     "esp32c6": dict(
-        _RISC_V, pins="0-11 14-23", boot="8-9 15", console="16-17", adc1="0-6", wake="0-7",
+        _RISC_V, pins="0-11 14-23", boot="4-5 8-9 15", console="16-17", adc1="0-6", wake="0-7",
         uarts="0-2", i2cs="0-1", lacks=_C_LACKS,
     ),
     COMPUTER: dict(_XTENSA, pins="0-48", adc1="0-48", dac="0-48", touch="0-48", wake="0-48"),

@@ -40,7 +40,7 @@ def completed(line: str) -> list[str]:
 
 def test_commands_are_completed() -> None:
     assert completed("raftctl ") == list(COMMANDS)
-    assert completed("raftctl de") == ["deploy", "demo", "delete"]
+    assert completed("raftctl de") == ["demo", "deploy", "delete"]
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,8 @@ from tests.support.fake import Reply, fake_cluster
         ({"last": limits.LAST_INDEX - 1}, "cluster: the log has reached its last index"),
         ({"clock": None}, "time of day: unknown, so no schedule with `at` runs: `raftctl time"),
         ({"clock": [86400, 0, "sntp"]}, "time of day: Fri 1970-01-02 00:00:00 UTC, from sntp"),
-        ({"jobs": {"[b]\x1b\n": ["running", 0, ""]}}, "job [b]\ufffd\ufffd: runs on node 2"),
+        ({"jobs": {"[b]\x1b\n": ["running", 0, ""]}}, "job [b]\ufffd\ufffd: node 2 runs it"),
+        ({"jobs": {"a": ["running", 0, "", 5, 0]}}, "job a: node 2 keeps its schedule"),
     ],
 )
 def test_status_adds_a_line_and_still_succeeds(tmp_path, fields, start):
@@ -29,6 +30,23 @@ def test_status_adds_a_line_and_still_succeeds(tmp_path, fields, start):
 
     assert result.exit_code == 0
     assert [line[: len(start)] for line in result.stdout.splitlines()[5:]] == [start] * bool(start)
+
+
+@pytest.mark.parametrize(
+    ("reason", "shown"),
+    [
+        ("RuntimeError('no water',)", "RuntimeError: no water"),
+        ('ValueError("it\'s (too) dry")', "ValueError: it's (too) dry"),
+        ("RuntimeError('a text that was cu", "RuntimeError: a text that was cu"),
+        ("OSError(19,)", "OSError: 19"),
+        ("MemoryError()", "MemoryError"),
+        ("no sensor (yet)", "no sensor (yet)"),
+    ],
+)
+def test_a_jobs_exception_reads_like_the_end_of_a_traceback(reason, shown):
+    (job,) = jobs.summaries({1: {"jobs": {"pump": ["failed", 5, reason]}}})
+
+    assert f"node 1 failed ({shown})," in job.what
 
 
 @pytest.mark.parametrize(

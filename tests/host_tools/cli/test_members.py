@@ -289,7 +289,7 @@ def test_a_node_is_removed_from_the_cluster_and_from_the_file(file: Path) -> Non
         unknown = run(file, "remove", "4", *LONG)
 
     assert [r.exit_code for r in (result, kept, again)] == [OK, OK, OK]
-    assert "no member any more" in result.stdout and "`out`" in result.stdout
+    assert "no member any more" in result.stdout and "If it still runs" in result.stdout
     assert again.stdout.startswith("Node 4 is no member.\n")
     assert leader.changes == [(admin.REMOVE, 3), (admin.REMOVE, 4)]
     assert list(load(file).nodes) == [1, 2]

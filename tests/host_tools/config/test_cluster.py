@@ -388,3 +388,11 @@ def test_a_line_in_the_style_of_yaml_or_python_gets_its_remedy(tmp_path, line, r
 
     with pytest.raises(ClusterFileError, match=remedy):
         load(file)
+
+
+@pytest.mark.parametrize("text", ["cpu_mhz = 240\n[cluster]\n", "[cluster]\ncpu_mhz = 240\n"])
+def test_cpu_mhz_is_referred_to_the_boards_own_file(tmp_path, text):
+    (file := tmp_path / "cluster.toml").write_text(text)
+
+    with pytest.raises(ClusterFileError, match=r"cpu_mhz .* move it to boards/mine/board.toml"):
+        load(file)

@@ -50,7 +50,7 @@ def test_settings_and_comments_stay(file, ids, newline):
     assert all(node.mac and node.host == AUTO for node in moved.nodes.values())
     assert (moved.heartbeat_ms, moved.election_ms) == (100, (900, 1800))
     assert (moved.name, moved.link, moved.nodes[1].priority) == ("demo", "both", 9)
-    for kept in (OWN, "# at the door", "# slow Wi-Fi", "others stay.\n[dead]"):
+    for kept in (OWN, "# at the door", "# slow Wi-Fi", "voters remain.\n[dead]"):
         assert kept in file.read_text()
     assert not to_boards.is_local(moved)
 
