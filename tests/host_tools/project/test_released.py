@@ -5,6 +5,7 @@ Add to these lists with a release; take nothing away.
 """
 
 import ast
+import dataclasses
 import importlib
 import inspect
 import json
@@ -20,7 +21,7 @@ from host_tools import aio, cli, client, testing
 from host_tools.cli import options
 from host_tools.cli.commands import up
 from host_tools.config.cluster import Member
-from host_tools.folders import FIRMWARE
+from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.ops.deploy.job import Job
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features
@@ -28,7 +29,7 @@ from raft.server import status
 from tests.support.largest import largest
 from tests.support.release import checked_out
 
-# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0) and 55cf48d (0.2.0)
+# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0) and f0dcf43c (0.3.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -43,10 +44,11 @@ COMMANDS = {
     "erase": "--backup --port --yes",
     "export": "--cluster --output --timeout -o",
     "firmware": "--cluster --json --version",
-    "flash": "--backup --baud --board --firmware --json --port --wipe",
+    "flash": "--backup --baud --board --firmware --json --keep-bluetooth --port --release-bluetooth --wipe",
     "get": "--cluster --json --node --prefix --raw --stale --timeout",
     "import": "--cluster --dry-run --force --lock --prune --timeout",
     "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid --starter",
+    "jobs": "--cluster --json --run --timeout --wait",
     "key": "",
     "key finish": "--cluster --force --timeout",
     "key new": "--cluster",
@@ -54,11 +56,11 @@ COMMANDS = {
     "key show": "--cluster --json --timeout",
     "keys": "--cluster --json --timeout",
     "lock": "--cluster --timeout --ttl --wait",
-    "logs": "--cluster --follow --json -f",
-    "manual": "",
+    "logs": "--cluster --follow --json --raw --words -f",
+    "manual": "--search",
     "members": "--cluster --json --timeout",
     "micropython": "",
-    "monitor": "--cluster --filter --json --log-dir",
+    "monitor": "--cluster --filter --json --log-dir --raw --words",
     "node": "--app --cluster --hardware --id --interpreter --state",
     "promote": "--cluster --timeout",
     "put": "--cluster --timeout --ttl",
@@ -66,9 +68,11 @@ COMMANDS = {
     "remove": "--cluster --keep --timeout",
     "repl": "",
     "replace": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter",
+    "salvage": "--output --port --unverified -o",
     "selftest": "--by-hand --cluster --port --rounds --yes",
-    "simulate": "--cluster --json --minutes --pin --seed --seeds --set",
-    "status": "--cluster --flash --json --timeout",
+    "simulate": "--cluster --date --fixed-inputs --json --minutes --no-faults --pin --seed --seeds --set",
+    "status": "--check --cluster --flash --json --timeout",
+    "time": "--cluster --json --set --timeout",
     "transfer": "--cluster --timeout",
     "up": "--at-once --backup --baud --cluster --firmware --force --json --port --yes",
     "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
@@ -96,7 +100,7 @@ FOR_APPS = {
     "raft.watch": "Watch",
 }
 METHODS_FOR_APPS = {
-    "raft.program.Node": "client counter deep_sleep dict exclusive from_config in_thread is_stopped leader_only local lock machine members on_role output run serve status task",
+    "raft.program.Node": "client counter deep_sleep dict exclusive from_config health in_thread is_stopped leader_only local local_time lock machine members on_role output run schedule serve set_time status task utc",
     "raft.lock.Lock": "disarm left_ms",
     "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
     "raft.shared.Counter": "add get value",
@@ -105,17 +109,19 @@ METHODS_FOR_APPS = {
 }
 # Of host_tools.testing: methods with their parameters, and attributes
 TESTING = {
-    "Project": "__init__(path,seed,check) cut_router() delete(key) driving(pin,level) get(key,default) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) set(key,value,ttl_s) wait_for(condition,seconds)",
-    "Board": "cut_link() cut_power() pin(number) restart() restore_link() restore_power() set_input(pin,level) set_reading(pin,name,value) stall(seconds)",
+    "Project": "__init__(path,seed,check,date) cut_router() delete(key) driving(pin,level) get(key,default) jump(seconds,minutes,hours,days) jump_to_run(name,seconds) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) runs(name) set(key,value,ttl_s) wait_for(condition,seconds)",
+    "Board": "cut_link() cut_power() fail_sensors() pin(number) restart() restore_link() restore_power() restore_sensors() set_input(pin,level) set_reading(pin,name,value) stall(seconds)",
     "Finding": "__init__(type,subject,message,ms,timeline,detail)",
+    "Run": "__init__(name,number,date,result,boards,seconds)",
 }
-PROJECT_ATTRIBUTES = "boards findings has_router leader now"
+PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel crash damage failure flash_fault follower forgiven found handover leader learner link link_kept links lock_failed lock_kept lock_lost members moved out overfull precandidate recovered replaced reset restarted restored retry safe_mode sleep start stat stopped swapped trusted tx_power updating wifi_down wifi_up wiped"
-STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state term udp uptime_ms version"
-DEPLOY_KEYS = "address failure flashed heap_free is_member mac micropython node port problem removed room_kb warnings was_tried was_up wiped written"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_refused clock_set clock_withheld crash damage failure flash_fault follower forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost members moved no_loan out overfull precandidate reclaimed recovered repaired replaced reset restarted restored retry run_ended run_missed run_started safe_mode schedule_stopped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
+STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
+JOB_KEYS = "boards cut done_s holder is_requested is_schedule last_board last_utc missed name next_in_s next_utc problem reason result runs"
+DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -200,7 +206,8 @@ def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path):
 
 
 def test_the_released_events_are_still_printed():
-    sources = "".join(file.read_text(encoding="utf-8") for file in FIRMWARE.glob("*/**/*.py"))
+    files = *FIRMWARE.glob("*/**/*.py"), PACKAGE / "virtual" / "time_source.py"
+    sources = "".join(file.read_text(encoding="utf-8") for file in files)
 
     assert [name for name in EVENTS.split() if f'"{name}"' not in sources] == []
 
@@ -211,6 +218,10 @@ def test_a_status_has_its_released_keys():
 
 def test_a_deployed_node_is_told_with_its_released_keys():
     assert set(DEPLOY_KEYS.split()) <= up._as_object(Job(Member(1, "auto", 1, 2))).keys()
+
+
+def test_a_job_is_listed_with_its_released_keys():
+    assert set(JOB_KEYS.split()) <= {field.name for field in dataclasses.fields(client.Job)}
 
 
 def test_exit_codes_keep_their_numbers():
@@ -251,8 +262,9 @@ def test_a_simulation_is_reported_with_its_released_keys(starter):
 
 
 @pytest.mark.slow
-def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path):
-    release, project = checked_out(tmp_path / "release", "55cf48d"), tmp_path / "project"
+@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c"])
+def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path, commit):
+    release, project = checked_out(tmp_path / "release", commit), tmp_path / "project"
     project.mkdir()
     init = ["init", "--desk", "--starter", "--cluster", project / "cluster.toml"]
     subprocess.run([sys.executable, "-m", "host_tools.cli", *init], cwd=release, check=True)
