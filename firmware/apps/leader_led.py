@@ -2,12 +2,9 @@
 
     "app": {"name": "leader_led", "pin": 4}
 
-What one board alone is to do (run the pump, open the gateway, keep the schedule) goes into a task
-that runs while the board leads: `@node.leader_only`.
-
 A leader that is cut off from the others finds out only after an election timeout, and they may
-have elected another one by then: for a moment two may be lit. What must never be done twice wants
-a lock with its number (lock.py).
+have elected another one by then: for a moment two may be lit. So don't switch a pump in this way:
+use a schedule and a guarded output, as examples/greenhouse does, or a lock (lock.py).
 """
 
 import machine

@@ -17,6 +17,7 @@ NOT_IMPORTED = {
     "board.ota": "tests/boards/on_boards/test_updates.py",
     "board.storage": "tests/firmware/board/test_identity_memory.py",
     "examples": "tests/firmware/consensus/test_alone.py",
+    "examples.greenhouse.apps": "tests/host_tools/testing/test_greenhouse.py",
     "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_passes",
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",
     "host_tools.virtual.library": "tests/host_tools/virtual/test_library.py",

@@ -1,0 +1,28 @@
+"""The greenhouse as it is shipped, beside the page that explains it."""
+
+from pathlib import Path
+
+from host_tools.config import cluster
+from host_tools.folders import FIRMWARE
+from host_tools.testing import Project
+from tests.support import worked_example
+
+SHIPPED = FIRMWARE / "examples" / "greenhouse"
+
+
+def test_the_shipped_files_are_those_of_the_page(tmp_path: Path) -> None:
+    written = cluster.load(worked_example.save_for_boards(tmp_path, every_s=600))
+    shipped = cluster.load(SHIPPED / "cluster.toml")
+
+    assert vars(shipped) | {"path": None} == vars(written) | {"path": None}
+    for name in "apps/pump.py", "apps/soil.py":
+        assert (SHIPPED / name).read_text("utf-8") == (tmp_path / name).read_text("utf-8")
+
+
+def test_it_waters_with_the_settings_that_the_page_names() -> None:
+    with Project(SHIPPED) as project:
+        project.boards[21].set_input(34, 1)  # dry soil
+        project.set("settings/enabled", True)
+        project.set("settings/every_min", 1)
+
+        project.wait_for(lambda: project.driving(26))
