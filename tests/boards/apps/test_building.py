@@ -74,11 +74,19 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp", data)]
 
 
-def test_the_readmes_app_fits_even_a_stock_esp32(build):
-    page = (FIRMWARE.parent / "README.md").read_text(encoding="utf-8")
-    (app,) = re.findall(r"^    from raft.*\n(?:    .*\n|\n)+", page, re.M)
+def test_a_scheduled_pump_with_a_setting_fits_even_a_stock_esp32(build):
+    app = """
+    seconds = node.setting("seconds", 30, min=1, max=300, unit="s")
+    relay = node.output(26, lock="pump", max_on_s=330)
 
-    assert "node.schedule" in app and not build(app).budget.missing
+    @node.schedule("pump", every_s=600, resume=True, rotate=True)
+    async def water(run):
+        print("board", node.id, "waters for", seconds.value)
+        relay.on()
+        await run.sleep(seconds.value)
+    """
+
+    assert not build(app).budget.missing
 
 
 def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):

@@ -237,10 +237,10 @@ def test_the_first_program_of_the_readme_does_what_is_said_there(
     with running(tmp_path, interpreter, first_program()) as desk:
 
         def water(seconds: int) -> list[int]:
-            return [n for n in NODES if f"board {n} waters for {seconds}" in desk.lines[n]]
+            return [n for n in NODES if f"board {n} is in charge for {seconds} s" in desk.lines[n]]
 
         desk.until(lambda: water(30))
-        desk.raftctl("put", "settings/seconds", "5")
+        desk.raftctl("put", "settings/run_s", "5")
         first = water(30)[0]
         desk.running.pop(first).end(signal.SIGINT)
 

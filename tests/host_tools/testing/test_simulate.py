@@ -1,15 +1,17 @@
 """`raftctl simulate` and `raftctl init --starter`."""
 
+import ast
 import json
 import re
 import shlex
+import textwrap
 
 import pytest
 from click.testing import CliRunner
 
 from host_tools.cli.group import main
 from host_tools.config import cluster
-from host_tools.folders import PACKAGE
+from host_tools.folders import FIRMWARE, PACKAGE
 from tests.boards import deployed
 from tests.support import projects
 from tests.support.projects import NAIVE_PUMP
@@ -43,6 +45,38 @@ def test_the_starter_passes_and_a_pump_without_a_lock_is_caught_and_replays(tmp_
     assert "--date 2030-06-01" in finding["replay"]
     replayed = raftctl(*shlex.split(finding["replay"])[1:], status=1)
     assert finding["message"] in replayed and "\n  ".join(finding["timeline"]) in replayed
+
+
+def test_the_starter_keeps_its_secrets_out_of_git_and_adds_to_a_gitignore(tmp_path):
+    (tmp_path / ".gitignore").write_text("/state/\nnotes.txt")
+
+    raftctl("init", "--desk", "--starter")
+    raftctl("init", "--desk", "--starter", "--force")
+
+    lines = (tmp_path / ".gitignore").read_text().splitlines()
+    assert lines[:3] == ["/state/", "notes.txt", "secrets.toml"] and len(set(lines)) == len(lines)
+
+
+def test_the_starters_file_has_a_clock_to_switch_on_and_no_advanced_sections(tmp_path):
+    raftctl("init", "--desk", "--starter")
+    file = tmp_path / "cluster.toml"
+    text = file.read_text()
+
+    file.write_text(re.sub(r"^# (?=\[clock|timezone|server)", "", text, flags=re.M))
+
+    assert cluster.load(file).clock.timezone == "Europe/Berlin"
+    assert "[dead]" not in text and "habits" not in text
+
+
+def test_the_readme_shows_the_starters_app_and_its_section(tmp_path):
+    raftctl("init", "--desk", "--starter")
+    page = (FIRMWARE.parent / "README.md").read_text("utf-8")
+    (app,) = re.findall(r"^    from raft.*\n(?:    .*\n|\n)+", page, re.M)
+    (section,) = re.findall(r"^    \[app\]\n(?:    .*\n)+", page, re.M)
+
+    written = ast.parse((tmp_path / "apps" / "pump.py").read_bytes())
+    assert ast.unparse(written).endswith(ast.unparse(ast.parse(textwrap.dedent(app))))
+    assert textwrap.dedent(section) in (tmp_path / "cluster.toml").read_text("utf-8")
 
 
 def test_the_starter_replaces_no_file(tmp_path):
