@@ -35,7 +35,7 @@ REFERENCE = {
     "raftctl": "host_tools/README.md",
     "view": "host_tools/VIEW.md",
     "scripts": "host_tools/SCRIPTS.md",
-    "python": "host_tools/CLIENT.md",
+    "python": "host_tools/PYTHON.md",
     "windows": "host_tools/WINDOWS.md",
     "configuration": "host_tools/CONFIGURATION.md",
     "boards": "boards/README.md",

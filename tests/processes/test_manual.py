@@ -18,7 +18,7 @@ from tests.support.clusters import free_cluster, write
 from tests.support.waiting import PATIENCE_S, until
 
 ELECTION_MS = (2000, 4000)  # a busy machine must not cause an election, or end a transfer
-PAGE = FIRMWARE.parent / "host_tools" / "CLIENT.md"
+PAGE = FIRMWARE.parent / "host_tools" / "PYTHON.md"
 
 
 class Seen(Exception):

@@ -59,6 +59,22 @@ def test_headings_are_found_first_and_the_name_of_a_page_can_be_searched_for():
     assert "raftctl manual install" in shown("--search", "windows")
 
 
+@pytest.mark.parametrize(
+    ("words", "page"),
+    [
+        ("alert", "health"),
+        ("notification", "health"),
+        ("dialout", "troubleshooting"),
+        ("permission denied", "troubleshooting"),
+        ("no board found", "troubleshooting"),
+        ("static ip", "configuration"),
+        ("factory reset", "flashing"),
+    ],
+)
+def test_the_words_that_newcomers_bring_find_their_page(words, page):
+    assert f"raftctl manual {page} " in shown(*words.split())
+
+
 @pytest.mark.parametrize("word", ["xyzzy", "(.*", "atchdog", "../LICENSE", "\x1b[2J"])
 def test_a_word_that_the_manual_lacks_gets_advice(word):
     text = shown(word, status=2)
