@@ -15,7 +15,6 @@ from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
 from tests.benchmarks import (
     desk,
-    elections,
     flash,
     fleet,
     garbage,
@@ -27,6 +26,7 @@ from tests.benchmarks import (
     restarts,
     rolling,
     seals,
+    spurious_elections,
     updates,
     view,
     wire,
@@ -115,7 +115,7 @@ BENCHMARKS: dict[str, Callable[[], dict[str, float]]] = {
     "wire": wire.measure,
     "cpu": cpu,
     "aged": aged,
-    "elections": elections.measure,
+    "elections": spurious_elections.measure,
     "hour": hour.measure,
     "heap": heap.measure,
     "processes": processes.measure,
@@ -182,4 +182,5 @@ def commit_in_round_trips(figures: dict[str, float]) -> dict[str, float]:
     return {"commit.cpython.round_trips": network / figures["commit.udp_round_trip_ms"]}
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

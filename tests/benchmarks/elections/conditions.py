@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from tests.benchmarks.elections.cores import Observed
 from tests.cluster.simulator import PROGRAM_US, TICK_US
 
-SLOW = 16  # as `tests/benchmarks/elections.py` has it
+SLOW = 16  # as `tests/benchmarks/spurious_elections.py` has it
 
 
 @dataclass(frozen=True)
