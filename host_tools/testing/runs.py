@@ -97,7 +97,7 @@ class Scheduled:
         """From the node that has applied most, without any traffic."""
         for id in self._simulation.cluster.nodes:
             board = self._simulation.boards[id]
-            node = board.node
+            node = board.node if hasattr(board.node, "local") else None  # not if its app has failed
             if board.boot and node and node.compaction.restored and node.applied > self._index:
                 requests = board.boot.importer.module("raft.requests")
                 value = requests.own_value(node, ledger.PREFIX + self.name.encode())

@@ -65,9 +65,12 @@ class Output:
 
     def _unknown_callers(self) -> list:
         """The owners if the caller is a task that a job has started, or a callback."""
-        if not self.job.is_scheduled:
+        jobs = self.job.node.known_jobs.values()
+        # A schedule holds its own lock, and a shared one, in the same task.
+        holders = [job.taking.holder for job in jobs if job.is_scheduled and job.taking]
+        if not (self.job.is_scheduled or self.taking.holder in holders):
             return [self.job]
-        jobs = [job for job in self.job.node.known_jobs.values() if job.run]
+        jobs = [job for job in jobs if job.run]
         if not jobs:
             raise RuntimeError("pin %d can be switched on only during a run" % self.number)
         return jobs

@@ -65,7 +65,9 @@ def pause(record: list, seconds=None) -> None:
     if not (is_valid or seconds is None):
         raise ValueError("a pause lasts from a second to a year: %.20r" % (seconds,))
     stop(record)
-    record[ASKED] = -int(seconds or FOR_EVER_S)
+    asked = -int(seconds or FOR_EVER_S)
+    # The holder counts from the last change, so a renewal has to differ: it lasts a second longer.
+    record[ASKED] = asked - bool(seconds and asked == record[ASKED])
 
 
 def unpause(record: list) -> None:

@@ -38,6 +38,17 @@ class Setting:
         """The same as `value`, so that a schedule can take the setting itself."""
         return self.value
 
+    # An app that forgets `.value` must not take a switch that is off for true.
+
+    def __bool__(self) -> bool:
+        return bool(self.value)
+
+    def __eq__(self, other) -> bool:
+        return self.value == other
+
+    def __hash__(self) -> int:
+        return id(self)
+
     async def get(self):
         """As `value`, but the latest one."""
         if IS_CLIENT:

@@ -23,7 +23,7 @@ GENERATED_MUTANTS = {
     ),
     "stray-task-switches-on": Mutant(
         47, "stray task&storm", "outside a run",
-        ("board.app.outputs", "if not self.job.is_scheduled:", "if True:"),
+        ("board.app.outputs", "if not (self.job.is_scheduled or", "if (True or"),
     ),
     "overrun-is-resumed": Mutant(
         103, "overrun&resume=True", "after an overrun",
