@@ -1,11 +1,13 @@
 """Generated apps: a few seeds, the proof that their judge can fail, and runs across versions."""
 
-from itertools import count, islice
+from dataclasses import replace
+from itertools import count, islice, pairwise
 from random import Random
 
 import pytest
 
 from host_tools.folders import FIRMWARE
+from host_tools.raftlib import control
 from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -66,3 +68,30 @@ def test_a_change_of_version_during_a_run_starts_nothing_twice(released, is_roll
         # The release doesn't record its step, so only its first seconds can be placed.
         is_resumed = is_rollback or after_s == 1
         assert garden.diary.runs["p1"][0].result == ("done" if is_resumed else "cut")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("old_boards", [1, 2])
+def test_turns_stops_and_pauses_beside_the_release_overlap_nowhere(released, old_boards):
+    program = Program("p1", (Step("zone", (4,), (12,)),), 20, resume=True)
+    app = App((program,), defaults={4: 12})
+    with Garden(old_boards, app, 3, 0, firmware=released) as garden:
+        old, new = garden.boards[:old_boards], garden.boards[old_boards:]
+        garden.use(replace(app, programs=(replace(program, rotate=True),)), FIRMWARE)
+        garden.start(new)
+        garden.use(app, released)
+        garden.start(old)
+        # `command` doesn't refuse what an old holder would ignore, as the tools do.
+        for command in [control.stop, control.pause, control.unpause] * 3:
+            garden.run(25, garden.holder)
+            garden.run(3)
+            garden.command("p1", command)
+            garden.run(15)
+            if command is control.unpause and garden.run(25, garden.holder):
+                garden.cut_power(garden.holder(), 15_000)  # an old board never passes its turn
+        garden.judge()
+
+        periods = sorted(garden.diary.periods[4])
+        assert all(one[1] <= later[0] for one, later in pairwise(periods))
+        drivers = {board for _, _, board in periods}
+        assert drivers & {board.id for board in old} and drivers & {board.id for board in new}
