@@ -49,17 +49,20 @@ REFERENCE = {
     "limits": "firmware/LIMITS.md",
 }
 DESIGN = {
-    "architecture": "host_tools/ARCHITECTURE.md",
-    "firmware": "firmware/README.md",
     "raft": "firmware/RAFT.md",
     "storage": "firmware/STORAGE.md",
     "protocol": "firmware/PROTOCOL.md",
     "esp32": "firmware/ESP32.md",
+    "benchmarks": "tests/benchmarks/README.md",
+}
+# These and TESTS are for contributors. They are shown by name, but are no part of the manual.
+INTERNALS = {
+    "architecture": "host_tools/ARCHITECTURE.md",
+    "firmware": "firmware/README.md",
     "linker": "host_tools/toolchain/linker/README.md",
 }
 TESTS = {
     "tests": "tests/README.md",
-    "benchmarks": "tests/benchmarks/README.md",
     "cluster-tests": "tests/cluster/README.md",
     "product-tests": "tests/product/README.md",
     "election-tests": "tests/benchmarks/elections/README.md",
@@ -68,8 +71,9 @@ TESTS = {
     "mutants": "tests/cluster/mutants/README.md",
     "specification": "tests/cluster/specification/README.md",
 }
-PARTS = {"Guides": GUIDES, "Reference": REFERENCE, "Design": DESIGN, "Tests": TESTS}
-PAGES = GUIDES | REFERENCE | DESIGN | TESTS
+PARTS = {"Guides": GUIDES, "Reference": REFERENCE, "Design": DESIGN}
+MANUAL = GUIDES | REFERENCE | DESIGN
+PAGES = MANUAL | INTERNALS | TESTS
 
 LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)\s]+)\)")
 # A fenced block is matched too, so that a comment in it isn't taken for a heading.
@@ -125,6 +129,7 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
     """The sections that contain all words, each with an excerpt. Matching headings come first.
 
     A word also matches longer words that start with it: "lock" finds "locks", but not "clock".
+    The pages for contributors count only if the manual has nothing.
     """
     patterns = [re.compile(rf"(?<![a-z]){re.escape(word)}", re.IGNORECASE) for word in words]
     hits = []
@@ -134,6 +139,7 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
         matches = [match for pattern in patterns if (match := pattern.search(plain))]
         if matches and len(matches) == len(patterns):
             hits.append((section, _excerpt(matches[0])))
+    hits = [hit for hit in hits if hit[0].page in MANUAL] or hits
     return sorted(hits, key=lambda hit: sum(not p.search(hit[0].heading) for p in patterns))
 
 

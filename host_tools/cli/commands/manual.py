@@ -22,8 +22,8 @@ def _complete(context: click.Context, parameter: click.Parameter, start: str) ->
 def manual(words: tuple[str, ...], search: bool) -> None:
     """Show a page of the manual, or search it.
 
-    Without arguments, this lists the pages. Words that name no page or section are searched for in
-    all pages. The exit status is 2 if nothing is found.
+    Without arguments, this lists the pages. Words that name no page or section are searched for.
+    The exit status is 2 if nothing is found.
     """
     query = " ".join(words).lower().split()
     if len(" ".join(query)) > MAX_QUERY:
@@ -46,7 +46,9 @@ def _index() -> str:
     lines = []
     for part, names in pages.PARTS.items():
         lines += [part, *(f"  {name:16} {pages.sections(name)[0].heading}" for name in names), ""]
-    return "\n".join([*lines, "`raftctl manual` shows a page by its name, and finds other words."])
+    lines.append("`raftctl manual` shows a page by its name, and finds other words.")
+    lines.append("To work on the project itself, start with the pages `architecture` and `tests`.")
+    return "\n".join(lines)
 
 
 def _results(query: list[str]) -> str:

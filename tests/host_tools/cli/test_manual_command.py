@@ -33,7 +33,7 @@ def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(pa
 def test_the_index_lists_every_page_with_guides_before_reference():
     index = shown()
 
-    assert re.findall(r"^  (\S+)", index, re.M) == list(manual.PAGES)
+    assert re.findall(r"^  (\S+)", index, re.M) == list(manual.MANUAL)
     assert re.search(r"(?s)^Guides\n.* setup .*\nReference\n.* limits ", index)
 
 
@@ -52,6 +52,13 @@ def test_each_result_of_a_search_is_a_command_that_shows_the_words():
     for command in commands:
         text = shown(*command.split()).lower()
         assert "fencing" in text and "import" in text
+
+
+def test_pages_for_contributors_are_found_only_if_the_manual_has_nothing():
+    pages = set(re.findall(r"^raftctl manual (\S+)", shown("heap"), re.M))
+
+    assert "memory" in pages and pages <= manual.MANUAL.keys()
+    assert "raftctl manual architecture " in shown("wait_io_event")
 
 
 def test_headings_are_found_first_and_the_name_of_a_page_can_be_searched_for():
