@@ -58,7 +58,7 @@ WAIT_S = 1.0
 def status(
     cluster_file: Path, timeout: float | None, flash: bool, check: bool, as_json: bool
 ) -> None:
-    """Show whether the cluster is healthy, and the state of each board.
+    """Show whether the cluster and each board are healthy.
 
     \b
     With --flash:
