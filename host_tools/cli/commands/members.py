@@ -306,9 +306,7 @@ def _start(member: Member) -> str:
 
 def _farewell(member: Member) -> str:
     if member.mac:
-        return (
-            "If its board still works, `raftctl erase` removes the cluster's key and data from it."
-        )
+        return "If its board still works, `raftctl erase` removes the cluster key and data from it."
     return f"If it still runs, stop it. Its data is in state/node-{member.id}."
 
 
