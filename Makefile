@@ -84,6 +84,7 @@ lint: $(VENV)/dev $(TYPESCRIPT)  ## check style and types, the firmware's for th
 	@echo "The same for Windows:"
 	@$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 	@$(TYPESCRIPT)/node_modules/.bin/tsc --project host_tools/ui/web/page/jsconfig.json
+	@$(TYPESCRIPT)/node_modules/.bin/tsc --project host_tools/page/parts/jsconfig.json
 	@for version in $(STUBS); do \
 	    echo "The same for boards with MicroPython $$version:"; \
 	    MYPYPATH=$(TYPINGS) $(BIN)/mypy --custom-typeshed-dir $(TYPINGS) \

@@ -79,8 +79,9 @@ def view(
 ) -> None:
     """Watch a cluster live in a browser.
 
-    Shows the cluster of cluster.toml, or starts a temporary one. Ctrl-C stops the view and the
-    nodes that it started.
+    Shows the cluster of cluster.toml, or starts a temporary one. For a cluster with an app it opens
+    the owner's page, which links to the view of Raft. Ctrl-C stops the view and the nodes that it
+    started.
     """
     if desk and nodes:
         raise click.UsageError("--desk runs the nodes of the cluster file: leave out --nodes")

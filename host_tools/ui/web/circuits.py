@@ -63,6 +63,10 @@ class Circuits:
             reported.update(changed)
             self._report(["h", id, changed])
 
+    def levels(self, id: int) -> dict[str, Any]:
+        """What that board's pins put out, by their names."""
+        return dict(self._reported.get(id, {}).get("outputs", {}))
+
     def records(self) -> list[Record]:
         """All that was reported."""
         return [["h", id, board] for id, board in self._reported.items()]

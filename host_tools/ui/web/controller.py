@@ -137,6 +137,10 @@ class Stage:
     def life(self, node: int) -> str:
         return self._lives[node][0] if node in self._lives else "down"
 
+    def levels(self, board: int) -> dict[str, Any] | None:
+        """Of its pins; None unless it is a twin's."""
+        return self._circuits.levels(board) if self._circuits else None
+
     def _is_on(self, board: int) -> bool:
         return board in self.nodes.processes.nodes
 

@@ -8,8 +8,11 @@ from pathlib import Path
 PARTS = Path(__file__).resolve().parent / "page"
 
 
-def made(title: str, run: list[str] | None = None) -> str:
-    """The page. run: what it shows (`History.packed`); None: what its server tells."""
+def made(title: str, run: list[str] | None = None, has_owner: bool = False) -> str:
+    """The page. run: what it shows (`History.packed`); None: what its server tells.
+
+    has_owner: it links to the owner's page.
+    """
     modules = {}
     for file in sorted(PARTS.glob("*.js")):
         # Modules in a page find each other by names alone.
@@ -20,6 +23,7 @@ def made(title: str, run: list[str] | None = None) -> str:
     text = (PARTS / "page.html").read_text(encoding="utf-8")
     filled = {
         "TITLE": html.escape(title),
+        "OWNER": '<a id="owner" href="./">Jobs and settings</a>' * has_owner,
         "STYLE": (PARTS / "page.css").read_text(encoding="utf-8"),
         "MODULES": json.dumps({"imports": modules}),
         "RUN": json.dumps(run),

@@ -14,10 +14,12 @@ from websockets.datastructures import Headers
 from websockets.exceptions import ConnectionClosed
 from websockets.http11 import Request, Response
 
+from host_tools import page as owners_page
 from host_tools.aio import ClusterError
 from host_tools.config.cluster import LOOPBACK
 from host_tools.ui.web import page
 from host_tools.ui.web.controller import Impossible, Stage
+from host_tools.ui.web.owner import Owner
 
 FLUSH_S = 0.05  # between two messages to the pages
 MOST_ORDER = 4096  # bytes of what a page sends
@@ -29,7 +31,10 @@ NO_PAGE = b"There is nothing here: use the whole address that `raftctl view` has
 
 
 class Pages:
-    """An async context manager. stage: to be set before. address: of the page."""
+    """An async context manager. stage: to be set before. address: of the first page.
+
+    That is the owner's page if the cluster has an app. The view of Raft is at `raft` too.
+    """
 
     stage: Stage
 
@@ -38,6 +43,7 @@ class Pages:
         self._secret = secrets.token_urlsafe(16)
         self._open: set[ServerConnection] = set()
         self._waiting: list[str] = []
+        self._owner: Owner | None = None
         self._deeds: set[asyncio.Task[None]] = set()
 
     async def __aenter__(self) -> "Pages":
@@ -47,6 +53,9 @@ class Pages:
             compression=None, max_size=MOST_ORDER,
         )  # fmt: skip
         self._port = next(iter(self._server.sockets)).getsockname()[1]
+        cluster = self.stage.cluster
+        if any(map(cluster.app_of, cluster.everyone.values())):
+            self._owner = Owner(cluster.path, self.stage.levels)
         self._flushing = asyncio.create_task(self._flush())
         return self
 
@@ -56,6 +65,8 @@ class Pages:
             deed.cancel()
         self._server.close()
         await self._server.wait_closed()
+        if self._owner:
+            self._owner.close()
 
     @property
     def address(self) -> str:
@@ -77,7 +88,7 @@ class Pages:
         _, secret, place, *_ = [*request.path.split("/", 2), "", ""]
         if not secrets.compare_digest(secret.encode(), self._secret.encode()):
             return _response(HTTPStatus.NOT_FOUND, "text/plain", NO_PAGE)
-        if place == "live":
+        if place == "live" or place == "owner" and self._owner:
             hosts = (LOOPBACK, "localhost")
             origins = [f"http://{host}:{self._port}" for host in hosts]
             if request.headers.get("Origin") in origins:
@@ -86,13 +97,16 @@ class Pages:
         if place == "run.html":
             kept = page.made(self.stage.cluster.name, self.stage.history.packed())
             return _response(HTTPStatus.OK, "text/html", kept.encode(), "run.html")
-        if place == "":
-            return _response(
-                HTTPStatus.OK, "text/html", page.made(self.stage.cluster.name).encode()
-            )
+        if place == "" and self._owner:
+            return _response(HTTPStatus.OK, "text/html", owners_page.for_view().encode())
+        if place in ("", "raft"):
+            shown = page.made(self.stage.cluster.name, has_owner=bool(self._owner))
+            return _response(HTTPStatus.OK, "text/html", shown.encode())
         return _response(HTTPStatus.NOT_FOUND, "text/plain", NO_PAGE)
 
     async def _talk(self, connection: ServerConnection) -> None:
+        if self._owner and connection.request and connection.request.path.endswith("/owner"):
+            return await _serve_owner(connection, self._owner)
         for text in self.stage.history.texts():
             await connection.send(text)
         # What comes now waits to be flushed; it may come twice, and never not at all.
@@ -134,6 +148,17 @@ class Pages:
         except TypeError as e:
             raise Impossible(f"{name}: {e}") from e
         return deed(**facts)
+
+
+async def _serve_owner(connection: ServerConnection, owner: Owner) -> None:
+    """One request: a JSON list of its action, name and value."""
+    with suppress(ConnectionClosed, ValueError, RecursionError):
+        match json.loads(await connection.recv()):
+            case [str(action), str(name), str(value)]:
+                rows = await asyncio.to_thread(owner.reply, action, name, value)
+            case _:
+                rows = [["refused", "send a list of three texts: action, name and value"]]
+        await connection.send(json.dumps(rows))
 
 
 def _response(status: HTTPStatus, kind: str, body: bytes, file: str = "") -> Response:

@@ -23,7 +23,7 @@ OPTIONS = (
     "--disable-background-networking", "--disable-component-update", "--disable-sync",
     "--disable-default-apps", "--disable-extensions", "--no-pings", "--no-proxy-server",
     "--disable-features=DialMediaRouteProvider,MediaRouter,OptimizationHints,NetworkTimeServiceQuerying",
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*",
 )  # fmt: skip
 
 T = TypeVar("T")

@@ -16,7 +16,7 @@ def request_a_run(client):
 
 def move_the_relay(browser, address, folder):
     """In the greenhouse. Returns the boards whose relays have closed."""
-    browser.driver.get(address)
+    browser.driver.get(address + "raft")
     with Client(next(folder.glob("raft-view-*/cluster.toml")), timeout=60) as client:
         client.put("settings/enabled", "true")
         client.put("settings/every_min", "720")

@@ -46,7 +46,7 @@ def test_inputs_are_set_on_the_page_and_printed_text_stays_text(tmp_path):
     projects.make(tmp_path, app, 1)
 
     with opened() as browser, viewed(tmp_path, "--desk") as address:
-        browser.driver.get(address)
+        browser.driver.get(address + "raft")
         browser.one("button[data-name='4']").click()
         browser.one(".output.high[data-name='2']")
         browser.one("input[data-name='34.volts']").send_keys(Keys.CONTROL, "a", Keys.NULL, "1.5\n")

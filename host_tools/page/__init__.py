@@ -1,0 +1,65 @@
+"""The owner's page (firmware/PAGE.md): one file, which boards and `raftctl view` serve alike."""
+
+import base64
+import gzip
+import hashlib
+import re
+from pathlib import Path
+
+PARTS = Path(__file__).resolve().parent / "parts"
+MODULES = "dom", "words", "jobs", "settings", "boards", "app"  # each imports only earlier ones
+IMPORT = re.compile(r"^import .*;$|^export ", re.M)
+COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc
+
+
+def for_view() -> str:
+    return _assembled("from_view", "'self'")
+
+
+def for_boards() -> str:
+    """It may connect to any address, since the other boards' addresses can change."""
+    return _assembled("from_boards", "http:")
+
+
+def http_reply() -> bytes:
+    """The page with its headers, compressed, as a board sends it from its flash."""
+    body = bytearray(gzip.compress(for_boards().encode(), mtime=0))
+    body[9] = 255  # the byte that names the system: every computer must deploy the same file
+    head = (
+        "HTTP/1.1 200 OK",
+        "Connection: close",
+        "Content-Type: text/html; charset=utf-8",
+        "Content-Encoding: gzip",
+        f"Content-Length: {len(body)}",
+        "Cache-Control: no-cache",
+        "X-Content-Type-Options: nosniff",
+        "X-Frame-Options: DENY",
+    )
+    return "\r\n".join([*head, "", ""]).encode() + body
+
+
+def _assembled(source: str, may_connect: str) -> str:
+    """source: the module that fetches the data and starts the page."""
+    script = _stripped(IMPORT.sub("", "".join(_read(f"{name}.js") for name in (*MODULES, source))))
+    style = _stripped(_read("page.css"))
+    policy = (
+        f"default-src 'none'; script-src {_digest(script)}; style-src {_digest(style)}; "
+        f"img-src data:; connect-src {may_connect}; form-action 'none'; base-uri 'none'"
+    )
+    text = _stripped(_read("page.html"))
+    for name, value in {"POLICY": policy, "STYLE": style, "SCRIPT": script}.items():
+        text = text.replace(f"<!--{name}-->", value, 1)
+    return text
+
+
+def _read(name: str) -> str:
+    return (PARTS / name).read_text(encoding="utf-8")
+
+
+def _stripped(text: str) -> str:
+    """Without indentation, empty lines and comments."""
+    return "\n".join(filter(None, map(str.strip, COMMENT.sub("", text).splitlines())))
+
+
+def _digest(text: str) -> str:
+    return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"

@@ -1,0 +1,176 @@
+// Keeps the page current, and sends changes. firmware/PAGE.md describes the rows.
+
+import { boardLine } from "./boards.js";
+import { at, setChildren, setText } from "./dom.js";
+import { JobCard } from "./jobs.js";
+import { SettingRow } from "./settings.js";
+import { capitalized, duration } from "./words.js";
+
+/**
+ * @typedef {any[][]} Rows
+ * @typedef {{ id: number, role: string, isSilent: boolean, outputs: any[][], jobs: Map<string, any[]> }} Board
+ * @typedef {object} Source Its promises are rejected if no reply comes.
+ * @property {(verdictS: number) => Promise<Rows>} read verdictS: the age that a verdict may have
+ * @property {(action: string, name: string, value: string) => Promise<Rows>} request
+ * @typedef {Pick<App, "change" | "history">} Actions
+ */
+
+export const CURRENT_S = 5; // as in firmware/raft_page/api.py
+const POLL_MS = 3000;
+const HURRIED_MS = 1000; // while a change is taking effect, or a verdict is awaited
+const HURRY_MS = 5000;
+const STALE_MS = 10000;
+const COMMITTED_MS = 15000; // for which that outcome is shown
+const HEALTHY_S = 30, UNHEALTHY_S = 10; // between two verdicts
+const NEVER_S = 1000000;
+
+/** @param {Rows} rows @param {string} type @returns {Rows} without their first field */
+export const rowsOf = (rows, type) => rows.filter((row) => row[0] === type).map((row) => row.slice(1));
+
+export class App {
+  /** @param {Source} source */
+  constructor(source) {
+    this.source = source;
+    /** @type {Map<string, JobCard>} */
+    this.cards = new Map();
+    /** @type {Map<string, SettingRow>} */
+    this.settings = new Map();
+    /** @type {Map<string, any>} */
+    this.states = new Map();
+    this.picture = ""; // all that shows here of what a verdict depends on
+    this.changedAt = this.readAt = this.sentAt = this.polledAt = this.ageS = 0;
+    this.isPolling = this.isOn = this.isHealthy = this.hasVerdict = this.hasFailed = false;
+    setInterval(() => this.tick(), HURRIED_MS / 4);
+  }
+
+  /** @param {boolean} isOn */
+  show(isOn) {
+    this.isOn = isOn;
+    this.polledAt = 0;
+    at("main").hidden = !isOn;
+  }
+
+  /** A page that nobody sees costs the boards nothing. */
+  tick() {
+    if (!this.isOn || document.hidden) return;
+    const isHurried = Date.now() - this.sentAt < HURRY_MS || !this.hasVerdict && !this.hasFailed;
+    const waited = Math.abs(Date.now() - this.polledAt);
+    if (!this.isPolling && waited >= (isHurried ? HURRIED_MS : POLL_MS)) this.poll();
+    this.drawAge();
+  }
+
+  async poll() {
+    const began = Date.now();
+    const usualS = this.isHealthy ? HEALTHY_S : UNHEALTHY_S;
+    this.isPolling = true;
+    const rows = await this.source.read(this.hasVerdict ? usualS : 0).catch(() => null);
+    this.isPolling = false;
+    this.hasFailed = !rows;
+    if (began < this.sentAt) return; // it may show what was there before that change
+    this.polledAt = Date.now();
+    if (rows) this.draw(rows);
+  }
+
+  drawAge() {
+    const silentMs = Date.now() - this.readAt;
+    const age = this.ageS < NEVER_S ? `${duration(this.ageS + silentMs / 1000)} old` : "out of date";
+    let text = "";
+    if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
+    else if (this.hasFailed || silentMs > STALE_MS) text = `No reply: what you see is ${age}.`;
+    else if (this.ageS >= CURRENT_S) text = `No leader is in reach: jobs and settings are ${age}.`;
+    setText(at("stale"), text);
+    document.body.classList.toggle("stale", !!text);
+  }
+
+  /** @param {Rows} rows */
+  draw(rows) {
+    const [[name, ageS]] = rowsOf(rows, "cluster");
+    const boards = boardsOf(rows);
+    const settings = rowsOf(rows, "setting");
+    this.readAt = Date.now();
+    this.ageS = ageS;
+    setText(at("name"), document.title = name);
+    for (const [job, state] of rowsOf(rows, "job")) this.states.set(job, state);
+    const jobs = new Set([...this.states.keys(), ...boards.flatMap((board) => [...board.jobs.keys()])]);
+    setChildren(at("jobs"), [...jobs].sort().map((job) => {
+      const card = this.cards.get(job) ?? new JobCard(job, this);
+      this.cards.set(job, card);
+      card.draw(this.states.get(job), boards);
+      return card.root;
+    }));
+    this.drawSettings(settings);
+    setChildren(at("boards"), boards.map(boardLine));
+    const results = [...this.states.values()].map((state) => [state.cut, state.missed, state.problem]);
+    const silent = boards.filter((board) => board.isSilent).map((board) => board.id);
+    const misfits = settings.filter(([, value]) => value === null).length;
+    this.drawVerdict(rowsOf(rows, "verdict")[0], JSON.stringify([results, silent, misfits, ageS < CURRENT_S]));
+  }
+
+  /** @param {Rows} settings */
+  drawSettings(settings) {
+    setChildren(at("settings"), settings.map(([declared, value]) => {
+      const key = JSON.stringify(Object.entries(declared).sort());
+      const row = this.settings.get(key) ?? new SettingRow(declared, this);
+      this.settings.set(key, row);
+      row.draw(value);
+      return row.root;
+    }));
+  }
+
+  /**
+   * A verdict from before the last change of the picture may be wrong by now.
+   * @param {any[]|undefined} row @param {string} picture
+   */
+  drawVerdict(row, picture) {
+    if (this.picture && picture !== this.picture) this.changedAt = Date.now();
+    this.picture = picture;
+    const [verdict, ageS] = row ?? [];
+    this.hasVerdict = !!verdict && Date.now() - 1000 * ageS >= this.changedAt;
+    this.isHealthy = !!verdict?.healthy;
+    const isKept = this.hasVerdict || verdict && !this.isHealthy;
+    setText(at("verdict"), isKept ? verdict.text : "Checking whether all is well…");
+    at("verdict").className = !this.hasVerdict ? "old" : this.isHealthy ? "good" : "bad";
+  }
+
+  /**
+   * Sends a change, and says in `outcome` what became of it. Returns whether it was committed.
+   * @param {HTMLElement} outcome @param {string} action @param {string} name @param {string} value
+   * @param {string} done what a commit means
+   */
+  async change(outcome, action, name, value, done) {
+    outcome.className = "outcome weak";
+    setText(outcome, "Sending…");
+    const rows = await this.source.request(action, name, value).catch(() => []);
+    const [type, reason] = rows[0] ?? ["unknown"];
+    /** @type {Record<string, string>} */
+    const texts = {
+      committed: done,
+      refused: `${reason}`.replace(/\.$/, ""),
+      unknown: "the change may have taken effect, or may yet. Check before you repeat it",
+    };
+    const sentAt = outcome.dataset.at = `${this.sentAt = Date.now()}`;
+    this.polledAt = 0;
+    outcome.className = `outcome ${type}`;
+    setText(outcome, `${capitalized(type)}: ${texts[type]}.`);
+    setTimeout(() => {
+      if (outcome.dataset.at === sentAt && outcome.matches(".committed")) setText(outcome, "");
+    }, COMMITTED_MS);
+    return type === "committed";
+  }
+
+  /** The runs of a schedule; null if they can't be read now. @param {string} name */
+  async history(name) {
+    if (this.ageS >= CURRENT_S) return null;
+    const rows = await this.source.request("history", name, "").catch(() => null);
+    return rows?.every((row) => row[0] === "run") ? rows.map((row) => row[1]) : null;
+  }
+}
+
+/** @param {Rows} rows @returns {Board[]} */
+function boardsOf(rows) {
+  const replying = rowsOf(rows, "board").map(([id, role, , outputs, jobs]) =>
+    ({ id, role, isSilent: false, outputs, jobs: new Map(Object.entries(jobs)) }));
+  const others = rowsOf(rows, "other").map(([id, role, isSilent]) =>
+    ({ id, role, isSilent, outputs: [], jobs: new Map() }));
+  return [...replying, ...others].sort((one, other) => one.id - other.id);
+}

@@ -1,0 +1,122 @@
+// The card of a job: its state, its next run, its buttons and its history.
+
+import { button, element, setText } from "./dom.js";
+import { capitalized, duration, moment } from "./words.js";
+
+/** @typedef {import("./app.js").Board} Board */
+
+const SHOWN_RUNS = 3; // as in page.css
+const HISTORY_MS = 60000;
+const HISTORY_TRIES = 4; // the history is written a moment after the state, if at all
+const PAUSES = [["for an hour", "3600"], ["for a day", "86400"], ["for a week", "604800"],
+  ["until I end it", "end"]];
+/** @type {Record<string, string>} */
+const PROBLEMS = {
+  time: "It waits, because the boards don't know the time of day.",
+  setting: "It is stopped by a setting that isn't allowed.",
+  overdue: "Its run takes longer than planned.",
+  waiting: "A run waits for its output.",
+};
+
+export class JobCard {
+  /** @param {string} name @param {import("./app.js").Actions} actions */
+  constructor(name, actions) {
+    const outcome = element("p", "outcome");
+    const change = (/** @type {string} */ action, /** @type {string} */ done, value = "") =>
+      actions.change(outcome, action, name, value, done);
+    this.name = name;
+    this.actions = actions;
+    this.badge = element("span", "pill");
+    this.next = element("p", "next");
+    this.problem = element("p", "bad");
+    this.run = button("Run now", () => change("run", "a run is requested"), "main");
+    this.stop = button("Stop", () => change("stop", "the run ends"), "main");
+    this.unpause = button("End the pause", () => change("unpause", "the pause is over"));
+    this.pause = element("select", "", new Option("Pause…", ""),
+      ...PAUSES.map(([text, value]) => new Option(text, value)));
+    this.pause.setAttribute("aria-label", `Pause ${name}`);
+    this.pause.onchange = () => {
+      change("pause", "it is paused", this.pause.value.replace("end", ""));
+      this.pause.value = "";
+    };
+    this.buttons = element("div", "row buttons", this.run, this.stop, this.pause, this.unpause);
+    this.timeline = element("ol", "");
+    this.more = button("Earlier runs", () => {
+      setText(this.more, this.timeline.classList.toggle("all") ? "Fewer runs" : "Earlier runs");
+    }, "link");
+    this.more.hidden = true;
+    outcome.setAttribute("role", "status");
+    this.root = element("article", "card job", element("div", "row", element("h3", "", name), this.badge),
+      this.next, this.problem, this.buttons, outcome, this.timeline, this.more);
+    this.seen = "";
+    this.tries = 0;
+    this.readAt = 0;
+  }
+
+  /** @param {any} state of a schedule, if it has one @param {Board[]} boards */
+  draw(state, boards) {
+    const having = boards.filter((board) => board.jobs.has(this.name));
+    const reports = having.map((board) => board.jobs.get(this.name) ?? []);
+    const holder = having[reports.findIndex((report) => report[0] === "running")];
+    const report = holder?.jobs.get(this.name);
+    const isSchedule = state || reports.some((one) => one.length > 3);
+    const isRunning = isSchedule ? state?.result === "running" : !!holder;
+    const isPaused = !!state && state.paused_s !== 0;
+    const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
+    const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
+    setText(this.badge, isRunning ? running : isPaused ? "paused" : "idle");
+    this.badge.classList.toggle("on", isRunning);
+    setText(this.problem, [PROBLEMS[state?.problem], reason].filter(Boolean).join(" "));
+    this.buttons.hidden = !state;
+    if (!state) {
+      const without = holder ? "It runs all the time, on one board." : "No board reports running it.";
+      return setText(this.next, isSchedule ? "Its state isn't known yet." : without);
+    }
+    setText(this.next, nextRun(state, report?.[3]));
+    this.run.disabled = isRunning || isPaused;
+    this.stop.disabled = !isRunning;
+    this.pause.hidden = isPaused;
+    this.unpause.hidden = !isPaused;
+    this.followHistory(state);
+  }
+
+  /** @param {any} state */
+  async followHistory(state) {
+    const seen = [state.runs, state.result, state.missed, state.board].join();
+    if (seen !== this.seen) this.tries = HISTORY_TRIES;
+    this.seen = seen;
+    if (this.isReading || !this.tries && Date.now() - this.readAt < HISTORY_MS) return;
+    this.isReading = true;
+    const runs = await this.actions.history(this.name);
+    this.isReading = false;
+    if (!runs) return;
+    const [last] = runs;
+    const isCurrent = last?.result === state.result && (last.number ?? state.runs) === state.runs;
+    this.tries = isCurrent ? 0 : Math.max(0, this.tries - 1);
+    this.readAt = Date.now();
+    this.timeline.replaceChildren(...runs.map(runItem));
+    this.more.hidden = runs.length <= SHOWN_RUNS;
+  }
+}
+
+/** @param {any} state @param {number|null|undefined} dueS by the board that holds the job */
+function nextRun(state, dueS) {
+  if (state.paused_s === null) return "Paused until you end that.";
+  if (state.paused_s) return `Paused until ${moment(Date.now() + 1000 * state.paused_s)}.`;
+  const ms = state.next_utc ? 1000 * state.next_utc : Date.now() + 1000 * (dueS ?? NaN);
+  if (Number.isNaN(ms) || state.problem === "setting") return "The next run's time isn't known.";
+  const left = (ms - Date.now()) / 1000;
+  return left < 1 ? "The next run is due." : `Next run ${moment(ms)}, in ${duration(left)}.`;
+}
+
+/** @param {any} run */
+function runItem(run) {
+  const ms = run.utc ? 1000 * run.utc : Date.now() - 1000 * (run.age_s ?? NaN);
+  const when = Number.isNaN(ms) ? "Time unknown" : capitalized(moment(ms));
+  const what = [
+    run.count > 1 ? `${run.count} runs missed` : run.result,
+    run.seconds === null ? "" : `after ${duration(run.seconds)}`,
+    run.board ? `on board ${run.board}` : "",
+  ].filter(Boolean).join(" ");
+  return element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", run.reason));
+}

@@ -1,0 +1,75 @@
+// A declared setting, as the control that fits its type. The cluster checks what is entered.
+
+import { element, setText } from "./dom.js";
+
+let settingCount = 0;
+
+export class SettingRow {
+  /** @param {any} declared @param {import("./app.js").Actions} actions */
+  constructor(declared, actions) {
+    const { name, type, unit } = declared;
+    const outcome = element("p", "outcome");
+    const control = this.control = controlFor(declared);
+    const label = element("label", "", name, element("p", "weak", rangeOf(declared)));
+    const isTyped = type !== "switch" && type !== "choice";
+    label.htmlFor = control.id = `setting-${++settingCount}`;
+    outcome.setAttribute("role", "status");
+    this.save = element("button", "main", "Save");
+    this.save.hidden = !isTyped;
+    this.misfit = element("p", "bad");
+    this.root = element("form", "setting",
+      element("div", "row", label, control, unit ?? "", this.save), this.misfit, outcome);
+    this.root.noValidate = true;
+    this.setEdited(false);
+    const send = async () => {
+      const value = type === "switch" ? `${control.checked}` : control.value;
+      const isCommitted = await actions.change(outcome, "set", name, value, "it is saved");
+      if (!isTyped || isCommitted && control.value === value) this.setEdited(false);
+    };
+    control.oninput = () => {
+      this.setEdited(!isTyped || control.value !== this.shown);
+      setText(outcome, "");
+    };
+    control.onchange = () => isTyped || send();
+    this.root.onsubmit = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      send();
+    };
+  }
+
+  /** An edit isn't overwritten until it is saved or undone. @param {boolean} isEdited */
+  setEdited(isEdited) {
+    this.isEdited = isEdited;
+    this.save.disabled = !isEdited;
+  }
+
+  /** @param {any} value null if the stored one doesn't fit */
+  draw(value) {
+    setText(this.misfit, value === null ? "The stored value isn't allowed: enter another." : "");
+    this.shown = `${value ?? ""}`;
+    if (this.isEdited) return;
+    if (this.control.type === "checkbox") this.control.checked = value;
+    else if (this.control.value !== this.shown) this.control.value = this.shown;
+  }
+}
+
+/** @param {any} declared */
+function controlFor({ type, min, max, options, default: usual }) {
+  if (type === "choice") {
+    return element("select", "", ...options.map((/** @type {any} */ one) => new Option(one, one)));
+  }
+  const input = element("input", "");
+  input.type = type === "switch" ? "checkbox" : type;
+  if (type === "switch") input.setAttribute("role", "switch");
+  if (type === "number") Object.assign(input, { min: min ?? "", max: max ?? "", step: "any" });
+  if (type === "time" && usual.length > 5) input.step = 1;
+  if (type === "text") input.maxLength = max;
+  return input;
+}
+
+/** @param {any} declared */
+function rangeOf({ type, min, max }) {
+  if (type !== "number") return "";
+  if (min === null) return max === null ? "" : `up to ${max}`;
+  return max === null ? `from ${min}` : `${min} to ${max}`;
+}

@@ -1,0 +1,141 @@
+"""Serves the requests of the owner's page in `raftctl view`, with the rows of firmware/PAGE.md."""
+
+import dataclasses
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from host_tools.client import Client, ClusterError, NotCommitted, operations, schedules, settings
+from host_tools.client.status import leader_of
+from host_tools.ops import client_boards, verdict
+from host_tools.raftlib import setting_rules
+
+Row = list[Any]
+Levels = Callable[[int], Mapping[str, Any] | None]
+
+STATUS_S = 1.0
+READ_S = 2.0
+NEVER_S = 1_000_000  # as the age of data that were never read
+FIELDS = "name", "type", "default", "min", "max", "unit", "options"  # of a declaration
+
+
+class Owner:
+    """Its methods block, and threads may call them at the same time.
+
+    levels(board): what its pins put out, by their numbers; None if that isn't known.
+    """
+
+    def __init__(self, cluster_file: Path, levels: Levels) -> None:
+        self._file = cluster_file
+        self._levels = levels
+        self._reader = Client(cluster_file, READ_S)
+        self._read_at: float | None = None
+        self._settings: list[Row] = []  # as they were then
+
+    def close(self) -> None:
+        self._reader.close()
+
+    def reply(self, action: str, name: str, value: str) -> list[Row]:
+        try:
+            if action == "state":
+                return self._state()
+            if action == "history":
+                return [["run", dataclasses.asdict(run)] for run in self._reader.job_history(name)]
+            with Client(self._file) as client:  # a stop must not wait behind a read
+                _change(client, action, name, value)
+            return [["committed"]]
+        except (ValueError, NotCommitted) as e:
+            return [["refused", str(e)]]
+        except ClusterError as e:
+            return [["unknown", str(e)]]
+
+    def _state(self) -> list[Row]:
+        client, cluster = self._reader, self._reader.cluster
+        nodes = client._run(operations.statuses(client._asks, None, client._asks.now() + STATUS_S))
+        clients = client._client_statuses(client_boards.ASK_S)
+        everyone = nodes | clients
+        records: dict[bytes, bytes] | None = None
+        try:
+            if leader_of(nodes):
+                self._settings = [*_settings(client, everyone)]
+                keys = verdict.record_keys(nodes, clients)
+                records = {key: client.get(key) or b"" for key in keys}
+                self._read_at = time.monotonic()
+        except ClusterError:
+            pass  # the age says so
+        misfits = [row[1]["name"] for row in self._settings if row[2] is None]
+        expected, busy = client_boards.expected(cluster), client.busy_nodes
+        found = verdict.judge(nodes, clients, expected, records, misfits, busy, cluster.nodes)
+        jobs = [
+            job
+            for job in schedules.jobs(everyone, records or {})
+            if schedules.record((records or {}).get(schedules.key_of(job.name)))
+        ]
+        idle = {job.name for job in jobs if job.result != schedules.RUNNING}
+        age_s = NEVER_S if self._read_at is None else time.monotonic() - self._read_at
+        return [
+            ["cluster", cluster.name, age_s, []],
+            ["verdict", dataclasses.asdict(found), 0],
+            *self._settings,
+            *map(_job, jobs),
+            *(self._board(board, status, idle) for board, status in everyone.items()),
+            *(
+                ["other", one.id, *_absence(one.sleeps, one.id in busy)]
+                for one in cluster.everyone.values()
+                if one.id not in everyone
+            ),
+        ]
+
+    def _board(self, board: int, status: Mapping[str, Any], idle: set[str]) -> Row:
+        """idle: the schedules that have no run now.
+
+        A status has no levels, but the guard keeps an output off outside its lock and its runs.
+        """
+        levels, reports = self._levels(board) or {}, status.get("jobs", {})
+        outputs = []
+        for pin, lock, safe in status.get("outputs", ()):
+            is_off = lock in idle or lock in reports and reports[lock][0] != "running"
+            level = levels.get(str(pin), safe if is_off else None)
+            outputs.append([pin, lock, None if level is None else level != safe])
+        return ["board", board, status["role"], status["leader"], outputs, reports, {}]
+
+
+def _absence(sleeps: bool, is_busy: bool) -> tuple[str, bool]:
+    if sleeps:
+        return "client board that sleeps", False
+    return "is too busy to send its status" if is_busy else "doesn't answer", True
+
+
+def _job(job: schedules.Job) -> Row:
+    state = {
+        "runs": job.runs, "result": job.result, "board": job.last_board, "next_utc": job.next_utc,
+        "missed": job.missed, "cut": job.cut, "problem": job.problem, "paused_s": job.paused_s,
+    }  # fmt: skip
+    return ["job", job.name, state]
+
+
+def _settings(client: Client, statuses: settings.Statuses) -> Iterator[Row]:
+    recorded = client._run(settings.read(client._asks))
+    for one in settings.current(client._asks, recorded, statuses):
+        declaration = dict(zip(FIELDS, one.row, strict=True))
+        yield ["setting", declaration, one.value_of(client.get(one.key))]
+
+
+def _change(client: Client, action: str, name: str, value: str) -> None:
+    """Raises ValueError, ClusterError."""
+    if action == "set":
+        if all(one.name != name for one in client._run(settings.in_force(client._asks))):
+            raise ValueError("no app declares such a setting")
+        client.put(setting_rules.PREFIX + name.encode(), json.dumps(value, ensure_ascii=False))
+    elif action == "run":
+        client.run_job(name)
+    elif action == "stop":
+        client.stop_job(name)
+    elif action == "pause":
+        client.pause_job(name, int(value) if value else None)
+    elif action == "unpause":
+        client.unpause_job(name)
+    else:
+        raise ValueError("there is no such action")
