@@ -28,6 +28,7 @@ REFERENCE = {
     "apps": "firmware/PROGRAMS.md",
     "settings": "firmware/SETTINGS.md",
     "schedules": "firmware/SCHEDULES.md",
+    "page": "firmware/PAGE.md",
     "locks": "firmware/LOCKS.md",
     "outputs": "firmware/OUTPUTS.md",
     "client-boards": "firmware/CLIENTS.md",

@@ -7,9 +7,11 @@ from host_tools.config.tomlfile import Table
 
 TX_POWER = "tx_power_dbm"
 KEYS = (TX_POWER, "led", "button", "keep_bluetooth")
+CLUSTER_KEYS = (*KEYS, "page")  # a kind of board has no `page`
 MIN_DBM, MAX_DBM = 2, 20  # ESP-IDF's esp_wifi_set_max_tx_power
 LED_KINDS = ("plain", "inverted", "rgb")
 MAX_PIN = 54
+PAGE_PORT, MAX_PORT = 80, 65535
 
 Pin = int | Literal[False]  # False: switched off. Compare with `is`, since 0 == False.
 
@@ -23,6 +25,7 @@ class BoardSettings:
     led_kind: str | None = None
     button: Pin | None = None
     keep_bluetooth: bool | None = None
+    page: int | None = None  # the port at which it serves the owner's page; 0 for none
 
     def over(self, general: "BoardSettings") -> "BoardSettings":
         own = {key: value for key, value in vars(self).items() if value is not None}
@@ -39,7 +42,16 @@ def read(table: Table) -> BoardSettings:
         led_pin = led.number("pin", 0, MAX_PIN) if "pin" in led.values else None
         kind = led_kind(led) if "kind" in led.values else None
     keeps = table.flag("keep_bluetooth") if "keep_bluetooth" in table.values else None
-    return BoardSettings(tx_power(table), led_pin, kind, button(table), keeps)
+    return BoardSettings(tx_power(table), led_pin, kind, button(table), keeps, _page(table))
+
+
+def _page(table: Table) -> int | None:
+    value = table.values.get("page")
+    if isinstance(value, bool):
+        return PAGE_PORT * value
+    if value is None or isinstance(value, int) and 1 <= value <= MAX_PORT:
+        return value
+    table.fail("page", f"is {value!r}, and must be true, false or a TCP port, such as 8080")
 
 
 def tx_power(table: Table) -> float | None:

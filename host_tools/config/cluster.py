@@ -177,7 +177,7 @@ def _cluster(path: Path, root: Table) -> Cluster:
     _refuse_cpu_mhz(cluster)
     cluster.known(
         "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
-        "broadcast", "link", "channel", "room_kb", *board_settings.KEYS,
+        "broadcast", "link", "channel", "room_kb", *board_settings.CLUSTER_KEYS,
     )  # fmt: skip
     desk = root.table("desk", {})
     desk.known("flash_kb", "state_kb", "habits")
@@ -186,7 +186,7 @@ def _cluster(path: Path, root: Table) -> Cluster:
     app = _app(root.table("app"), {}) if "app" in root.values else {}
     nodes = _with_founders(cluster, _nodes(root, app))
     clients = _clients(root, app, nodes)
-    return Cluster(
+    described = Cluster(
         path,
         cluster.text("name"),
         nodes,
@@ -208,6 +208,21 @@ def _cluster(path: Path, root: Table) -> Cluster:
         room_kb=cluster.number("room_kb", 1, MAX_ROOM_KB) if "room_kb" in cluster.values else 0,
         clock=_clock(root),
     )
+    _check_page(root, described)
+    return described
+
+
+def _check_page(root: Table, described: Cluster) -> None:
+    """Refuses a key `page` that no board could follow."""
+    everyone = described.everyone
+    sections = [(root.table("cluster"), [*everyone.values()])]
+    for key in ("node", "client") if described.clients else ("node",):
+        sections += [(entry, [everyone[entry.values["id"]]]) for entry in root.entries(key)]
+    for table, boards in sections:
+        if table.values.get("page") and described.link == ESPNOW:
+            table.fail("page", 'needs a network, and `link` is "espnow": make that "both"')
+        if table.values.get("page") and all(b.sleeps or not described.app_of(b) for b in boards):
+            table.fail("page", "needs a board that has an app and doesn't sleep: see [app]")
 
 
 def _refuse_cpu_mhz(table: Table) -> None:
@@ -408,7 +423,7 @@ def _nodes(root: Table, app: dict[str, Any]) -> dict[int, Member]:
         _refuse_cpu_mhz(entry)
         entry.known(
             "id", "mac", "board", "host", "port", "client_port", "voter", "priority", "app",
-            *board_settings.KEYS,
+            *board_settings.CLUSTER_KEYS,
         )  # fmt: skip
         node = entry.number("id", 1, MAX_NODE)
         if node in nodes:
@@ -450,7 +465,7 @@ def _clients(root: Table, app: dict[str, Any], nodes: dict[int, Member]) -> dict
         _refuse_cpu_mhz(entry)
         entry.known(
             "id", "mac", "board", "host", "client_port", "app", "role", "sleeps", "cache_kb",
-            *board_settings.KEYS,
+            *board_settings.CLUSTER_KEYS,
         )  # fmt: skip
         number = entry.number("id", 1, MAX_NODE)
         entry.text("mac")

@@ -235,6 +235,11 @@ class Cluster:
     def settings_of(self, member: Member) -> BoardSettings:
         return member.settings.over(self.settings)
 
+    def page_port(self, member: Member) -> int:
+        """At which its board serves the owner's page; 0 if it doesn't."""
+        is_able = self.running_app(member) and not member.sleeps
+        return self.settings_of(member).page or 0 if is_able else 0
+
     def around(self, client: int) -> "Cluster":
         """A client board as raftctl speaks to it: as a cluster of one, with that board's key."""
         return replace(self, nodes={client: self.clients[client]}, clients={}, of_client=client)

@@ -21,12 +21,13 @@ from host_tools.config.tomlfile import FileError, Table
 from host_tools.raftlib import access
 
 FILE = "secrets.toml"
-CLUSTER, WIFI, CREDENTIAL, MQTT = SECTIONS = "cluster", "wifi", "credential", "mqtt"
+CLUSTER, WIFI, CREDENTIAL, MQTT, PAGE = SECTIONS = "cluster", "wifi", "credential", "mqtt", "page"
 OTHERS = stat.S_IRWXG | stat.S_IRWXO
 MAX_SSID = 32  # bytes, as IEEE 802.11 has it
 PASSWORD = range(8, 64)  # characters of a WPA2 password; none at all is an open network
 WPA_KEY = re.compile(r"[0-9a-fA-F]{64}")  # what is made of one and the name: taken in its place
 KEY = re.compile(r"[0-9a-f]{64}")
+PAGE_PASSWORD = range(8, 65)  # bytes
 MAX_KEYS = 2
 MAX_U16 = 0xFFFF
 
@@ -70,12 +71,13 @@ class Login:
 
 @dataclass(frozen=True)
 class Secrets:
-    """keys: of the cluster, hexadecimal, the newest first."""
+    """keys: of the cluster, hexadecimal, the newest first. page: its password."""
 
     keys: tuple[str, ...] = field(default=(), repr=False)
     wifi: Wifi | None = None
     credential: Issued | None = None
     mqtt: Login | None = None
+    page: str = field(default="", repr=False)
 
 
 def path_beside(cluster_file: Path) -> Path:
@@ -96,6 +98,7 @@ def load(file: Path, *needed: str) -> Secrets:
         _wifi(found[WIFI]) if WIFI in found else None,
         _credential(found[CREDENTIAL]) if CREDENTIAL in found else None,
         _login(found[MQTT]) if MQTT in found else None,
+        _page_password(found) if PAGE in found else "",
     )
 
 
@@ -209,6 +212,23 @@ def _login(table: Table) -> Login:
     if not isinstance(password, str):
         table.fail("password", "must be a string: put it between quotes")
     return Login(table.text("username"), password)
+
+
+def _page_password(sections: dict[str, Table]) -> str:
+    table = sections[PAGE]
+    table.known("password")
+    table.check_escapes("password")
+    password = table.values.get("password")
+    if not isinstance(password, str) or len(password.encode()) not in PAGE_PASSWORD:
+        low, high = PAGE_PASSWORD[0], PAGE_PASSWORD[-1]
+        table.fail("password", f"must be a text of {low} to {high} bytes, between quotes")
+    if tomlfile.ESCAPED.search(password):
+        table.fail("password", NOT_ONE_LINE)
+    for name, other in sections.items():
+        if name != PAGE and password in (*other.values.values(), *other.values.get("keys", ())):
+            problem = f"is also in [{name}], and browsers send it unencrypted: choose another one"
+            table.fail("password", problem)
+    return password
 
 
 def wrong_ssid(ssid: str) -> str:

@@ -12,6 +12,7 @@ from host_tools.config import boards
 from host_tools.raftlib import CLIENT, interpreter, limits
 from host_tools.toolchain import linker
 from host_tools.toolchain.analysis import tls
+from host_tools.toolchain.firmware import page_server
 from host_tools.toolchain.firmware.features import COUNTING_PARTS
 from host_tools.toolchain.mpy.bytecode import Module
 
@@ -72,6 +73,8 @@ MORE_MEMORY = (
 )
 TLS, TLS_BYTES = "tls", 32_000  # the key of a client board that leaves TLS so much of its heap
 NAMES_ROW = "table of names"
+PAGE_ROW = "server of the page"
+SERVING = 3_500  # beside its code: its objects, a verdict, and three open connections
 
 
 @dataclass(frozen=True)
@@ -208,13 +211,14 @@ class Budget:
         """Only those that apply to this board and this app."""
         is_node = bool(self.max_loan)
         may_gain = is_node and self.heap == HEAP and self.missing <= GAIN
-        has_imports = len(self.modules.keys() - {NAMES_ROW}) > 1
+        has_imports = len(self.modules.keys() - {NAMES_ROW, PAGE_ROW}) > 1
         shrink = "import less, or smaller libraries" if has_imports else "make the app smaller"
         ways = {
             "lower `room_kb` in cluster.toml": self.chosen_kb > 1,
             "on a plain ESP32, let `raftctl up` release Bluetooth's memory": may_gain,
             f"do without TLS, for which the heap is {self.for_tls:,} bytes smaller": self.for_tls,
             'set link = "wifi" in cluster.toml, since "both" takes more memory': self.roaming,
+            "set `page = false` for this board in cluster.toml": PAGE_ROW in self.modules,
             shrink: sum(self.modules.values()) > self.missing,
             "do without locks, jobs and counters, which add code to the node": self.counting,
             MORE_MEMORY if is_node else USE_PSRAM: True,
@@ -257,6 +261,8 @@ def estimate(
         code = _code_bytes(data, module, known)
         sizes[str(module.names[0])] = MODULE + code + NAME * len(names - known)
         known |= names
+    if page_server.MODULE in sizes:
+        sizes[PAGE_ROW] = sizes.pop(page_server.MODULE) + SERVING
     in_heap = PASSING_NAMES + len(
         {n for n in known if isinstance(n, str)} - linker.firmware_names()
     )

@@ -22,8 +22,9 @@ from host_tools.toolchain.apps.app_folder import APPS
 from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.firmware import cache, features
+from host_tools.toolchain.firmware import cache, features, page_server
 from host_tools.toolchain.firmware.features import Features
+from host_tools.toolchain.firmware.linked_firmware import Firmware
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
@@ -142,6 +143,8 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     main = main_file(name, project)
     machine_code = min(board & set(MACHINE_CODES.values()), default="")
     app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
+    if page_server.KEY in board:
+        app = page_server.added_to(app)
     computes_names = features.computes_names(app.usage)
     used = features.of(app.usage, app.firmware, everything=computes_names)
     built = _with_firmware(app, used, board)
@@ -156,13 +159,14 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
     node = cache.firmware(used, board)
     wanted = sharing.needed(app.usage, bool(app.missing), board)
+    page = page_server.linked() if page_server.KEY in board else Firmware({}, (), Symbols({}, ()))
     # An app that only fits without the modules for sharing gets warnings in their place.
     for shared in (wanted, ()):
         added = sharing.files(shared)
         estimated = budget.estimate(
             [*(node.files[path] for path in node.loaded), *added.values()],
             used.asks,
-            [app.files[path] for path in app.loaded],
+            [*(app.files[path] for path in app.loaded), *map(page.files.__getitem__, page.loaded)],
             board,
             used.parts,
             running.heap_bytes(app.sources, used.parts, used.has_clock),
@@ -171,8 +175,9 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
             estimated = replace(estimated, node=estimated.node + heap_bytes(app.sources))
         if "small_heap" not in board or not estimated.missing:
             break
-    files = {**node.files, **added, **app.files}
-    return Built(files, node.symbols, estimated, app.entry, app.missing, app.notes, shared)
+    files = {**node.files, **added, **page.files, **app.files}
+    symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
+    return Built(files, symbols, estimated, app.entry, app.missing, app.notes, shared)
 
 
 def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:

@@ -17,9 +17,11 @@ from rich.text import Text
 
 from host_tools.raftlib import FIRMWARE
 from tests.boards.board import several
+from tests.boards.page import PASSWORD, serving
 from tests.boards.several_boards import CHIP, Desk
 from tests.host_tools.web.browser import opened
 from tests.host_tools.web.greenhouse import move_the_relay
+from tests.host_tools.web.owner import APP, PHONE, Owner
 from tests.host_tools.web.viewed import viewed
 from tests.support import worked_example
 from tests.support.terminals import COLUMNS, PATIENCE_S, Shown, on_terminal
@@ -141,8 +143,47 @@ def greenhouse() -> None:
             browser.driver.save_screenshot(str(FOLDER / "desk.png"))
 
 
+def page() -> None:
+    """On a phone: a run, in light; and in dark, after the serving board's plug was pulled."""
+    with (
+        tempfile.TemporaryDirectory() as name,
+        serving(Path(name), APP.format(name="note")) as (desk, addresses),
+        opened() as browser,
+    ):
+        owner, driver = Owner(browser), browser.driver
+        owner.look_with(PHONE)
+        driver.get("http://{}:{}/".format(*addresses[0]))
+        owner.sign_in(PASSWORD)
+        owner.stop_the_run()
+        owner.have_a_run_skipped("note", "it has rained")
+        browser.press("Run now")
+        browser.one("li.running")
+        owner.sees("#verdict", "Healthy")
+        browser.wait(lambda: not browser.all(".committed:not(:empty)"))
+        driver.execute_script("document.activeElement.blur(); scrollTo(0, 0)")
+        pictures = [driver.get_screenshot_as_base64()]
+
+        owner.stop_the_run()
+        owner.look_with(PHONE, "dark")
+        desk.boards[0].unplug()
+        browser.one("#verdict.bad")
+        owner.enter("seconds", "900")
+        for y in 0, 9999:
+            driver.execute_script(f"document.activeElement.blur(); scrollTo(0, {y})")
+            pictures.append(driver.get_screenshot_as_base64())
+
+        owner.look_with((len(pictures) * (PHONE[0] + 16) + 16, PHONE[1] + 32))
+        driver.get("about:blank")
+        style = "float: left; margin: 8px; border-radius: 16px; outline: 1px solid #888"
+        tags = [f'<img style="{style}" src="data:image/png;base64,{one}">' for one in pictures]
+        driver.execute_script("document.body.innerHTML = arguments[0]", "".join(tags))
+        browser.wait(lambda: all(image.get_property("complete") for image in browser.all("img")))
+        driver.save_screenshot(str(FOLDER / "page.png"))
+
+
 if __name__ == "__main__":
     FOLDER.mkdir(exist_ok=True)
+    page()
     greenhouse()
     view()
     demo()

@@ -23,7 +23,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import client_boards, health, jobs, time_of_day, verdict
+from host_tools.ops import client_boards, health, jobs, page, time_of_day, verdict
 from host_tools.ops.findings import (
     bad_settings,
     doubted_times,
@@ -152,6 +152,8 @@ def _show(
         click.echo(trouble.line)
     for sentence in _time(cluster, {**statuses, **heard}):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
+    if not flash and (line := page.line(cluster, dict.fromkeys([*everyone, *busy], ""))):
+        click.echo(line)
     for sentence in last_failures({**statuses, **heard}, cluster.path.parent):
         click.echo(sentence)
     for sentence in _resting(cluster, set(cluster.nodes) - {*statuses, *busy}):

@@ -23,6 +23,7 @@ from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
 from host_tools.device import bluetooth_memory, detect, known_faults, ports, usb
 from host_tools.device.detect import Asked, Silent
+from host_tools.ops import page
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import Rollout
@@ -192,6 +193,9 @@ def _roll_out(
             click.echo(f"{', '.join(released)}: {bluetooth_memory.RELEASED}")
         if heaps := [f"{job.heap.free:,} on {job.member.title}" for job in jobs if job.heap]:
             click.echo(f"bytes of heap free after the start: {', '.join(heaps)}")
+        running = {job.member.id: job.address for job in jobs if not job.problem}
+        if line := page.line(described, running):
+            click.echo(line)
         silent = [board.problem for board in found if isinstance(board, Silent) and failed]
         for line in [*map(_told, failed), *silent]:
             click.echo(line, err=True)

@@ -19,7 +19,7 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device import heaps
-from host_tools.ops import board_setup
+from host_tools.ops import board_setup, page
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.raftlib import CLIENT
@@ -30,6 +30,7 @@ from host_tools.toolchain.apps import libraries
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware import page_server
 
 CLIENT_WATCHDOG_MS = 60_000
 
@@ -73,13 +74,17 @@ def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool
 def _app_hash(config: Mapping[str, Any], project: Path) -> str:
     """Unlike `mark`, this covers only code and the app's settings, not the list of nodes."""
     code = {path: sha256(data) for path, data in files(config, project).items()}
-    return sha256(json.dumps([config.get("app"), code], sort_keys=True).encode())[:8]
+    app = config.get("app") and {k: v for k, v in config["app"].items() if k != page.SETTING}
+    return sha256(json.dumps([app, code], sort_keys=True).encode())[:8]
 
 
 def secrets_of(described: Cluster) -> Secrets:
     """What `config_of` needs of secrets.toml. Raises SecretsError."""
     sections = [secrets_file.CLUSTER] + [secrets_file.WIFI] * (described.link != ESPNOW)
-    return secrets_file.load(secrets_file.path_beside(described.path), *sections)
+    secrets = secrets_file.load(secrets_file.path_beside(described.path), *sections)
+    if page.serving(described):  # before any board is touched
+        page.password(described, secrets)
+    return secrets
 
 
 def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets) -> dict[str, Any]:
@@ -101,6 +106,9 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         made = built(config, described.folder)
         if made.entry != f"apps.{app['name']}":
             config["entry"] = made.entry
+        if page_server.KEY in config["board"]:
+            config["app"][page.SETTING] = page.config(described, member, secrets, made.entry)
+            config["entry"] = page_server.MODULE
         if made.shared:
             config["shared"] = list(made.shared)
     if member.is_client:
@@ -114,8 +122,9 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
 
 def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, Any]:
     """The key `board` of that configuration."""
+    with_page = {page_server.KEY: True} if described.page_port(member) else {}
     if not member.is_client:
-        return board_setup.node_config(described, member, kind)
+        return board_setup.node_config(described, member, kind) | with_page
     kind = board_setup.fitted(described, member, kind)
     # No peer waits for a client, so its app may block: a TLS handshake takes seconds.
     config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
@@ -123,7 +132,7 @@ def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, A
     if is_scarce and _uses_tls(described.app_of(member), kind, described.folder):
         kind = replace(kind, measured_bytes=kind.measured_bytes - budget.TLS_BYTES)
         config[budget.TLS] = True
-    config = kind.config() | config
+    config = kind.config() | config | with_page
     is_dark = member.sleeps  # an RGB LED would stay lit through the sleep
     return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}
 

@@ -1,0 +1,136 @@
+"""One HTTP request and its reply, on a socket that never blocks.
+
+Data pass in small chunks, because a fragmented heap has no large free block. Every wait has a
+deadline, and every length a bound.
+"""
+
+from errno import EAGAIN
+
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+
+CHUNK_BYTES = 200
+MAX_LINE = 160  # bytes that are kept of a line of the head; no line that matters is longer
+MAX_HEAD = 4096
+MAX_BODY = 1200  # a password, a name and a text of 255 characters
+REQUEST_MS = 3000  # for the whole request
+SEND_MS = 5000  # for which a reply may wait for its reader, in all
+CLOSE_MS = 500  # for the peer to close first
+POLL_MS = 20
+
+HEAD = (
+    b"HTTP/1.1 %d \r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"
+    b"Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
+)
+# The page of another board must be able to read a reply. access.py decides who gets one.
+READABLE = b"Access-Control-Allow-Origin: *\r\n"
+LAST_CHUNK = b"0\r\n\r\n"
+
+
+class Refusal(Exception):
+    """Its arguments are an HTTP status and a sentence (bytes)."""
+
+
+class Connection:
+    """Its methods raise OSError when the peer has gone or doesn't read."""
+
+    def __init__(self, sock) -> None:
+        sock.setblocking(False)
+        self._socket = sock
+        self._unread = b""
+        self._head_bytes = 0
+        self._waited_ms = 0
+        self._began = ticks_ms()
+
+    async def read_request(self) -> tuple:
+        """(method, path, host, origin, body), as bytes; origin may be None. Raises Refusal."""
+        words = (await self._line()).split()
+        if len(words) != 3:
+            raise Refusal(400, b"This is no HTTP request.")
+        host, origin, size = b"", None, b"0"
+        line = await self._line()
+        while line:
+            name, _, value = line.lower().partition(b":")
+            if name == b"host":
+                host = value.strip()
+            elif name == b"origin":
+                origin = value.strip()
+            elif name == b"content-length":
+                size = value.strip()
+            line = await self._line()
+        if not size.isdigit() or int(size) > MAX_BODY:
+            raise Refusal(413, b"The request is too long.")
+        while len(self._unread) < int(size):
+            self._unread += await self._receive()
+        return words[0], words[1], host, origin, self._unread[: int(size)]
+
+    async def _line(self) -> bytes:
+        line, end = b"", b""
+        while not end:
+            part, end, self._unread = (self._unread or await self._receive()).partition(b"\n")
+            line = (line + part[:MAX_LINE])[:MAX_LINE]
+            self._head_bytes += len(part) + len(end)
+            if self._head_bytes > MAX_HEAD:
+                raise Refusal(431, b"The request is too long.")
+        return line.strip()
+
+    async def _receive(self) -> bytes:
+        await sleep_ms(0)
+        while ticks_diff(ticks_ms(), self._began) < REQUEST_MS:
+            data = self._available()
+            if data:
+                return data
+            if data is not None:
+                raise Refusal(400, b"The request is incomplete.")
+            await sleep_ms(POLL_MS)
+        raise Refusal(408, b"The request is incomplete.")
+
+    def _available(self):
+        """Bytes, which are empty at the end of the stream; None if none have arrived."""
+        try:
+            return self._socket.recv(CHUNK_BYTES)
+        except OSError as e:
+            if e.errno != EAGAIN:
+                raise
+        return None
+
+    async def send(self, data: bytes) -> None:
+        while data:
+            try:
+                data = data[self._socket.send(data) :]
+            except OSError as e:
+                if e.errno != EAGAIN or self._waited_ms >= SEND_MS:
+                    raise
+            self._waited_ms += POLL_MS * bool(data)
+            await sleep_ms(POLL_MS * bool(data))
+
+    async def send_file(self, path: str) -> None:
+        """The file holds a whole reply. The pauses keep lwIP from queueing all of it at once."""
+        with open(path, "rb") as file:
+            data = file.read(CHUNK_BYTES)
+            while data:
+                await self.send(data)
+                await sleep_ms(POLL_MS // 2)
+                data = file.read(CHUNK_BYTES)
+
+    async def finish(self) -> None:
+        """Wait for the peer to close. The side that closes first keeps state for two minutes."""
+        for _ in range(CLOSE_MS // POLL_MS):
+            if self._available() == b"":
+                return
+            await sleep_ms(POLL_MS)
+
+    def refuse_at_once(self, reply: bytes) -> None:
+        """Closing with unread data resets a connection, which would discard the reply."""
+        for _ in range(MAX_BODY // CHUNK_BYTES):
+            if not self._available():
+                break
+        self._socket.send(reply)
+
+
+def head(status: int) -> bytes:
+    """Of a reply whose body follows in chunks."""
+    return HEAD % status + READABLE * (status != 403) + b"\r\n"
+
+
+def chunk(line: bytes) -> bytes:
+    return b"%x\r\n" % (len(line) + 1) + line + b"\n\r\n"

@@ -1,0 +1,69 @@
+"""Links the server of the owner's page (firmware/raft_page/), for a board that is to serve it.
+
+It is linked apart from the node, which treats it as a part of the app. So the firmware of every
+other board stays as it is.
+"""
+
+import shutil
+import tempfile
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+
+from host_tools import page
+from host_tools.folders import FIRMWARE
+from host_tools.toolchain import linker
+from host_tools.toolchain.apps import usage
+from host_tools.toolchain.apps.app import App
+from host_tools.toolchain.apps.usage import Usage
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware.linked_firmware import Firmware, told_apart
+from host_tools.toolchain.symbols import Symbols
+
+KEY = "page"  # among the keys of a board's configuration
+PACKAGE, START = "raft_page", "raft_page.start"
+MODULE, CODE, REPLY = "board.page", "board/page.mpy", "board/page.http"  # on a board
+TASKS = frozenset({"page_server", "page_request", "page_health"})  # events name them
+
+# All that it uses of the node
+AWAITED = {"health", "history", "pause", "run", "set", "state", "stop", "unpause"}
+ATTRIBUTES = AWAITED | {
+    "cluster", "declaration", "declared", "from_config", "job_control", "local_age_s", "name",
+    "settings", "status", "task", "value",
+}  # fmt: skip
+IMPORTS = {
+    "raft": {"Node"},
+    "raft.interpreter": {"sleep_ms", "ticks_diff", "ticks_ms"},
+    "raft.requests": {"ClusterError", "NotCommitted"},
+}
+
+
+def added_to(app: App) -> App:
+    """The app, as if it used what the server does too. Raises BuildError."""
+    own = app.usage
+    bases = own.bases | {name for name, alias in own.aliases if alias in own.bases}
+    if "Node" in bases or "from_config" not in own.read | own.opaque:
+        raise BuildError(
+            "the page needs an app that gets its node from `Node.from_config()`, without a "
+            "subclass; `page = false` in cluster.toml does without it"
+        )
+    modules = sorted({*app.firmware, *IMPORTS})
+    imports = {name: {*app.firmware.get(name, ()), *IMPORTS.get(name, ())} for name in modules}
+    whole = usage.joined([own, Usage(read=set(ATTRIBUTES), awaited=set(AWAITED))])
+    return replace(app, usage=whole, firmware=imports)
+
+
+@cache
+def linked() -> Firmware:
+    """Its code, and the reply that carries the page."""
+    with tempfile.TemporaryDirectory(prefix="raftctl-build-") as folder:
+        # Alone in a folder, so that the linker takes `raft` for a module of the board.
+        copy = shutil.copytree(FIRMWARE / PACKAGE, Path(folder, PACKAGE))
+        modules = [f"{PACKAGE}.{file.stem}" for file in copy.glob("*.py")]
+        made = linker.link(
+            [Path(folder)], {START: [START]}, (), told=modules, seldom=modules,
+            outside=linker.Outside({}, TASKS, frozenset(), frozenset()),
+        )  # fmt: skip
+    code, functions = told_apart(MODULE, made.sources[START], made.origins[START], made.positional)
+    files = {CODE: code, REPLY: page.http_reply()}
+    return Firmware(files, (CODE,), Symbols({MODULE: functions}, ()))
