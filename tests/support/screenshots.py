@@ -164,6 +164,7 @@ def page() -> None:
         pictures = [driver.get_screenshot_as_base64()]
 
         owner.stop_the_run()
+        browser.wait(lambda: "Time unknown" not in browser.text("#jobs"))
         owner.look_with(PHONE, "dark")
         desk.boards[0].unplug()
         browser.one("#verdict.bad")

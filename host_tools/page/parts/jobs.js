@@ -92,7 +92,9 @@ export class JobCard {
     if (!runs) return;
     const [last] = runs;
     const isCurrent = last?.result === state.result && (last.number ?? state.runs) === state.runs;
-    this.tries = isCurrent ? 0 : Math.max(0, this.tries - 1);
+    // Without a time of day, runs have no age while the lock is free between two turns.
+    const isDated = last?.utc || last?.age_s !== null;
+    this.tries = isCurrent && isDated ? 0 : Math.max(0, this.tries - 1);
     this.readAt = Date.now();
     this.timeline.replaceChildren(...runs.map(runItem));
     this.more.hidden = runs.length <= SHOWN_RUNS;
