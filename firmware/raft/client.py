@@ -26,7 +26,6 @@ from raft.fsm.sessions import (
 )
 from raft.interpreter import (
     IS_CLIENT,
-    IS_CPYTHON,
     SMALL_HEAP,
     draw,
     forget,
@@ -41,7 +40,7 @@ from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F40
 from raft.values.records import BROKEN
 from raft.wire import messages
 
-LISTEN_MS = 5  # between two polls for a leader, a turn or the reply to a query
+LISTEN_MS = 5  # between two looks for a result
 RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
@@ -50,17 +49,6 @@ MAY_DECLARE = True  # the linker knows whether the app declares settings
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: is a majority connected?"
 FULL = "the store is full: delete some keys"
-
-
-def _waker(task):
-    """A function that ends the sleep of a task in MicroPython (extmod/asyncio/core.py)."""
-
-    def wake() -> None:
-        queue = asyncio.core._task_queue  # type: ignore[attr-defined]
-        queue.remove(task)
-        queue.push(task)
-
-    return wake
 
 
 class Client:
@@ -253,7 +241,7 @@ class Client:
                     return result[1:]
                 if not sessions.is_alive(self.session):
                     break
-            await self._next_entry(min(max(LISTEN_MS, due_ms - passed_ms), RESEND_MS))
+            await sleep_ms(LISTEN_MS)
             passed_ms = ticks_diff(ticks_ms(), began)
             wait = wait and not node.is_stopped()
             if wait and passed_ms >= self.timeout_ms and (data or not refusal):
@@ -261,21 +249,6 @@ class Client:
         if data:
             raise Unknown("the write may have happened, or still may: read the key")
         raise NotCommitted(refusal) if refusal else requests.outage(NO_LEADER)
-
-    async def _next_entry(self, max_ms: int) -> None:
-        """Sleep until the node has applied an entry, or for `max_ms`."""
-        wakers = self.node.service.wakers
-        if IS_CPYTHON:
-            woken = asyncio.Event()
-            wake, sleeping = woken.set, woken.wait()
-            asyncio.get_running_loop().call_later(max_ms / 1000, wake)
-        else:  # an Event would take 600 bytes of a board's heap, and a timeout for it more
-            wake, sleeping = _waker(asyncio.current_task()), sleep_ms(max_ms)
-        wakers.append(wake)
-        try:
-            await sleeping
-        finally:
-            wakers.remove(wake)
 
     def _check(self, payload) -> None:
         """The leader would drop the command without a reply. Raises NotCommitted or Busy."""

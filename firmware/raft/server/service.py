@@ -61,7 +61,6 @@ class Service:
         self._backlog = 0  # datagrams that were read since the socket was last empty
         self._memory_errors = 0  # in a row
         self._has_begun = False  # to change anything for the present request
-        self.wakers = []  # called when an entry is applied: the app's commands wait for that
         self.watching = None  # nobody has asked yet
         # When the latest status left (ticks), then the numbers of the requests answered last
         self.told: tuple[int, ...] = (0,)
@@ -170,8 +169,6 @@ class Service:
             core.leading.set_time(self._sessions.time)
         if index in self.writes:
             self._answer_write(index, term, result)
-        for wake in self.wakers:
-            wake()
 
     def _answer_write(self, index, term, result):
         proposed_in, client = self.writes.pop(index)
