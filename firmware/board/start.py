@@ -200,6 +200,8 @@ class Board:
         if IS_CLIENT:
             open_client(node, tasks, self._lives.saved)
         else:
+            from board.opening import open_node
+
             open_node(node, tasks)  # while the radio joins
         if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
             if "espnow" in board:
@@ -297,19 +299,6 @@ def prepared(board, folder, settings, events, tasks):
     return entry
 
 
-def open_node(node, tasks):
-    from board.storage import identity  # here, so that nothing keeps it when it is unloaded
-    from board.storage.flash import raft_partition
-
-    def postpone(rewrite) -> None:
-        from board.supervision.last_repair import LastRepair
-
-        tasks.parts.append(LastRepair(tasks, node, rewrite))
-
-    node.open(getattr(node, "log_device", None) or raft_partition(), identity, postpone)
-    identity.restore_commit(node)
-
-
 def keep_time(clock, tasks) -> None:
     """Take the time over from before a restart, and pass it on at the next."""
     from board.storage.kept_time import restore
@@ -356,7 +345,7 @@ def forget_start(objects):  # noqa: F811
 
     objects: that are the only ones of their classes.
     """
-    global forget_start, is_halted, open_node, prepared, recall_failure
+    global forget_start, is_halted, prepared, recall_failure
 
     unload("board", "levels")
     if IS_CLIENT:
@@ -366,10 +355,11 @@ def forget_start(objects):  # noqa: F811
         from raft.runtime import wiring
 
         wiring.forget_start(Node)
+        unload("board", "opening")
         unload("board.storage", "identity")
         unload("board.storage", "flash")
         unload("raft.storage", "recovery")
-    is_halted = open_node = prepared = recall_failure = None  # type: ignore[assignment]
+    is_halted = prepared = recall_failure = None  # type: ignore[assignment]
     Board._open = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None

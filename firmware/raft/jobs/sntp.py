@@ -19,7 +19,8 @@ async def keep_time(clock, host: str, port: int) -> None:
     while True:
         pause_s = INTERVAL_S
         try:
-            if not (clock.correct(await _query(names, host, port), "sntp") or _is_doubted(clock)):
+            utc_ms = await _query(names, host, port)
+            if not (clock.correct(utc_ms, "sntp") or _is_doubted(clock)):
                 raise OSError("the server's time is implausible")
             failures = 0
         except OSError as e:

@@ -107,12 +107,12 @@ class Wiring:
         self._failure = None  # has its place now: there may be no memory for that then
         self._is_stopped = False
 
-    def open(self, partition, memory=None, postpone=None):
+    def open(self, partition, memory=None, postponed=None):
         """Read the flash log, and open the sockets.
 
         partition: its block device. memory: a second place for the identity of the flash, with
         `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
-        isn't recognised. postpone: see storage/repair.py. Raises ConfigError, StoreError, OSError.
+        isn't recognised. postponed: see storage/repair.py. Raises ConfigError, StoreError, OSError.
         """
         from raft.storage.recovery import identify, needs_mending, tell  # a board unloads it
 
@@ -131,8 +131,8 @@ class Wiring:
             from raft.storage.mending import mend
 
             forget("raft.storage", "mending")
-            may_repair = "trial" not in self.about
-            mended = mend(self.store, partition, may_repair, postpone if len(peers) > 1 else None)
+            postponed = postponed if len(peers) > 1 else None
+            mended = mend(self.store, partition, "trial" not in self.about, postponed)
         stranger = identify(self.store, memory, self.draw) if memory else None
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)

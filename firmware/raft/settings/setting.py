@@ -46,9 +46,6 @@ class Setting:
     def __eq__(self, other) -> bool:
         return self.value == other
 
-    def __hash__(self) -> int:
-        return id(self)
-
     async def get(self):
         """As `value`, but the latest one."""
         if IS_CLIENT:

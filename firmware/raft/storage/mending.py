@@ -12,17 +12,17 @@ from raft.storage.store import Store
 MAX_REPAIRS = 8
 
 
-def mend(store, device, may_repair: bool, postpone=None) -> tuple:
+def mend(store, device, may_repair: bool, postponed=None) -> tuple:
     """(the bits that were repaired, the sectors that were reclaimed). Raises StoreError, OSError.
 
     may_repair: False if an earlier version may start next. A repair of the newest sector erases it
-    for a moment, and such a version wouldn't notice that. postpone: see `repair`.
+    for a moment, and such a version wouldn't notice that. postponed: see `repair`.
     """
     spare = journal_in(store)
     if spare >= 0:
         Journal(store, device, spare).resume()
         _recover(store, device)
-    repaired = _repair(store, device, postpone) if may_repair and is_broken(store) else 0
+    repaired = _repair(store, device, postponed) if may_repair and is_broken(store) else 0
     newest = store.newest
     if has_broken_snapshot(store):
         _reclaim(store, device, store.coming.first)
@@ -32,12 +32,12 @@ def mend(store, device, may_repair: bool, postpone=None) -> tuple:
     return repaired, newest - store.newest
 
 
-def _repair(store, device, postpone) -> int:
+def _repair(store, device, postponed) -> int:
     from raft.storage.repair import repair
 
     forget("raft.storage", "repair")
     repaired = 0
-    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postpone):
+    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postponed):
         repaired += 1
         _recover(store, device)
     return repaired

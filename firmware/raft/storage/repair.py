@@ -12,11 +12,12 @@ MAX_SEARCHES = 4  # one in a long record takes a board seconds
 SURE_BYTES = 375  # of a record, with its CRC
 
 
-def repair(store, device, postpone=None) -> bool:
+def repair(store, device, postponed=None) -> bool:
     """Rewrite one sector that has a flipped bit. Returns whether `store` is outdated then.
 
-    postpone: gets the function that would repair a longer record, for which a leader's copy is
-    better. A torn write is never postponed, because the node wouldn't know that it lacks an entry.
+    postponed: None, or a list that gets the function that would repair a longer record, for which a
+    leader's copy is better. A torn write is never postponed, because the node wouldn't know that it
+    lacks an entry.
     """
     if store.newest + 1 - store.safe >= store.sectors:
         return False  # there is no spare sector
@@ -31,8 +32,9 @@ def repair(store, device, postpone=None) -> bool:
                 continue
             bit += 8 * at
             is_torn = store.torn and sequence == store.newest
-            if postpone and at and not is_torn and store.reader.next(at) - at > SURE_BYTES:
-                postpone(_later(store, device, sequence, bit))
+            is_long = at and store.reader.next(at) - at > SURE_BYTES
+            if is_long and not is_torn and postponed is not None:
+                postponed.append(_later(store, device, sequence, bit))
                 return False
             _rewrite(store, device, sequence, bit)
             return True

@@ -32,9 +32,7 @@ SHARING, READINGS = "raft.jobs.sharing", "raft.jobs.readings"
 RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
-JOB_FIELDS = "raft.server.job_fields"
-# Each is loaded and unloaded with the one module that imports it.
-JOINING = "board.radio.channels", JOB_FIELDS
+JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 
 NODES = "nodes"  # of a program's node: all that the configuration tells of the others
@@ -188,7 +186,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     for name in "get", "set", "name":
         circles[f"raft.settings.setting:{name}"] = (BESIDE,)
-    circles["raft.jobs.job"] = (*circle, JOB_FIELDS, "board.radio.strongest")
+    circles["raft.jobs.job"] = (*circle, "raft.server.job_fields", "board.radio.strongest")
     circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}

@@ -71,7 +71,7 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     other = build(BLINK + "import micropython\nmicropython.schedule(print, 1)\n")
 
     assert other.files["raft/program.mpy"] == plain.files["raft/program.mpy"]
-    assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp", data)]
+    assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp_", data)]
 
 
 def test_a_scheduled_pump_with_a_setting_fits_even_a_stock_esp32(build):

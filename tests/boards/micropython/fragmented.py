@@ -53,7 +53,7 @@ def has_longer_piece():
 
 
 def widen_modules():
-    """The imitated hardware fills `sys.modules`, which would grow by a piece that no board needs."""
+    """The imitated hardware fills `sys.modules`, which would then need a large piece."""
     for number in range(SPARE_MODULES):
         sys.modules[number] = sys
     for number in range(SPARE_MODULES):
