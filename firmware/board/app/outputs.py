@@ -53,7 +53,8 @@ class Output:
                 "pin %d can be switched on only under the lock %s"
                 % (self.number, self.job.key.decode())
             )
-        for job in callers or self.jobs_in(self.taking.holder) or self._unknown_callers():
+        holder = self.taking.holder
+        for job in callers or self.jobs_in(holder) or self._unknown_callers(holder):
             if job not in self.owners:
                 self.owners.append(job)
         if not self._waits():
@@ -63,12 +64,12 @@ class Output:
         """The job that works in that task, if there is one."""
         return [job for job in self.job.node.known_jobs.values() if task and job.task is task]
 
-    def _unknown_callers(self) -> list:
+    def _unknown_callers(self, holder) -> list:
         """The owners if the caller is a task that a job has started, or a callback."""
         jobs = self.job.node.known_jobs.values()
         # A schedule holds its own lock, and a shared one, in the same task.
         holders = [job.taking.holder for job in jobs if job.is_scheduled and job.taking]
-        if not (self.job.is_scheduled or self.taking.holder in holders):
+        if not (self.job.is_scheduled or holder in holders):
             return [self.job]
         jobs = [job for job in jobs if job.run]
         if not jobs:
