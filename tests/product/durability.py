@@ -19,11 +19,13 @@ class Durability:
         before, now = self._written.get(board.id), _contents(store)
         if before and board.id in run.damaged and store.base <= store.snapshot.index:
             before = (*before[:4], now[4])  # it may do without a damaged snapshot
-        if before and not (board.id in run.damaged and store.doubt):
+        is_damaged = before and board.id in run.damaged and store.doubt
+        if before and not is_damaged:
             # A write that was cut may have added anything, and replaced uncommitted entries.
             if now[0] < before[0] if self._is_writing[board.id] else now != before:
                 run.fail(f"node {board.id} had written {before}, and has recovered {now}")
-        self._written[board.id], self._is_writing[board.id] = now, False
+        if not is_damaged:  # else a later start may repair it, and must then have everything
+            self._written[board.id], self._is_writing[board.id] = now, False
         self._watch_writes(board, store, "write")
         self._watch_writes(board, node.compaction, "step")
         self._watch_messages(node)

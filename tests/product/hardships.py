@@ -143,7 +143,7 @@ def damage(run):
 
     if not run.wait(15, lambda: not unhealed()):
         run.end_storm()
-        run.expect(40, unhealed)
+        run.expect(75, unhealed)  # without a leader, a long record is repaired after 30 s
     run.damaged.clear()
 
 

@@ -50,6 +50,7 @@ def test_a_board_that_hears_nobody_says_so_once(part):
 @pytest.mark.parametrize("grown_by", [0, 20000])
 def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monkeypatch, grown_by):
     monkeypatch.setattr(health, "WAKES_LATE", True)
+    monkeypatch.setattr(health, "SMALL_HEAP", True)
     monkeypatch.setattr(health, "free_heap", lambda: 15000)
     monkeypatch.setattr(health, "gc", SimpleNamespace(mem_free=lambda: 15000 + 8000 + grown_by))
     part.node.endpoint.received += 1
@@ -59,4 +60,5 @@ def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monke
     part.step()
 
     assert [type(error) for error in part.node.errors] == [MemoryError] * bool(grown_by)
+    assert part.tasks.lives.facts.get("idf_taken", 0) == grown_by
     assert all("9500 bytes" in str(error) for error in part.node.errors)
