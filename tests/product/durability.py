@@ -8,6 +8,7 @@ class Durability:
         self._run = run
         self._written = {}  # by id: what the store had after its last whole write
         self._is_writing = {}
+        self._stores = {}  # by id: of its last start
 
     def forget(self, board):
         """Its flash was erased, or damaged beyond repair."""
@@ -17,15 +18,17 @@ class Durability:
         """Call when the node has been opened."""
         store, run = node.store, self._run
         before, now = self._written.get(board.id), _contents(store)
+        earlier = self._stores.get(board.id)
+        if before and earlier.damage is not None and not earlier.bytes and now[2] > before[2]:
+            before = (before[0], *now[1:])  # a postponed repair has brought its log back
         if before and board.id in run.damaged and store.base <= store.snapshot.index:
             before = (*before[:4], now[4])  # it may do without a damaged snapshot
-        is_damaged = before and board.id in run.damaged and store.doubt
-        if before and not is_damaged:
+        if before and not (board.id in run.damaged and store.doubt):
             # A write that was cut may have added anything, and replaced uncommitted entries.
             if now[0] < before[0] if self._is_writing[board.id] else now != before:
                 run.fail(f"node {board.id} had written {before}, and has recovered {now}")
-        if not is_damaged:  # else a later start may repair it, and must then have everything
-            self._written[board.id], self._is_writing[board.id] = now, False
+        self._written[board.id], self._is_writing[board.id] = now, False
+        self._stores[board.id] = store
         self._watch_writes(board, store, "write")
         self._watch_writes(board, node.compaction, "step")
         self._watch_messages(node)
