@@ -479,11 +479,12 @@ class Exchange:
             )
         if self._is_unfound(self._hint):
             return f"node {self._hint} is said to lead, but wasn't found: {CAUSES}"
-        return (
-            f"no leader has answered within {self.timeout:g} s: {len(heard)} of "
-            f"{len(self.nodes())} nodes answer, and a majority of the voters is needed "
-            "(`raftctl members`)"
-        )
+        count = f"{len(heard)} of {len(self.nodes())} nodes answer"
+        if 2 * len(heard) > len(self.nodes()):
+            cause = "but know no leader: `raftctl status` shows why, if that lasts"
+        else:
+            cause = "and a majority of the voters is needed (`raftctl members`)"
+        return f"no leader has answered within {self.timeout:g} s: {count}, {cause}"
 
 
 class HasExchange:
