@@ -17,8 +17,13 @@ class Spectator:
 
     def make_output(self, *arguments):
         output = self._board.make_output(*arguments)
-        output.job.guard = self
+        self.decline(output.job)
         return output
+
+    def decline(self, job) -> None:
+        """Never take that job's lock from now on, and don't count as a spare for it."""
+        job.guard, job.state = self, "declined"
+        job.explain(REASON)
 
     def add_proof(self, *arguments) -> None:
         """Its imitated pins prove nothing."""
@@ -29,8 +34,10 @@ class Spectator:
 
 class _Refused(Taking):
     async def take(self) -> None:
-        self.observer.state = "declined"
-        self.observer.explain(REASON)
-        if [one for one in self.node.takings if one.holder is self.holder and one is not self]:
+        inside = [one for one in self.node.takings if one.holder is self.holder]
+        for taking in inside:
+            if taking.observer:
+                self.observer.guard.decline(taking.observer)
+        if len(inside) > 1:
             raise GiveWay(REASON)  # or it would keep the boards from the job that it is inside
         await asyncio.Event().wait()

@@ -46,6 +46,29 @@ def test_a_fault_that_is_put_back_is_found(name):
     assert any(mutant.says in simulate(seed, mutant=name).failure for seed in seeds)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("pump, lost_runs", [("lock=", 0), ("with", 1)])
+def test_a_computer_leaves_a_schedule_with_a_shared_pump_for_good(pump, lost_runs):
+    app = App((Program("p1", (Step("pause", (), (5,)),), 20, pump=pump, rotate=True),), computer=1)
+    with Garden(1, app, 1, 1) as garden:
+        garden.start(garden.boards[:1])
+        garden.run(8)
+        garden.start(garden.boards[1:])
+        runs = garden.diary.runs["p1"]
+        assert garden.run(120, lambda: len(runs) > 4)
+
+        assert [run.result for run in runs[lost_runs:4]] == ["done"] * (4 - lost_runs)
+
+
+def test_a_computer_is_no_spare_for_a_shared_pump():
+    app = App((Program("p1", (Step("pause", (), (5,)),), 20, pump="lock="),), computer=3)
+    with Garden(1, app, 3, 0) as garden:
+        garden.start(garden.boards[2:])
+        garden.run(3)
+
+        assert garden.boards[2].node.known_jobs[b"pump"].state == "declined"
+
+
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
     return checked_out(tmp_path_factory.mktemp("released"), "f0dcf43c") / "firmware"

@@ -50,6 +50,7 @@ class App:
     """gives_way: the id of a board that leaves every run to the others, or 0.
 
     is_declared: whether it declares its settings. has_chips: whether its boards read clock chips.
+    computer: the id of a member whose pins are imitated and drive nothing, or 0.
     """
 
     programs: tuple
@@ -57,6 +58,7 @@ class App:
     defaults: dict = field(default_factory=dict)
     is_declared: bool = False
     has_chips: bool = False
+    computer: int = 0
 
 
 # Each is the body of a function, with its pins as `a` and `b`. The mistakes happen in odd runs.

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
+from host_tools import virtual
 from host_tools.client import ClusterError, operations, schedules
 from host_tools.config.cluster import Member
 from host_tools.config.model import CLIENT_BOARD_PORT
@@ -22,6 +23,14 @@ from tests.product.scenes import SNTP
 
 HOLDING_PINS = "reset", "stall", "update"
 RECOVERY_S = 330  # for a run, a takeover, a pause after failures and an interval
+
+
+def _become_computer(importer):
+    """Do before the app's first line what `raftctl node` does on a computer among boards."""
+    names = {}
+    importer.run(Path(virtual.__file__).with_name("spectator.py"), "spectator", names)
+    node_class = importer.module("raft.program").Node
+    node_class.deployed_on = names["Spectator"](node_class.deployed_on)
 
 
 class Garden(Pump):
@@ -185,6 +194,8 @@ class Garden(Pump):
         def read_chip():
             return self.chips.get(boot.board.id, int)()
 
+        if boot.board.id == self.app.computer:
+            _become_computer(boot.importer)
         return SimpleNamespace(read_chip=read_chip, flows=self._flows)
 
     def _flows(self, pin):
@@ -215,7 +226,8 @@ class Garden(Pump):
                 self.diary.clocks.append((self.now_s, board.id, error_s))
 
     def _on(self, pin):
-        periods = pins.periods({board.id: board.pins for board in self.boards}, pin, 1)
+        wired = {board.id: board.pins for board in self.boards if board.id != self.app.computer}
+        periods = pins.periods(wired, pin, 1)
         return [
             (start / 1000, min(end / 1000, self.now_s), board)
             for start, end, board in periods

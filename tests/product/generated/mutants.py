@@ -63,6 +63,10 @@ GENERATED_MUTANTS = {
         63, "bad_spare", "no further run",
         ("raft.jobs.backoff", "bool(board) and board not in self._boards", "True"),
     ),
+    "computer-takes-the-pump": Mutant(
+        13, "computer_first", "got only",
+        ("spectator", "self.decline(output.job)", "pass"),
+    ),
     "client-waits-for-old-ttl": Mutant(
         2, "repair", "no further run",
         ("raft.jobs.locking", "min(seconds, self.ttl_s)", "seconds"),

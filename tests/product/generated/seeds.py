@@ -40,7 +40,7 @@ def plan(random):
     if app.programs[0].pump == "own":  # a borrower needs both locks on one board
         nodes, clients = 1, 0
     plots = {_storm: 26, _edit_and_takeover: 8, _moved_into_the_past: 3, _repair: 2, _bad_spare: 1}
-    plots |= {_wrong_times: 6, _bad_relay: 6}
+    plots |= {_wrong_times: 6, _bad_relay: 5, _computer_first: 1}
     (plot,) = random.choices([*plots], plots.values())
     if plot is _edit_and_takeover:
         app = apps.with_long_steps(app, random)
@@ -51,8 +51,10 @@ def plan(random):
     elif plot is not _storm:
         times = (300,) * (plot is _moved_into_the_past)
         app = replace(app, programs=(replace(app.programs[0], times=times, pump=""),))
-    if plot in (_repair, _bad_spare):
+    if plot in (_repair, _bad_spare, _computer_first):
         nodes, clients = 1, 1
+    if plot is _computer_first:
+        app = replace(app, computer=1)
     if plot is _bad_spare:
         app = apps.with_one_zone(app, gives_way=11)
     return plot, app, nodes, clients
@@ -137,6 +139,15 @@ def _bad_relay(garden, random):
     garden.command(program.name, control.request_run, board.id)
     garden.run(30)
     return ""
+
+
+def _computer_first(garden, random):
+    """A computer runs the app before any board does, so every lock is free for it."""
+    garden.start(garden.boards[:1])
+    garden.run(random.uniform(5, 15))
+    garden.inflict("cut_power", garden.boards[1], 0)  # the verdict rightly misses that board
+    garden.start(garden.boards[1:])
+    return garden.recover()
 
 
 def _moved_into_the_past(garden, random):
