@@ -18,7 +18,7 @@ from host_tools.client import operations, schedules
 from host_tools.client.pending import NotCommitted, Refused
 from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.settings import Statuses
-from host_tools.raftlib import control, history, kv, ledger
+from host_tools.raftlib import control, history, kv, ledger, version
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -105,7 +105,10 @@ def _command(client: Client, name: str, what: str, change: Callable[[list[Any]],
     if what:
         require_new(client, name, statuses(client, STATUS_S), what)
     for _ in range(CAS_ATTEMPTS):
-        change(fields := [*before])
+        try:
+            change(fields := [*before])
+        except ValueError as e:
+            raise Refused(f"{name}: {e}") from None
         if client.cas(schedules.key_of(name), value, ledger.pack(fields)):
             return before
         value, before = record_of(client, name)
@@ -129,7 +132,13 @@ def record_of(client: Client, name: str) -> tuple[bytes, Record]:
 def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
     """Raises Refused if a board would ignore `what`, such as "a stop"."""
     reports = schedules.reports_of(seen, name)
-    old = sorted(board for board, report in reports.items() if len(report) < schedules.REPORT_SIZE)
+    old = sorted(
+        board
+        for board, report in reports.items()
+        # A board that has the output but not the schedule sends a short report too.
+        if len(report) < schedules.REPORT_SIZE
+        and (report[0] == "running" or seen[board].get("version") != version.VERSION)
+    )
     if old:
         subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"
         reason = f"on {subject}, {name} is no schedule of version 0.4.0 or later"

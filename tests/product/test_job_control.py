@@ -161,8 +161,9 @@ def test_an_app_reads_and_commands_its_schedule(tmp_path):
         assert said(pump, "paused None")
 
 
-def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_path):
-    body = "await run.sleep(2)\n        while run.number == 2: await run.sleep(1)"
+@pytest.mark.parametrize("poll_s", [1, 10])
+def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_path, poll_s):
+    body = f"await run.sleep(2)\n        while run.number == 2: await run.sleep({poll_s})"
     with running(tmp_path, watering("every_s=86400", body), 1) as pump:
         ended(pump, 1)
         command(pump, control.request_run)

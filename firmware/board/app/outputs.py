@@ -65,16 +65,13 @@ class Output:
         return [job for job in self.job.node.known_jobs.values() if task and job.task is task]
 
     def _unknown_callers(self, holder) -> list:
-        """The owners if the caller is a task that a job has started, or a callback."""
+        """The owners if neither the caller nor the lock's holder is a job at work."""
         jobs = self.job.node.known_jobs.values()
         # A schedule holds its own lock, and a shared one, in the same task.
         holders = [job.taking.holder for job in jobs if job.is_scheduled and job.taking]
-        if not (self.job.is_scheduled or holder in holders):
-            return [self.job]
-        jobs = [job for job in jobs if job.run]
-        if not jobs:
+        if self.job.is_scheduled or holder in holders:
             raise RuntimeError("pin %d can be switched on only during a run" % self.number)
-        return jobs
+        return [self.job]
 
     def _waits(self) -> bool:
         """Whether a resumed run keeps it off for now (raft/jobs/replay.py)."""

@@ -11,17 +11,9 @@ from raft.jobs.job import GiveWay
 from raft.requests import ClusterError
 
 NO_PROOF, STUCK = "no_proof", "stuck"
+UNPROVED = "it had no proof after it was resumed"
 POLL_MS = 250
 MAX_S = 3600
-
-
-def _end_run(run, reason: str) -> None:
-    """Another board may do the rest only of a run that can be resumed."""
-    if run.IS_RESUMABLE:
-        run.taking.give_way(reason)
-    else:
-        run.error = GiveWay(reason)
-        run.stop(reason, "failed")
 
 
 class Proof:
@@ -53,11 +45,20 @@ class Proof:
             elif is_on:
                 unproved_ms += min(passed_ms, 2 * POLL_MS)  # it may have gone on only just now
             if unproved_ms > self._allowed_ms:
-                unproved_ms, self._lacks_proof = 0, True
                 self._give_way()
+                unproved_ms, self._lacks_proof = 0, True
+            elif is_on:
+                self._judge_resumed_runs(runs)
             stuck_ms = stuck_ms + passed_ms if runs and await self._is_undriven() else 0
             self._is_stuck = runs and (self._is_stuck or stuck_ms > self._allowed_ms)
             self._report(NO_PROOF if self._lacks_proof else STUCK * self._is_stuck)
+
+    def _judge_resumed_runs(self, has_proof: bool) -> None:
+        """The rest of a run may be shorter than `proof_s`. It counts as done only with proof."""
+        for job in self._output.owners:
+            run = job.run
+            if run and run.done_s and not run.has_proof and run.shortfall in ("", UNPROVED):
+                run.has_proof, run.shortfall = has_proof, "" if has_proof else UNPROVED
 
     def _runs(self) -> bool:
         try:
@@ -69,11 +70,11 @@ class Proof:
     async def _is_undriven(self) -> bool:
         """Whether no board can have the output on, or another one that may share its sensor."""
         job = self._output.job
-        if any([output.is_active for output in job.guard.outputs]):
+        if any([output.is_active for output in job.outputs]):
             return False
         if self._output.taking or job.is_idle:
             return True
-        if job.is_lasting:  # its holder is the one to know
+        if job.ttl_s:  # it always has a holder, which is the one to know
             return False
         try:
             return b" " not in (await job.new_taking(10).look() or b"")
@@ -86,7 +87,9 @@ class Proof:
         reason = "pin %d has no proof that its load runs" % output.number
         runs = [job.run for job in output.owners if job.run]
         for run in runs:
-            _end_run(run, reason)
+            # A board without proof comes last, so if it has resumed the run, all have tried.
+            run.error = GiveWay(reason)
+            run.stop(reason, "failed" if run.done_s and self._lacks_proof else "cut")
         if not runs:
             output.taking.give_way(reason)
         output.rest()

@@ -82,7 +82,8 @@ class Bookkeeper:
         """A holder that can't know its settings leaves the lock to another board."""
         while True:
             try:
-                return await self.node.read_when_current(PREFIX + self.job.key)
+                urgent = self.job.run and b"stopped"
+                return await self.node.read_when_current(PREFIX + self.job.key, urgent)
             except ClusterError as e:
                 self.job.explain(e)
                 if self.job.taking and self.job.taking.holder is asyncio.current_task():

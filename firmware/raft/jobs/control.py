@@ -9,6 +9,7 @@ import struct
 from raft.jobs.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history, stamp_of
 from raft.jobs.history import PREFIX as HISTORY_PREFIX
 from raft.jobs.ledger import (
+    ALL_DONE_S,
     ASKED,
     BOARD,
     CUT,
@@ -54,9 +55,11 @@ def request_run(record: list, board: int = 0) -> None:
 
 def stop(record: list) -> None:
     """End the run that is going on, if any, and withdraw a request for one."""
-    record[ASKED] = min(0, record[ASKED])
     if record[RESULT] == "running":
         record[RESULT] = "stopped"
+    elif record[PROBLEM] == "waiting" and not record[ASKED]:
+        raise ValueError("its run hasn't started, and waits for an output: pause the schedule")
+    record[ASKED] = min(0, record[ASKED])
 
 
 def pause(record: list, seconds=None) -> None:
@@ -64,10 +67,10 @@ def pause(record: list, seconds=None) -> None:
     is_valid = type(seconds) in (int, float) and 1 <= seconds <= MAX_PAUSE_S
     if not (is_valid or seconds is None):
         raise ValueError("a pause lasts from a second to a year: %.20r" % (seconds,))
-    stop(record)
     asked = -int(seconds or FOR_EVER_S)
     # The holder counts from the last change, so a renewal has to differ: it lasts a second longer.
     record[ASKED] = asked - bool(seconds and asked == record[ASKED])
+    stop(record)
 
 
 def unpause(record: list) -> None:
@@ -88,10 +91,11 @@ def runs(value, lock_value) -> list:
         number, code, board, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, value, at)
         result = "unknown" if found and code == 2 else RESULTS[code]
         is_missed, reason = code == 1, _text(reason)
+        has_length = (seconds or reason or result == "done") and code != 2 and seconds < ALL_DONE_S
         found.append({
             "number": None if is_missed else number, "result": result, "board": board or None,
             "utc": utc or None, "age_s": max(0, now - stamp) if now and stamp else None,
-            "seconds": seconds if seconds or reason or result == "done" else None,
+            "seconds": seconds if has_length else None,
             "reason": reason or USUAL_REASONS.get(result, ""), "count": number if is_missed else 1,
         })  # fmt: skip
     return found

@@ -63,11 +63,11 @@ class Daily(Schedule):
             record[MISSED] += 1
             await sleep_ms(0)
         if is_trusted and is_asked:
-            record[DUE] = max(record[DUE], now)
+            record[DUE] = max(record[DUE], now - (now % 60 == 0))  # see `replan.moved_run`
             return True
         return False
 
-    def due_for_s(self, record: list) -> int:
+    def due_for_s(self, record) -> int:
         return record[NEXT] and self._now() - record[NEXT]
 
     def age_s(self, record: list) -> int:

@@ -16,7 +16,7 @@ write that a failure has prevented, and nothing that decides about a run depends
 import struct
 
 from raft import requests
-from raft.jobs.ledger import BOARD, MISSED, NUMBER, RESULT
+from raft.jobs.ledger import ALL_DONE_S, BOARD, MISSED, NUMBER, RESULT
 
 PREFIX = b"_runs/"
 COUNT = 10
@@ -73,7 +73,7 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
     if run or not is_listed:
         seconds, reason = (run.seconds(), _reason(run)) if run else (0, b"")
     if not is_listed:
-        is_known = bool(run) or record[RESULT] == "skipped"
+        is_known = bool(run) and seconds < ALL_DONE_S or record[RESULT] == "skipped"
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
     code = RESULTS.index(record[RESULT])
     seconds *= record[RESULT] != "running"  # if its board fails, its length stays unknown
@@ -82,7 +82,8 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
 
 
 def _reason(run) -> bytes:
-    return (run.shortfall or (repr(run.error) if run.error else "")).encode()
+    usual = "it was resumed at %d s" % run.done_s if run.done_s else ""
+    return (run.shortfall or (repr(run.error) if run.error else usual)).encode()
 
 
 def _longest_s(value: bytes) -> int:

@@ -20,7 +20,7 @@ class GiveWay(Exception):
 async def hold(node, key: bytes, ttl_s: int, function) -> None:
     """Run `function(fencing number)` under the lock, until it returns. Turns go on for ever."""
     job = job_of(node, key)
-    job.is_lasting = True
+    job.ttl_s = ttl_s
     while True:
         try:
             async with job.new_taking(ttl_s) as number:
@@ -62,7 +62,7 @@ class Job:
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
     is_scheduled = False
-    is_lasting = False  # whether a board keeps its lock while all is well
+    ttl_s = 0  # of its lock, if a board keeps that while all is well
     rotates = False
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
@@ -72,7 +72,7 @@ class Job:
     # run is going on, and whether one should have started
     wanted = paused_s = 0
     is_idle = is_late = False
-    _number = 0  # the latest fencing number
+    _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
     is_shared = False  # whether schedules take its lock for each run
     due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
@@ -129,14 +129,20 @@ class Job:
 
     def note_holder(self, value) -> None:
         words = (value or b"").replace(b"-", b" ").split()
-        if len(words) == 4 and (words[0] + words[1]).isdigit() and int(words[0]) != self._number:
-            if self._number and self.is_lasting and not (self.rotates or self.wanted):
+        expiry = len(words) == 4 and b"".join(words).isdigit() and int(words[3])
+        if expiry and int(words[0]) != self._number:
+            # A turn ends with a release. After a board has died, its lock expires instead.
+            has_expired = 0 < self._expiry <= expiry - self.ttl_s
+            if self._number and self.ttl_s and (has_expired or not (self.rotates or self.wanted)):
                 self.note_change()
+            elif not self._number and int(words[1]) == self.node.id:
+                self.unstable_until = 2 * CHANGE_MS  # it has died as the holder, and lost its count
             self._note_taking(int(words[0]), int(words[1]))
+        self._expiry = expiry
 
     def _note_taking(self, number: int, board: int) -> None:
-        self._number = number
-        if self.rotates:
+        self._number, self._expiry = number, 0
+        if self.rotates or self.benched:
             from raft.jobs.turns import note_holder
 
             note_holder(self, board)

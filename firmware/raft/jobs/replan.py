@@ -49,7 +49,9 @@ def moved_run(daily, record: list, now: int, before: tuple) -> int:
     due, moved = record[NEXT], 0
     hour, minute, second = local_time(daily.zone, due)[3:6]
     since = due - (hour * 60 + minute) * 60 - second - 1  # the end of the day before
-    if record[DUE] > since:
+    # A run on request, as to try a relay, is never recorded at a whole minute.
+    was_request = record[DUE] % 60 and before and next_time(before, daily.zone, since) == due
+    if record[DUE] > since and not was_request:
         return 0  # that time may stand for the run which the day has had
     while (since := daily.after(record, since)) <= min(now, due):
         moved = since

@@ -43,7 +43,8 @@ class Replay:
         self._run = run
         _, _, self._step, self._trail, end_ms, self._length_ms = place
         self._skip_ms = run.slept_ms - end_ms  # beyond the recorded step; if negative, its rest
-        self._leads: list = []  # [the mask of its outputs, ms left, whether it is repeated]
+        # Each is [the mask of its outputs, ms left, whether it is repeated, the mask of its step].
+        self._leads: list = []
 
     def start_step(self, length_ms: int, repeat) -> tuple:
         """Returns the step's length, and what is left of it."""
@@ -97,7 +98,7 @@ class Replay:
                 if (is_repeated, ms) > (lead[2], lead[1]):
                     lead[1], lead[2] = ms, is_repeated
                 return
-        self._leads.append([mask, ms, is_repeated])
+        self._leads.append([mask, ms, is_repeated, self._last_mask])
 
     def _lead(self):
         """The first lead time that isn't over and whose outputs are still wanted, or None."""
@@ -109,7 +110,12 @@ class Replay:
 
     def holds_back(self, output) -> bool:
         lead = self._lead()
-        return self._run.state == REPLAYING or bool(lead and not lead[0] >> output.number & 1)
+        if self._run.state == REPLAYING or not lead:
+            return self._run.state == REPLAYING
+        # A heater needs the pump that ran beside it. But if an output of that step has gone off
+        # since, it may be the valve that the pump ran through, so the new valve opens alone.
+        allowed = lead[0] if lead[3] & ~self._run.mask() else lead[3]
+        return not allowed >> output.number & 1
 
     def _is_holding(self) -> bool:
         """Whether an output that the run wants on is off."""

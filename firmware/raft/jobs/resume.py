@@ -32,9 +32,9 @@ class ResumableRun(Run):
     """
 
     IS_RESUMABLE = True
-    INTERRUPTIONS = LockLost, GiveWay
 
     step = trail = sleepers = 0
+    has_proof = False  # see board/app/proof.py
     _place = _stored = None
     _replay: "Any" = None
 
@@ -66,6 +66,15 @@ class ResumableRun(Run):
                 self._stored = place
             except ClusterError:
                 pass  # as in a full store: the run goes on, but it may not be resumable
+
+    async def leave_rest(self, record: list) -> bool:
+        """Whether it has given way to another board, which then also gets its unused booking."""
+        if not isinstance(self.error, GiveWay) or self._result == "failed":
+            return False
+        await self.book(record)
+        if record[DONE_S] < ALL_DONE_S:
+            record[DONE_S] = min(record[DONE_S], self.seconds() + 1)
+        return True
 
     def defers(self, output) -> bool:
         return self._replay and self._replay.holds_back(output)

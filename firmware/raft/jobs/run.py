@@ -13,6 +13,7 @@
                                                 it calls `skip`                ENDED    skipped
                                                 the owner stops it             ENDED    stopped
                                                 its lock is lost               ENDED    (none)
+                                                it gives way, with `resume`    ENDED    (none)
 
 Its outputs go off on the way to ENDED, and no state follows that. A run without a result is left to
 the next holder of the lock, which resumes it or records it as cut.
@@ -28,7 +29,9 @@ STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
 MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
-PLANNED_S = 10  # a shorter sleep may be part of a loop that waits for something
+PLANNED_S = (
+    10  # a shorter sleep, or one that repeats, may be part of a loop that waits
+)
 MAX_SLEEP_S = 366 * 24 * 3600
 
 
@@ -40,10 +43,10 @@ class Run:
     """
 
     IS_RESUMABLE = False
-    INTERRUPTIONS: tuple = (LockLost,)  # exceptions that leave it without a result
 
     shortfall = ""  # why it can't count as done any more
     planned_s = 0  # the sum of its long sleeps
+    _last_sleep: tuple = ()  # its length, and the outputs that were on
     _result = "cut"  # if it has a shortfall
     _stops = _ended_ms = 0
     error: "Exception | None" = None  # that made it fail
@@ -57,7 +60,7 @@ class Run:
         self._started_ms = job.node.events.uptime()
 
     async def perform(self, function) -> str:
-        """From STARTING to ENDED. Returns the result to record, or raises an interruption."""
+        """From STARTING to ENDED. Returns the result to record, unless its lock is lost."""
         job = self.job
         try:
             if self.state == STARTING:
@@ -71,7 +74,7 @@ class Run:
                 raise
         except Exception as e:
             if self.state != ENDED:
-                if isinstance(e, self.INTERRUPTIONS):
+                if isinstance(e, LockLost):
                     raise
                 self.error = e
         finally:
@@ -126,7 +129,8 @@ class Run:
 
     def _plan(self, seconds: float) -> int:
         ms = milliseconds(seconds)
-        if seconds >= PLANNED_S:
+        before, self._last_sleep = self._last_sleep, (ms, self.job.owned())
+        if seconds >= PLANNED_S and self._last_sleep != before:
             self.planned_s += ms // 1000
         return ms
 

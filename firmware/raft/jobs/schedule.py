@@ -50,6 +50,7 @@ class Schedule(Bookkeeper):
 
     _run = None
     _has_run = False  # since this board took the lock
+    _passed_after = -1  # the number of the run after which it has failed to plan, and passed
 
     def __init__(self, job, shared, when, run_type, late_s: int, ttl_s: int) -> None:
         super().__init__(job)
@@ -83,6 +84,12 @@ class Schedule(Bookkeeper):
             await self._update_history()
             if job.wanted not in (0, self.node.id):
                 return await sleep_ms(POLL_MS)  # by then all boards have read the request
+            # `when` may fail on this board alone, as with a broken sensor. Each board tries once.
+            record = self._stored
+            if job.reason and record[PROBLEM] == "setting" and self.due_for_s(record) >= 0:
+                if self._passed_after != record[NUMBER]:
+                    self._passed_after, job.benched = record[NUMBER], 2
+                    return
 
     async def advance(self, epoch: int, is_first: bool, taking):
         """Returns True if a run waits for its outputs. taking: of their lock, if that is held."""
@@ -165,7 +172,10 @@ class Schedule(Bookkeeper):
             value, record = await self._load()
             if not self._is_own(record, run):
                 break
-            await self._record_end(value, record, result, run)
+            if not (run.IS_RESUMABLE and await run.leave_rest(record)):
+                await self._record_end(value, record, result, run)
+            elif await self._save(value, record):
+                break
         else:
             raise run.error or LockLost(taking.loss)
         await self._update_history(run)
@@ -261,7 +271,7 @@ class Schedule(Bookkeeper):
         record[WAIT_S] = record[EVERY_S]
         return is_trusted
 
-    def due_for_s(self, record: list) -> int:
+    def due_for_s(self, record) -> int:
         """For how long the run that the record announces has been due. It needs no settings."""
         passed_s = (self.node.events.uptime() - self._started_ms) // 1000
         return record[EVERY_S] and passed_s - record[EVERY_S]

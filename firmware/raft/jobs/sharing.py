@@ -21,6 +21,7 @@ class Sharing:
 
     async def take_turn(self, schedule, epoch: int) -> None:
         """Hold the lock for one run."""
+        self._job.pause_s = 0  # a schedule that has failed pauses by itself, and delays no other
         self._epoch, self._taking = epoch, self._job.new_taking(self._ttl_s)
         try:
             async with self._taking:

@@ -152,16 +152,17 @@ class Driver:
                 await cache.catch_up(wait)
         return result
 
-    async def read_when_current(self, key: bytes):
+    async def read_when_current(self, key: bytes, urgent=None):
         """A key's value, as soon as the leader replies and the cache is complete.
 
+        urgent: a value that contains these bytes doesn't wait for the cache.
         Raises ClusterError if the leader has replied for a while, and the cache still isn't.
         """
         replies = 0
         while replies * TICK_MS < CACHE_MS:
             try:
                 reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False, False)
-                if not self.cache or self.cache.is_current:
+                if not self.cache or self.cache.is_current or urgent and urgent in reply:
                     return requests.get_answer(reply)
                 replies += 1
             except ClusterError:

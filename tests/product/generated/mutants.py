@@ -23,7 +23,7 @@ GENERATED_MUTANTS = {
     ),
     "stray-task-switches-on": Mutant(
         47, "stray task&storm", "outside a run",
-        ("board.app.outputs", "if not (self.job.is_scheduled or", "if (True or"),
+        ("board.app.outputs", "if self.job.is_scheduled or holder in holders:", "if False:"),
     ),
     "overrun-is-resumed": Mutant(
         103, "overrun&resume=True", "after an overrun",
@@ -49,7 +49,7 @@ GENERATED_MUTANTS = {
     ),
     "lead-time-is-skipped": Mutant(
         76, "lead'&takeover", "lead time",
-        (REPLAY, "self._leads.append([mask, ms, is_repeated])", "pass"),
+        (REPLAY, "self._leads.append([mask, ms, is_repeated, self._last_mask])", "pass"),
     ),
     "run-without-progress-is-resumed": Mutant(
         555, "resume=False&storm", "too long",

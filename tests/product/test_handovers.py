@@ -1,0 +1,229 @@
+"""A board that can't do its part costs no run, and the owner learns of it. Judged by the pins."""
+
+import pytest
+
+from host_tools.client import Refused
+from host_tools.simulation import pins
+from tests.product.scenes import SIX, running, said, until
+
+pytestmark = pytest.mark.slow
+
+
+def call(pump, method, *arguments):
+    with pump.computer.client() as client:
+        return getattr(client, method)(*arguments)
+
+
+def on_s(pump, pin=26):
+    found = pins.periods({board.id: board.pins for board in pump.boards}, pin, 1)
+    return [(one.start / 1000, min(one.end, pump.simulation.now) / 1000) for one in found]
+
+
+def last_run(pump, name="pump"):
+    until(pump, lambda: said(pump, f"run_ended name={name}"), 150)
+    pump.simulation.run(1)
+    return call(pump, "job_history", name)[0]
+
+
+def cut_after(pump, seconds):
+    until(pump, lambda: said(pump, "run_started"))
+    pump.simulation.run(seconds)
+    pump.cut_power(pump.boards[0], 1000)
+
+
+def troubles(pump):
+    statuses = call(pump, "statuses").values()
+    return {trouble for status in statuses for _, trouble in status.get("troubles", ())}
+
+
+def test_a_repeated_step_has_the_outputs_that_were_on_beside_it(tmp_path):
+    program = """
+    heater, doser = node.output(25, lock="pump"), node.output(27, lock="pump")
+
+    @node.schedule("pump", every_s=900, resume=True)
+    async def brew(run):
+        relay.on(); await run.sleep(2, repeat=False)
+        heater.on(); await run.sleep(5, repeat=True)
+        doser.on(); await run.sleep(25)
+    """
+    with running(tmp_path, program, 1) as pump:
+        cut_after(pump, 10)
+        run = last_run(pump)
+
+        starts = [on_s(pump, pin)[1][0] - on_s(pump)[1][0] for pin in (25, 27)]
+        assert starts == pytest.approx([0, 5], abs=0.1)
+        assert run.result == "done" and "resumed" in run.reason
+
+
+def test_a_task_that_outlives_its_run_does_not_act_for_another_run(tmp_path):
+    program = """
+    async def later():
+        await asyncio.sleep(4)
+        relay.on()
+
+    @node.schedule("pump", every_s=900)
+    async def dose(run):
+        asyncio.create_task(later())
+
+    @node.schedule("light", every_s=900)
+    async def light(run):
+        await run.sleep(10)
+    """
+    with running(tmp_path, program, 1) as pump:
+        assert last_run(pump, "light").result == "done" and not on_s(pump)
+
+
+def test_a_client_board_with_an_overflowed_cache_obeys_a_stop(tmp_path):
+    program = """
+    settings = node.dict("settings")
+
+    async def water(run):
+        relay.on()
+        await run.sleep(settings.local("seconds", 100))
+
+    if node.id > 10:
+        node.schedule("pump", every_s=900)(water)
+    """
+    with running(tmp_path, program, 1, True) as pump:
+        client = until(pump, pump.holder)
+        client.node.cache.store.max_bytes = 500
+        call(pump, "put", "settings/note", "x" * 900)
+        until(pump, lambda: not client.node.cache.is_current)
+        assert pump.holder()
+        call(pump, "stop_job", "pump")
+
+        until(pump, lambda: not pump.holder(), 2)
+
+
+def test_boards_that_give_way_at_once_leave_nearly_all_of_a_short_run(tmp_path):
+    program = """
+    @node.schedule("pump", every_s=900, resume=True)
+    async def dose(run):
+        if await node.counter("tries").add() < 3:
+            raise GiveWay("no sensor")
+        relay.on()
+        await run.sleep(8)
+    """
+    with running(tmp_path, program) as pump:
+        assert last_run(pump).result == "done"
+        assert [end - start for start, end in on_s(pump)] == pytest.approx([6], abs=0.1)
+
+
+@pytest.mark.parametrize("seconds, result, tries", [(10, "cut", 3), (60, "failed", 4)])
+def test_a_run_that_no_board_can_prove_is_not_done(tmp_path, seconds, result, tries):
+    program = f"""
+    @node.schedule("pump", every_s=900, resume=True)
+    async def water(run):
+        relay.on()
+        await run.sleep({seconds})
+    """
+    with running(tmp_path, program, proof=33) as pump:
+        run = last_run(pump)
+
+        assert (run.result, len(on_s(pump))) == (result, tries) and "no proof" in run.reason
+
+
+def test_an_output_of_another_job_hides_no_stuck_contact(tmp_path):
+    program = """
+    fan = node.output(25, lock="fan")
+
+    @node.exclusive("fan")
+    async def blow(number):
+        fan.on()
+        await asyncio.sleep(900)
+    """
+    with running(tmp_path, program, 1, proof=33) as pump:
+        until(pump, lambda: on_s(pump, 25))
+        pump.boards[0].circuit.set_input(33, 1)
+        pump.simulation.run(5)
+
+        assert troubles(pump) == {"stuck"}
+
+
+SHARING = """
+    @node.schedule("lawn", every_s=900, lock="pump")
+    async def lawn(run):
+        await run.sleep(%d)
+        raise OSError("the report has failed")
+
+    @node.schedule("beds", at="6:00", late_s=10, lock="pump")
+    async def beds(run):
+        relay.on()
+        await run.sleep(2)
+"""
+
+
+def test_a_program_that_fails_delays_no_other_on_its_pump(tmp_path):
+    with running(tmp_path, SHARING % 15, 1, date=SIX - 30) as pump:
+        assert last_run(pump, "beds").result == "done"
+
+
+def test_a_stop_of_a_run_that_waits_for_the_pump_is_refused(tmp_path):
+    with running(tmp_path, SHARING % 60, 1, date=SIX - 15) as pump:
+        pump.simulation.run(18)
+
+        with pytest.raises(Refused, match="pause the schedule"):
+            call(pump, "stop_job", "beds")
+
+
+def test_a_holder_that_cannot_plan_passes_the_lock_on(tmp_path):
+    program = """
+    intervals = [10]
+
+    @node.schedule("pump", every_s=lambda: intervals[0])
+    async def water(run):
+        relay.on()
+        await run.sleep(1)
+        intervals.clear()
+    """
+    with running(tmp_path, program) as pump:
+        until(pump, lambda: len(on_s(pump)) == 3, 35)
+        pump.simulation.run(30)
+        number = call(pump, "get", "pump").split()[0]
+        pump.simulation.run(15)
+
+        assert call(pump, "get", "pump").split()[0] == number, "once all have tried, it stays"
+
+
+def test_a_run_on_request_does_not_stand_for_one_that_is_moved_into_the_past(tmp_path):
+    program = """
+    @node.schedule("pump", at=node.setting("at", "06:05"))
+    async def water(run):
+        relay.on()
+        await run.sleep(1)
+    """
+    with running(tmp_path, program, 1, date=SIX - 20) as pump:
+        pump.simulation.run(10)
+        call(pump, "run_job", "pump")
+        pump.simulation.run(15)
+        call(pump, "put", "settings/at", "06:00")
+
+        until(pump, lambda: len(on_s(pump)) == 2, 5)
+
+
+def test_boards_that_die_in_their_turns_are_a_problem(tmp_path):
+    program = """
+    @node.exclusive("pump", rotate=True)
+    async def duty(number):
+        relay.on()
+        await asyncio.sleep(100)
+    """
+    with running(tmp_path, program) as pump:
+        for _ in range(10):
+            pump.cut_power(until(pump, pump.holder), 500)
+        pump.simulation.run(5)
+
+        assert troubles(pump) == {"unstable"}
+
+
+def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):
+    program = """
+    @node.schedule("pump", every_s=900, resume=True)
+    async def water(run):
+        await asyncio.gather(run.sleep(40), run.sleep(60))
+    """
+    with running(tmp_path, program, 1) as pump:
+        cut_after(pump, 5)
+        run = last_run(pump)
+
+        assert (run.result, run.seconds) == ("cut", None)
