@@ -90,6 +90,9 @@ export class App {
     this.readAt = Date.now();
     this.ageS = ageS;
     setText(at("name"), document.title = name);
+    for (const job of ageS < CURRENT_S ? this.states.keys() : []) {
+      if (!boards.some((board) => board.jobs.has(job))) this.states.delete(job); // no app has it now
+    }
     for (const [job, state] of rowsOf(rows, "job")) this.states.set(job, state);
     const jobs = new Set([...this.states.keys(), ...boards.flatMap((board) => [...board.jobs.keys()])]);
     setChildren(at("jobs"), [...jobs].sort().map((job) => {

@@ -124,11 +124,22 @@ async function refresh(peer) {
   }
 }
 
-/** @param {string} action @param {string} name @param {string} value */
-const request = (action, name, value) => post(serving, action, name, value).catch((error) => {
-  if (error instanceof Refusal) return [["refused", error.message]];
-  throw error;
-});
+/**
+ * A stop or a pause can't wait until the page has noticed a dead board, and is safe to repeat.
+ * @param {string} action @param {string} name @param {string} value
+ */
+async function request(action, name, value) {
+  const first = serving;
+  try {
+    return await post(first, action, name, value);
+  } catch (error) {
+    if (error instanceof Refusal) return [["refused", error.message]];
+    const other = [...peers.values()].find((peer) => peer.row && peer !== first);
+    const rows = other && ["stop", "pause"].includes(action) ? await post(other, action, name, value) : [];
+    if (rows[0]?.[0] === "committed") return rows;
+    throw error;
+  }
+}
 
 const app = new App({ read, request });
 const leave = button("Sign out", () => signOut(""), "link");

@@ -25,6 +25,7 @@ export class SettingRow {
       const value = type === "switch" ? `${control.checked}` : control.value;
       const isCommitted = await actions.change(outcome, "set", name, value, "it is saved");
       if (!isTyped || isCommitted && control.value === value) this.setEdited(false);
+      if (!isTyped && !isCommitted) this.draw(this.stored);
     };
     control.oninput = () => {
       this.setEdited(!isTyped || control.value !== this.shown);
@@ -46,6 +47,7 @@ export class SettingRow {
   /** @param {any} value null if the stored one doesn't fit */
   draw(value) {
     setText(this.misfit, value === null ? "The stored value isn't allowed: enter another." : "");
+    this.stored = value;
     this.shown = `${value ?? ""}`;
     if (this.isEdited) return;
     if (this.control.type === "checkbox") this.control.checked = value;
@@ -54,14 +56,15 @@ export class SettingRow {
 }
 
 /** @param {any} declared */
-function controlFor({ type, min, max, options, default: usual }) {
+function controlFor({ type, max, options, default: usual }) {
   if (type === "choice") {
     return element("select", "", ...options.map((/** @type {any} */ one) => new Option(one, one)));
   }
   const input = element("input", "");
-  input.type = type === "switch" ? "checkbox" : type;
+  // A field of the type "number" drops what it doesn't know, and so would send 1,5 as 15.
+  input.type = type === "switch" ? "checkbox" : type === "number" ? "text" : type;
   if (type === "switch") input.setAttribute("role", "switch");
-  if (type === "number") Object.assign(input, { min: min ?? "", max: max ?? "", step: "any" });
+  if (type === "number") input.className = "number";
   if (type === "time" && usual.length > 5) input.step = 1;
   if (type === "text") input.maxLength = max;
   return input;

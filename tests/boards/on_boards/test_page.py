@@ -92,6 +92,7 @@ def test_an_owner_runs_the_pump_and_goes_on_when_the_serving_board_dies(site):
 
         assert owner.enter("seconds", "200") == "Committed: it is saved."
         assert "must be a whole number from 1 to 300 s" in owner.enter("seconds", "900")
+        assert owner.enter("seconds", "1,5").startswith("Refused")
         assert desk.told("get", "settings/seconds") == "200\n"
         if browser.all(".job .pill.on"):  # a new schedule runs at once
             owner.stop_the_run()
