@@ -126,7 +126,7 @@ class _Request:
         if found and found.problem == schedules.WAITING:
             return NotCommitted(
                 f"the output of {name} is busy with another job, or rests for min_off_s, so the "
-                "request was withdrawn: try again later, or wait longer"
+                "request was withdrawn: try again later, or wait longer (--wait)"
             )
         subject = f"board {self._board} hasn't" if self._board else "no board has"
         return NotCommitted(

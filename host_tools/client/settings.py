@@ -186,7 +186,7 @@ def cas(
         stored = yield from operations.get(asks, key, 0, deadline)
         with suppress(ValueError):
             meant = setting_entry.entered(declared[0].row, as_bytes(expected))
-            if stored is not None and declared[0].value_of(stored) == meant:
+            if declared[0].value_of(stored) == meant:
                 expected = stored
     return operations.cas(key, expected, new)
 

@@ -227,3 +227,17 @@ def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):
         run = last_run(pump)
 
         assert (run.result, run.seconds) == ("cut", None)
+
+
+def test_a_request_ends_the_pause_of_a_board_that_has_failed(tmp_path):
+    program = """
+    @node.schedule("pump", every_s=900)
+    async def water(run):
+        await run.sleep(25)
+        raise OSError("no sensor")
+    """
+    with running(tmp_path, program, 1) as pump:
+        assert last_run(pump).result == "failed"
+        call(pump, "run_job", "pump")
+
+        until(pump, lambda: len(said(pump, "run_started")) == 2, 2)

@@ -165,3 +165,50 @@ def test_a_sole_reading_that_is_doubted_is_given_to_no_app_and_holds_in_the_end(
         pump.simulation.run(175)
 
         assert abs(error_s(pump)) < 2
+
+
+def blackout_until(pump, utc):
+    pump.cut_power(pump.boards[0], 1000)
+    set_date(pump, utc)
+    pump.simulation.run(4)
+
+
+@pytest.mark.parametrize("wrong_s", [-15 * 3600, 26 * 3600])
+def test_a_wrong_first_time_after_a_blackout_leaves_no_muted_or_missed_run(tmp_path, wrong_s):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX - 10)
+        read_chip(pump, 0)
+        blackout_until(pump, SIX + 20 * 3600)
+        read_chip(pump, wrong_s, 2)
+        assert record(pump).missed == (wrong_s > 0)
+        read_chip(pump, 0, 2)
+
+        found = record(pump)
+        assert (doses(pump), found.result, found.missed, found.next) == (1, "done", 0, SIX + DAY_S)
+        with pump.computer.client() as client:
+            assert [run.result for run in client.job_history("pump")] == ["done"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("wrong_s", [3600, 3650 * DAY_S])
+def test_a_server_that_starts_late_soon_overrules_a_wrong_chip(tmp_path, wrong_s):
+    with running(tmp_path, dosing(), 1, date=SIX - 10) as pump:
+        pump.simulation.run(15)
+        pump.simulation.time_server.is_on = False
+        blackout_until(pump, SIX + 300)
+        read_chip(pump, wrong_s, 4)
+        pump.simulation.time_server.is_on = True
+        read_chip(pump, wrong_s, 25)
+
+        assert abs(error_s(pump)) < 2 and (doses(pump), record(pump).missed) == (1, 0)
+
+
+def test_a_small_jump_after_a_run_on_request_mutes_no_run(tmp_path):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX + 13 * 3600)
+        read_chip(pump, -240)
+        with pump.computer.client() as client:
+            client.run_job("pump")
+        read_chip(pump, 0, 2)
+
+        assert abs(error_s(pump)) < 2 and record(pump).next == SIX + DAY_S

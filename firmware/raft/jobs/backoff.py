@@ -38,7 +38,7 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
 async def pause(job, taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
     watch = _Watch()
-    while job.pause_s and job.wanted != job.node.id:
+    while job.pause_s and not job.is_asked:
         words, now = (await taking.look() or b"").split(), ticks_ms()
         watch.note(words, now)
         # Boards that take turns never leave the lock free. The failed one sits out instead.

@@ -74,7 +74,7 @@ class Bookkeeper:
             self._is_request_new = self._asked[0] is not None
             self._asked = record[ASKED], now_ms
         job.wanted, job.paused_s = max(0, record[ASKED] - 1), max(0, -record[ASKED])
-        job.is_idle = record[RESULT] != "running"
+        job.is_idle, job.is_asked = record[RESULT] != "running", record[ASKED] in (1, 1 + node.id)
         self.note(record)
         return value, record
 

@@ -76,6 +76,7 @@ class Clock(Timekeeper):
     """zone: see timetable.py."""
 
     _is_first = False  # whether the last read has shown that no board has ever had the time
+    was_lost = False  # whether a request has found no board that knows it, as after an outage
 
     def __init__(self, node) -> None:
         super().__init__(node)
@@ -162,6 +163,7 @@ class Clock(Timekeeper):
     async def _act(self, state, set_at: int) -> None:
         self._is_first = not set_at
         is_unanswered = self._is_first or state == ASKED and self._same_polls == SETTLE_POLLS
+        self.was_lost |= state == ASKED and self._same_polls >= SETTLE_POLLS // 2
         if self.set_at and not self.is_settled and is_unanswered:
             from raft.jobs.readings import settle
 

@@ -19,6 +19,7 @@ class Daily(Schedule):
     # What this board has seen last of the record: the run's number, with when that was due by a
     # clock that never steps; and the next due time, with the sum of the clock's steps by then
     last_run = announced = -1, 0
+    before_outage: tuple = ()  # the record, if this board has started in a cluster without a time
     checked = 0  # a DUE that rightly lies ahead
 
     def plan(self, record: list):
@@ -75,6 +76,8 @@ class Daily(Schedule):
 
     def note(self, record: list) -> None:
         stepped_s = clock_of(self.node).stepped_ms // 1000
+        if clock_of(self.node).was_lost and self.last_run[0] < 0:
+            self.before_outage = tuple(record)
         if self._now() and record[NUMBER] != self.last_run[0]:
             self.last_run = record[NUMBER], record[DUE] - stepped_s
         if self._now() and record[NEXT] != self.announced[0]:

@@ -64,6 +64,8 @@ def _with_missed(value: bytes, total: int, times: tuple) -> bytes:
     count = total - struct.unpack_from(HEAD, value)[1]
     if count > 0:
         return struct.pack(ENTRY, count, _MISSED, 0, times[0], times[1], 0, b"") + entries
+    if count < 0 and entries[4] == _MISSED:  # a correction of the clock has taken them back
+        return entries[ENTRY_BYTES:] + bytes(ENTRY_BYTES)
     return entries
 
 

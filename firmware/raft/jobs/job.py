@@ -72,6 +72,7 @@ class Job:
     # run is going on, and whether one should have started
     wanted = paused_s = 0
     is_idle = is_late = False
+    is_asked = False  # whether a run is requested that this board may take
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
     is_shared = False  # whether schedules take its lock for each run

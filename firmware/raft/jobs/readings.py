@@ -17,6 +17,8 @@ REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
 ADVANCE_MS = 10000  # between two readings, at least, for the second to confirm the first
 DAY_S = 86400
 MAX_OUTAGE_S = 400 * DAY_S  # a first reading that is later than that needs confirmation
+# After more than a short outage, a chip waits for the SNTP server, whose router may still start.
+SHORT_OUTAGE_S, ROUTER_MS = 6 * 3600, 240000
 EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
 
 
@@ -57,7 +59,11 @@ def settle(clock, last_set_at: int) -> None:
     is_sole = clock.seconds() - clock.set_at > JUMP_S  # an app may read its chip only once
     if clock.source == STOPPED:
         return
-    if clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S:
+    is_believed = clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S
+    node = clock.node
+    if clock.source == CHIP and "server" in node.clock_config and node.events.uptime() < ROUTER_MS:
+        is_believed = -JUMP_S <= step_s <= SHORT_OUTAGE_S
+    if is_believed:
         clock.is_settled, clock.doubt = True, None
     else:
         _doubt(clock, clock.source, "before the outage", step_s)

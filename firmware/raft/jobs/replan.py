@@ -6,7 +6,7 @@ it by the new clock. So runs keep half of their usual distance, and none waits f
 Each function takes the daily.Daily, and times in UTC.
 """
 
-from raft.jobs.ledger import DUE, NEXT, RESULT
+from raft.jobs.ledger import DUE, MISSED, NEXT, NUMBER, RESULT
 from raft.jobs.timekeeper import JUMP_S
 from raft.jobs.timetable import local_time, next_time
 
@@ -16,17 +16,31 @@ def follow_jump(daily, record: list, now: int, stepped_s: int) -> None:
     step_s, announced = stepped_s - daily.announced[1], record[NEXT]
     if abs(step_s) > JUMP_S:
         since = now - max(0, min(step_s, daily.late_s))
-        _after_jump(daily, record, min(now, daily.last_run[1] + stepped_s), since, now)
+        last, old = daily.last_run[1] + stepped_s, daily.before_outage
+        if old and old[NUMBER] == record[NUMBER]:
+            last = old[DUE]  # the clock that has jumped didn't date that run
+        if old and now < old[NEXT]:
+            _take_back_misses(record, old)
+        _after_jump(daily, record, min(now, last), since, now)
         if record[NEXT] == announced:  # else `Daily.note` learns it, once the record is saved
             daily.announced = announced, stepped_s
     else:  # the clock was set back before this board started
         daily.checked = record[DUE] = min(record[DUE], nearest(daily, now))
 
 
+def _take_back_misses(record: list, old: tuple) -> None:
+    """The first time after an outage was ahead. By the right one, no run has been due since."""
+    record[MISSED] = old[MISSED]
+    if record[RESULT] == "missed" and old[NUMBER] == record[NUMBER]:
+        record[RESULT] = "cut" if old[RESULT] == "running" else old[RESULT]
+
+
 def _after_jump(daily, record: list, last: int, since: int, now: int) -> None:
     """last: when the last run was. Of the times from `since` to now, the latest is made up."""
     if record[DUE]:
-        record[DUE] = nearest(daily, last)
+        # A run on request stands for no later time that is further away than the jump explains.
+        found = nearest(daily, last)
+        record[DUE] = found if found - last <= abs(last - record[DUE]) else last
     due = daily.after(record, since - 1)
     while (later := daily.after(record, due)) <= now:
         due = later

@@ -29,9 +29,7 @@ STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
 MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
-PLANNED_S = (
-    10  # a shorter sleep, or one that repeats, may be part of a loop that waits
-)
+PLANNED_S = 10  # a shorter sleep, or one that repeats, may be part of a loop that waits
 MAX_SLEEP_S = 366 * 24 * 3600
 
 

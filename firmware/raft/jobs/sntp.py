@@ -1,6 +1,7 @@
 """Asks an SNTP server for the time, as seldom as will do. Loaded if cluster.toml names one."""
 
 from raft.interpreter import draw, forget, sleep_ms
+from raft.jobs.timekeeper import CHIP, STOPPED
 
 START_MS = 2000  # over which the boards spread their first requests
 # Each pause is between one and two times these, so nine boards ask three times an hour.
@@ -28,7 +29,7 @@ async def keep_time(clock, host: str, port: int) -> None:
                 clock.node.events("sntp_failed", error=e)
             if str(e) in ("DENY", "RSTR"):
                 pause_s = DENIED_S
-            elif not clock.set_at:
+            elif clock.source in ("", CHIP, STOPPED):
                 pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << failures
             failures += FIRST_RETRY_S << failures < MAX_RETRY_S
         forget("raft.jobs", "sntp_query")
