@@ -11,7 +11,10 @@ MAX_LOADING_MS = 1000
 def report(node, facts, mark: bytes, ms: int) -> None:
     """facts: keep the longest for the status. mark: see watched.py."""
     name = mark.decode()[1:MARK_BYTES]
-    if ms < MAX_LOADING_MS and name in LIBRARY_TASKS.split():
+    # A schedule's task has its name, but calls its function only during a run.
+    jobs = getattr(node, "known_jobs", None) or {}
+    is_idle = any([jobs[key].is_idle for key in jobs if key.decode()[: MARK_BYTES - 1] == name])
+    if ms < MAX_LOADING_MS and (is_idle or name in LIBRARY_TASKS.split()):
         return
     if ms > facts.get("blocked_ms", 0):
         facts["blocked"] = name

@@ -186,7 +186,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
     for name in "get", "set", "name":
         circles[f"raft.settings.setting:{name}"] = (BESIDE,)
-    circles["raft.jobs.job"] = (*circle, "raft.server.job_fields", "board.radio.strongest")
+    readers = "raft.server.job_fields", "board.radio.strongest", "board.supervision.blocked"
+    circles["raft.jobs.job"] = (*circle, *readers)
     circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
     circles[f"{PROGRAM}:takings"] = circle
     imports = {module: names for module, names in used.imports if module != "raft"}

@@ -151,11 +151,18 @@ def test_the_loading_of_a_task_of_the_library_is_not_blamed_on_the_app():
 
     reported, facts = [], {}
 
+    class Job:
+        def __init__(self, is_idle):
+            self.is_idle = is_idle
+
     class Node:
+        def __init__(self):
+            self.known_jobs = {b"pump": Job(False), b"lawn": Job(True)}
+
         def events(self, what, task, ms, remedy):
             reported.append((task, ms))
 
-    for name, ms in ("sntp", 400), ("pump", 300), ("clock", 2000), ("sntp", 900):
+    for name, ms in ("sntp", 400), ("pump", 300), ("clock", 2000), ("sntp", 900), ("lawn", 300):
         report(Node(), facts, b"+" + name.encode(), ms)
 
     assert reported == [("pump", 300), ("clock", 2000)]
