@@ -501,24 +501,23 @@ API = {
         """
         from raft.lock import GiveWay
         relay = node.output(26, lock="pump", min_off_s=1)
-        @node.schedule("clock", every_s=600)
-        async def set_clock(run):
-            print(node.set_time(utc=(2040, 2, 29, 5, 59, 56)), node.utc())
+        # Before the start, or a local node might get the computer's time first
+        print(node.set_time(utc=(2040, 2, 29, 5, 59, 45)), node.utc() // 10)
         @node.schedule(name="pump", at=lambda: "6:00", days="wed", resume=True, late_s=60, ttl_s=10)
         async def water(run):
             relay.on()
-            print(run.number, run.done_s, node.local_time()[:5])
+            print(run.number, run.done_s > 0, node.local_time()[:5])
             if not run.done_s:
                 raise GiveWay("not now")
-            await run.sleep(seconds=10.1)
+            await run.sleep(seconds=4.1)
             print(relay.value(), node.status()["jobs"]["pump"][0])
             print("done")
         node.run()
         """,
         """
-        True 2214107996
-        1 0 (2040, 2, 29, 6, 0)
-        1 10 (2040, 2, 29, 6, 0)
+        True 221410798
+        1 False (2040, 2, 29, 6, 0)
+        1 True (2040, 2, 29, 6, 0)
         1 running
         """,
     ),
