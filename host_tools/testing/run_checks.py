@@ -7,7 +7,7 @@ from host_tools.testing.clocks import clock_of
 from host_tools.testing.findings import DOUBLED, LOST, SETTING
 from host_tools.testing.journal import printable
 from host_tools.testing.observer import Observer
-from host_tools.testing.runs import DONE, RUNNING, Call, Scheduled
+from host_tools.testing.runs import CUT, DONE, RUNNING, Call, Scheduled
 
 LATE_S = 45  # beside its lock's ttl_s and its pause, for which a run that is due may wait
 
@@ -43,6 +43,9 @@ class RunChecks:
             self._warn(f"no run of {name} came to its end: let it return, or raise --minutes")
         if schedule.missed:
             self._warn(f"{name} misses runs without any fault: they last too long, or fail")
+        for call in ended:
+            if call.run.result == CUT and (reason := printable(call.argument.shortfall)):
+                self._warn(f"runs of {name} are cut without any fault: {reason}")
         for call in (call for call in ended if call.argument.IS_RESUMABLE):
             unrecorded_s = call.run.seconds - call.argument.slept_ms / 1000
             if unrecorded_s > schedule.ttl_s:

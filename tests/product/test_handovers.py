@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.client import Refused
+from host_tools.client import NotCommitted, Refused
 from host_tools.simulation import pins
 from tests.product.scenes import SIX, running, said, until
 
@@ -153,8 +153,9 @@ SHARING = """
 """
 
 
-def test_a_program_that_fails_delays_no_other_on_its_pump(tmp_path):
-    with running(tmp_path, SHARING % 15, 1, date=SIX - 30) as pump:
+@pytest.mark.parametrize("seconds", [15, 33])
+def test_a_program_that_fails_delays_no_other_on_its_pump(tmp_path, seconds):
+    with running(tmp_path, SHARING % seconds, 1, date=SIX - 30) as pump:
         assert last_run(pump, "beds").result == "done"
 
 
@@ -241,3 +242,51 @@ def test_a_request_ends_the_pause_of_a_board_that_has_failed(tmp_path):
         call(pump, "run_job", "pump")
 
         until(pump, lambda: len(said(pump, "run_started")) == 2, 2)
+
+
+def test_a_run_fails_with_its_reason_if_all_boards_give_way(tmp_path):
+    program = """
+    @node.schedule("pump", every_s=900, resume=True)
+    async def water(run):
+        raise GiveWay("no sensor")
+    """
+    with running(tmp_path, program) as pump:
+        run = last_run(pump)
+
+        assert run.result == "failed" and "no sensor" in run.reason
+        assert len({line.split()[1] for line in said(pump, "run_started")}) == 3
+
+
+def test_a_valve_that_has_closed_and_opened_again_lets_no_pump_start_early(tmp_path):
+    program = """
+    a, b = node.output(25, lock="pump"), node.output(27, lock="pump")
+
+    @node.schedule("pump", every_s=900, resume=True)
+    async def water(run):
+        a.on(); relay.on(); await run.sleep(1)
+        b.on(); await run.sleep(3, repeat=True)
+        a.off(); await run.sleep(1)
+        a.on(); await run.sleep(25)
+    """
+    with running(tmp_path, program, 1) as pump:
+        cut_after(pump, 8)
+        last_run(pump)
+
+        assert on_s(pump)[1][0] - on_s(pump, 27)[1][0] == pytest.approx(3, abs=0.1)
+
+
+def test_a_shared_lock_that_a_full_store_refuses_makes_its_run_late(tmp_path):
+    program = """
+    @node.schedule("lawn", at="6:00", lock="pump")
+    async def lawn(run):
+        relay.on()
+    """
+    with running(tmp_path, program, 1, date=SIX - 30) as pump:
+        pump.simulation.run(10)
+        for size in 900, 60, 1:
+            with pytest.raises(NotCommitted, match="full"), pump.computer.client() as client:
+                for number in range(1000):
+                    client.put(f"{size}/{number}", "x" * size)
+        pump.simulation.run(115)
+
+        assert troubles(pump) == {"late"}

@@ -161,15 +161,15 @@ def test_an_app_reads_and_commands_its_schedule(tmp_path):
         assert said(pump, "paused None")
 
 
-@pytest.mark.parametrize("poll_s", [1, 10])
-def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_path, poll_s):
-    body = f"await run.sleep(2)\n        while run.number == 2: await run.sleep({poll_s})"
+@pytest.mark.parametrize("wait", ["run.sleep(1)", "run.sleep(10); await run.sleep(11)"])
+def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_path, wait):
+    body = f"await run.sleep(2)\n        while run.number == 2: await {wait}"
     with running(tmp_path, watering("every_s=86400", body), 1) as pump:
         ended(pump, 1)
         command(pump, control.request_run)
         pump.simulation.run(290)
         assert judged(pump).healthy
-        pump.simulation.run(30)
+        pump.simulation.run(45)
 
         assert judged(pump).problems == [("job pump", "overdue")]
 

@@ -73,7 +73,7 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_listed = number == record[NUMBER] and code > _MISSED
     if run or not is_listed:
-        seconds, reason = (run.seconds(), _reason(run)) if run else (0, b"")
+        seconds, reason = (run.seconds(), _reason(run, record)) if run else (0, b"")
     if not is_listed:
         is_known = bool(run) and seconds < ALL_DONE_S or record[RESULT] == "skipped"
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
@@ -83,8 +83,8 @@ def _with_run(entries: bytes, record, run, times: tuple) -> bytes:
     return entry + entries[ENTRY_BYTES * is_listed :]
 
 
-def _reason(run) -> bytes:
-    usual = "it was resumed at %d s" % run.done_s if run.done_s else ""
+def _reason(run, record) -> bytes:
+    usual = "it was resumed at %d s" % run.done_s if run.done_s and record[RESULT] == "done" else ""
     return (run.shortfall or (repr(run.error) if run.error else usual)).encode()
 
 

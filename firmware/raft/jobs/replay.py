@@ -43,7 +43,7 @@ class Replay:
         self._run = run
         _, _, self._step, self._trail, end_ms, self._length_ms = place
         self._skip_ms = run.slept_ms - end_ms  # beyond the recorded step; if negative, its rest
-        # Each is [the mask of its outputs, ms left, whether it is repeated, the mask of its step].
+        # Each is [the mask of its outputs, ms left, whether it is repeated, what may be on then].
         self._leads: list = []
 
     def start_step(self, length_ms: int, repeat) -> tuple:
@@ -105,17 +105,16 @@ class Replay:
         mask = self._run.mask()
         for lead in self._leads:
             lead[0] &= mask if lead[2] or lead[0] & mask == lead[0] else 0
+            # A heater needs the pump that ran beside it. But an output of that step which has gone
+            # off since may be the valve that the pump ran through, so the new one opens alone.
+            if lead[3] & ~mask:
+                lead[3] = lead[0]
         self._leads = [lead for lead in self._leads if lead[0] and lead[1] > 0]
         return self._leads[0] if self._leads else None
 
     def holds_back(self, output) -> bool:
         lead = self._lead()
-        if self._run.state == REPLAYING or not lead:
-            return self._run.state == REPLAYING
-        # A heater needs the pump that ran beside it. But if an output of that step has gone off
-        # since, it may be the valve that the pump ran through, so the new valve opens alone.
-        allowed = lead[0] if lead[3] & ~self._run.mask() else lead[3]
-        return not allowed >> output.number & 1
+        return self._run.state == REPLAYING or bool(lead and not lead[3] >> output.number & 1)
 
     def _is_holding(self) -> bool:
         """Whether an output that the run wants on is off."""

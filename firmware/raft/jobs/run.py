@@ -30,6 +30,7 @@ STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 POLL_MS = 1000
 MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
 PLANNED_S = 10  # a shorter sleep, or one that repeats, may be part of a loop that waits
+MAX_LOOP = 16  # different sleeps in such a loop
 MAX_SLEEP_S = 366 * 24 * 3600
 
 
@@ -44,7 +45,7 @@ class Run:
 
     shortfall = ""  # why it can't count as done any more
     planned_s = 0  # the sum of its long sleeps
-    _last_sleep: tuple = ()  # its length, and the outputs that were on
+    _sleeps: tuple = ()  # the latest of them, each as a checksum of its length and its outputs
     _result = "cut"  # if it has a shortfall
     _stops = _ended_ms = 0
     error: "Exception | None" = None  # that made it fail
@@ -127,8 +128,9 @@ class Run:
 
     def _plan(self, seconds: float) -> int:
         ms = milliseconds(seconds)
-        before, self._last_sleep = self._last_sleep, (ms, self.job.owned())
-        if seconds >= PLANNED_S and self._last_sleep != before:
+        sleep = ms + sum([1 + output.number for output in self.job.owned()])
+        if seconds >= PLANNED_S and sleep not in self._sleeps:
+            self._sleeps = self._sleeps[-MAX_LOOP:] + (sleep,)
             self.planned_s += ms // 1000
         return ms
 

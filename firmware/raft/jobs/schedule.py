@@ -197,7 +197,7 @@ class Schedule(Bookkeeper):
             elif run and record[NUMBER:BOARD] == [run.number, "stopped"]:
                 run.stop("it was stopped on request", "stopped")
             elif self._shared:
-                await self._shared.keep_record(self)
+                await self._shared.keep_record(self, record)
 
     async def _keep_current(self, value, record: list, run) -> None:
         if reason := self._overrun(run):

@@ -2,6 +2,7 @@
 
 from raft.interpreter import sleep_ms
 from raft.jobs.locking import HELD, LockLost
+from raft.jobs.schedule import UNSTARTED_S
 
 YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
 EARLY_MS = 2000
@@ -21,7 +22,6 @@ class Sharing:
 
     async def take_turn(self, schedule, epoch: int) -> None:
         """Hold the lock for one run."""
-        self._job.pause_s = 0  # a schedule that has failed pauses by itself, and delays no other
         self._epoch, self._taking = epoch, self._job.new_taking(self._ttl_s)
         try:
             async with self._taking:
@@ -33,11 +33,14 @@ class Sharing:
             # An outage has cost it the lock. That is no failure of the schedule on this board.
         finally:
             self._taking = None
+            self._job.pause_s = 0  # a failed schedule has its own pause, and delays no other
         await sleep_ms(YIELD_MS)
 
-    async def keep_record(self, schedule) -> None:
+    async def keep_record(self, schedule, record: list) -> None:
         """While `take_turn` waits for the lock, runs may be missed, and a pause may begin."""
         if self._taking and not self.is_held():
+            if self._job.state == "waiting" and self._job.reason:  # as in a full store
+                schedule.job.is_late |= schedule.due_for_s(record) > UNSTARTED_S
             await schedule.advance(self._epoch, False, None)
 
     def must_pass(self, job) -> bool:
