@@ -263,7 +263,7 @@ def test_a_valve_that_has_closed_and_opened_again_lets_no_pump_start_early(tmp_p
 
     @node.schedule("pump", every_s=900, resume=True)
     async def water(run):
-        a.on(); relay.on(); await run.sleep(1)
+        a.on(); await run.sleep(1, repeat=True); relay.on(); await run.sleep(1)
         b.on(); await run.sleep(3, repeat=True)
         a.off(); await run.sleep(1)
         a.on(); await run.sleep(25)
@@ -290,3 +290,34 @@ def test_a_shared_lock_that_a_full_store_refuses_makes_its_run_late(tmp_path):
         pump.simulation.run(115)
 
         assert troubles(pump) == {"late"}
+
+
+def test_a_run_is_cut_if_a_lead_time_would_run_a_heater_alone(tmp_path):
+    program = """
+    heater, doser = node.output(25, lock="pump"), node.output(27, lock="pump")
+
+    @node.schedule("pump", every_s=900, resume=True)
+    async def brew(run):
+        relay.on(); doser.on(); await run.sleep(1)
+        heater.on(); await run.sleep(3, repeat=True)
+        doser.off(); await run.sleep(30)
+    """
+    with running(tmp_path, program, 1) as pump:
+        cut_after(pump, 8)
+
+        assert last_run(pump).result == "cut" and len(on_s(pump, 25)) == 1
+
+
+@pytest.mark.parametrize("options", ["rotate=True", "lock='shared'"])
+def test_the_only_able_board_gets_each_run(tmp_path, options):
+    program = f"""
+    @node.schedule("pump", every_s=25, resume=True, {options})
+    async def water(run):
+        if node.id < 10:
+            raise GiveWay("no sensor")
+        await run.sleep(5)
+    """
+    with running(tmp_path, program, 2, True) as pump:
+        until(pump, lambda: len(said(pump, "run_ended")) == 3, 90)
+
+        assert len(said(pump, "result=done")) == 3

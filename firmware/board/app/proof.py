@@ -87,9 +87,8 @@ class Proof:
         reason = "pin %d has no proof that its load runs" % output.number
         runs = [job.run for job in output.owners if job.run]
         for run in runs:
-            # A board without proof comes last, so if it has resumed the run, all have tried.
             run.error = GiveWay(reason)
-            run.stop(reason, "failed" if run.done_s and self._lacks_proof else "cut")
+            run.stop(reason, "failed")  # unless another board can do the rest: see resume.py
         if not runs:
             output.taking.give_way(reason)
         output.rest()

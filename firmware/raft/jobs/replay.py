@@ -38,6 +38,7 @@ class Replay:
 
     _held_ms = 0  # for which lead times have kept outputs off, at the cost of their steps
     _last_mask = _stuck_polls = 0
+    _lead_pins = 0  # the mask of all outputs that have had a lead time
 
     def __init__(self, run, place) -> None:
         self._run = run
@@ -57,6 +58,8 @@ class Replay:
             length_ms = min(length_ms, self._length_ms)
         left_ms = length_ms - self._skip(length_ms)
         self._note_step(length_ms, repeat, left_ms)
+        if left_ms and not all([lead[3] for lead in self._leads]):
+            run.cut("a lead time can't be repeated as it was")
         if left_ms and run.state == REPLAYING:
             run.state = RUNNING
         return length_ms, length_ms if left_ms and repeat else left_ms
@@ -93,6 +96,7 @@ class Replay:
         self._lead()
 
     def _note_lead(self, mask: int, ms: int, is_repeated: bool) -> None:
+        self._lead_pins |= mask
         for lead in self._leads:
             if lead[0] == mask:
                 if (is_repeated, ms) > (lead[2], lead[1]):
@@ -105,10 +109,11 @@ class Replay:
         mask = self._run.mask()
         for lead in self._leads:
             lead[0] &= mask if lead[2] or lead[0] & mask == lead[0] else 0
-            # A heater needs the pump that ran beside it. But an output of that step which has gone
-            # off since may be the valve that the pump ran through, so the new one opens alone.
-            if lead[3] & ~mask:
-                lead[3] = lead[0]
+            if gone := lead[3] & ~mask:
+                # A valve that has replaced another opens alone, before its pump starts. But a
+                # heater needs the pump that ran beside it, so any other case can't be told.
+                is_clear = gone & self._lead_pins or lead[3] & mask == lead[0]
+                lead[3] = lead[0] if is_clear else 0
         self._leads = [lead for lead in self._leads if lead[0] and lead[1] > 0]
         return self._leads[0] if self._leads else None
 

@@ -69,10 +69,9 @@ class ResumableRun(Run):
 
     async def leave_rest(self, record: list) -> bool:
         """Whether it has given way to another board, which then also gets its unused booking."""
-        if not isinstance(self.error, GiveWay) or self._result == "failed":
+        # If a run comes back to a board that has left it, the others have had their try.
+        if not isinstance(self.error, GiveWay) or self.job.left_run == self.number:
             return False
-        if self.done_s and self.job.pause_s and not self._place:
-            return False  # it has given way before, so the other boards have had their try
         await self.book(record)
         if record[DONE_S] < ALL_DONE_S:
             record[DONE_S] = min(record[DONE_S], self.seconds() + 1)

@@ -33,6 +33,7 @@ from raft.jobs.locking import LockLost
 
 CHECKPOINT_S = 60
 START_S = 7  # beside `late_s`, within which the record of a start is in time
+TRY_S = 5  # a board that leaves a run to the others pauses for at least twice as long
 OVERDUE_MS = 60000
 UNSTARTED_S = 90  # after which a run that is due is a problem, on any board
 REQUEST_MS = 30000  # for which a request outlives a change of holders
@@ -175,6 +176,7 @@ class Schedule(Bookkeeper):
             if not (run.IS_RESUMABLE and await run.leave_rest(record)):
                 await self._record_end(value, record, result, run)
             elif await self._save(value, record):
+                self.job.left_run, self.job.pause_s = run.number, max(self.job.pause_s, TRY_S)
                 break
         else:
             raise run.error or LockLost(taking.loss)

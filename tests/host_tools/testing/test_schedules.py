@@ -132,6 +132,13 @@ def test_a_seed_lasts_until_the_first_run_has_ended(tmp_path):
     assert summary.warnings() == ["pump can resume only the time that it spends in run.sleep()"]
 
 
+def test_runs_that_are_cut_without_a_fault_get_a_warning_with_the_reason(tmp_path):
+    app = pump(HOURLY, "relay.off(); relay.on(); await run.sleep(2)", output="min_off_s=5")
+    summary = simulate(tmp_path, app, minutes=1, faults=False)
+
+    assert "cut without any fault: min_off_s kept pin 26 off" in "".join(summary.warnings())
+
+
 @pytest.mark.parametrize(
     "when, wait, expected",
     [
