@@ -173,7 +173,7 @@ def blackout_until(pump, utc):
     pump.simulation.run(4)
 
 
-@pytest.mark.parametrize("wrong_s", [-15 * 3600, 26 * 3600])
+@pytest.mark.parametrize("wrong_s", [-39 * 3600, 26 * 3600])
 def test_a_wrong_first_time_after_a_blackout_leaves_no_muted_or_missed_run(tmp_path, wrong_s):
     with running(tmp_path, dosing(), 1) as pump:
         start_without_server(pump, SIX - 10)
@@ -212,3 +212,27 @@ def test_a_small_jump_after_a_run_on_request_mutes_no_run(tmp_path):
         read_chip(pump, 0, 2)
 
         assert abs(error_s(pump)) < 2 and record(pump).next == SIX + DAY_S
+
+
+@pytest.mark.parametrize("wrong_s", [-DAY_S, DAY_S])
+def test_a_chip_with_a_wrong_date_may_be_corrected_after_a_blackout(tmp_path, wrong_s):
+    with running(tmp_path, dosing(), 1) as pump:
+        start_without_server(pump, SIX - 10)
+        read_chip(pump, wrong_s)
+        blackout_until(pump, SIX + 20)
+        read_chip(pump, wrong_s, 2)
+        read_chip(pump, 0, 2)
+
+        assert (doses(pump), record(pump).next) == (1, SIX + DAY_S)
+
+
+def test_an_app_gets_no_time_from_a_chip_that_waits_for_the_server(tmp_path):
+    with running(tmp_path, dosing(), 1, date=SIX + 600) as pump:
+        pump.simulation.run(10)
+        pump.simulation.time_server.is_on = False
+        blackout_until(pump, SIX + 620)
+        read_chip(pump, -7 * 3600)
+        board, utc = pump.boards[0], int(pump.simulation.timeline.utc())
+        board.boot.loop.call_soon(board.node.set_time, utc - 7 * 3600)
+
+        assert not pump.simulation.run(3, board.node.utc)

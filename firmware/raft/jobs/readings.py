@@ -41,8 +41,9 @@ def _judge(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:
     if clock.source != STOPPED and (clock.is_settled or is_outranked):
         return weigh(clock, utc_ms, source, is_confirmed)
     if is_confirmed or source != clock.source or clock.differs(utc_ms):
-        clock.is_confirmed, clock.doubt = is_confirmed, None
+        doubt = clock.doubt if source == clock.source else None  # only `settle` ends it
         _take(clock, utc_ms, source)
+        clock.is_confirmed, clock.doubt = is_confirmed, doubt
     return True
 
 

@@ -17,15 +17,22 @@ def follow_jump(daily, record: list, now: int, stepped_s: int) -> None:
     if abs(step_s) > JUMP_S:
         since = now - max(0, min(step_s, daily.late_s))
         last, old = daily.last_run[1] + stepped_s, daily.before_outage
+        if old and "server" not in daily.node.clock_config and _is_between(old, now - step_s):
+            old = ()  # the same chip has run on through the outage
         if old and old[NUMBER] == record[NUMBER]:
             last = old[DUE]  # the clock that has jumped didn't date that run
-        if old and now < old[NEXT]:
+        if old and _is_between(old, now):
             _take_back_misses(record, old)
         _after_jump(daily, record, min(now, last), since, now)
         if record[NEXT] == announced:  # else `Daily.note` learns it, once the record is saved
             daily.announced = announced, stepped_s
     else:  # the clock was set back before this board started
         daily.checked = record[DUE] = min(record[DUE], nearest(daily, now))
+
+
+def _is_between(record: tuple, utc: int) -> bool:
+    """Whether that time lies between the record's last run and its next."""
+    return record[DUE] <= utc < record[NEXT]
 
 
 def _take_back_misses(record: list, old: tuple) -> None:
