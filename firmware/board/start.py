@@ -145,13 +145,14 @@ class Board:
         return start(self, self._lives, node, serve)
 
     def make_output(self, *arguments):
-        """See `Guard.make_output`. From the first call on, the guard feeds the watchdog."""
+        """See `Node.output`. From the first call on, the guard feeds the watchdog."""
         from board.app.guard import Guard
+        from board.app.making import new_output
 
         if not isinstance(self._watchdog, Guard):
             deployed = self.config.get("deployed", "")
             self._watchdog = Guard(self._tasks, deployed, self._around.get("watchdog_ms", 0))
-        return self._watchdog.make_output(*arguments)
+        return new_output(self._watchdog, *arguments)
 
     async def serve(self, node, serve, has_app):
         """serve: the driver's method of that name, which an app's node overrides."""

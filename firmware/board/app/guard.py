@@ -14,8 +14,7 @@ import machine
 
 from board.app.outputs import Output
 from board.supervision.watchdog import START_MS, Watchdog
-from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.job import job_of
+from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms, unload
 from raft.jobs.locking import RENEWALS, Taking
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
@@ -84,7 +83,7 @@ class Guard:
     def __init__(self, tasks, deployed: str, watchdog_ms: int) -> None:
         self.tasks = tasks
         self.node = None
-        self._deployed = deployed
+        self.deployed = deployed
         self._timeout_ms = watchdog_ms or UNWATCHED_MS
         self._allowed_ms = START_MS  # from the time of `_fed` on
         self._fed = ticks_ms()
@@ -98,26 +97,6 @@ class Guard:
                 break
             except ValueError:
                 pass
-
-    def make_output(self, node, number, key, safe, active_low, max_on_s, min_off_s) -> Output:
-        """See `Node.output`. Raises ValueError."""
-        from board import levels  # here, so that nothing keeps it when it is unloaded
-
-        safe = levels.checked(self.outputs, number, safe, active_low)
-        job = job_of(node, key)
-        output = Output(self, number, job, safe, bool(active_low))
-        levels.remember(number, safe, self._deployed)
-        output.former = levels.former_lock(number, key, self._deployed)
-        if max_on_s or min_off_s:
-            from board.app.limited import Limits
-
-            limits = Limits(node, output, max_on_s or 0, min_off_s or 0)
-            output.limits = limits  # type: ignore[assignment, unused-ignore]
-        self.outputs.append(output)
-        job.outputs += (output,)
-        job.guard = self
-        node.about.setdefault("outputs", []).append((number, key.decode(), safe))
-        return output
 
     def add_proof(self, node, output, proof, proof_s) -> None:
         """Raises ValueError."""
@@ -142,7 +121,8 @@ class Guard:
             self._tick = self._fed
             self._timer.init(period=TIMER_MS, callback=self._on_timer)
             # No more outputs are made, and the board's own watchdog is replaced: free that code.
-            Guard.make_output = Guard.add_proof = Output.__init__ = None
+            Guard.add_proof = Output.__init__ = None
+            unload("board.app", "making")
             Watchdog.step = Watchdog.__init__ = None
         self.enforce()
 

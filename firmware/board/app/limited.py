@@ -6,23 +6,18 @@ so the rest counts from then.
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 
-MAX_S = 5 * 24 * 3600  # a difference of ticks ends at 6.2 days
 POLL_MS = 100
 
 
 class Limits:
-    """Of one outputs.Output. Raises ValueError."""
+    """Of one outputs.Output."""
 
-    def __init__(self, node, output, max_on_s, min_off_s) -> None:
-        for seconds in max_on_s, min_off_s:
-            if not isinstance(seconds, (int, float)) or not 0 <= seconds <= MAX_S:
-                raise ValueError("max_on_s and min_off_s are seconds, up to 5 days: %r" % seconds)
+    def __init__(self, node, output) -> None:
         self._output = output
-        output.max_on_ms, output.rest_ms = int(1000 * max_on_s), int(1000 * min_off_s)
         self._switched_at = ticks_ms()
         self._taking = None  # the last that this board has had
         self._is_resting = self._is_wanted = False
-        if min_off_s:
+        if output.rest_ms:
             node.beside("min_off_s", self._end_rests)
 
     def may_switch_on(self) -> bool:

@@ -88,7 +88,7 @@ class Proof:
         runs = [job.run for job in output.owners if job.run]
         for run in runs:
             run.error = GiveWay(reason)
-            run.stop(reason, "failed")  # unless another board can do the rest: see resume.py
+            run.stop(reason, "failed")  # unless another board can do the rest
         if not runs:
             output.taking.give_way(reason)
         output.rest()

@@ -9,6 +9,7 @@ that gives way every minute would hold back for ever all that have a longer paus
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.jobs.ledger import ALL_DONE_S, DONE_S, NUMBER
 
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600
@@ -16,6 +17,7 @@ MAX_DECLINED_S = 60
 # A failure starts a new series after a run of WELL_S, or of RESTED_S with all outputs off.
 WELL_S, RESTED_S = 3600, 300
 MAX_BENCHED = 64  # turns of other boards
+TRY_S = 5  # a board that leaves a run to the others pauses for at least twice as long
 POLL_MS = 500
 
 
@@ -33,6 +35,32 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     job.pause_s = min(pause_s, MAX_DECLINED_S if has_declined else MAX_S)
     job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
     events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
+
+
+async def leave_rest(run, value, record: list, save) -> bool:
+    """Whether another board may resume that run, which has given way. save: stores the record."""
+    job = run.job
+    # If a run comes back to a board that has left it, the others have had their try.
+    if not run.IS_RESUMABLE or job.left_run == run.number:
+        return False
+    job.left_run, job.pause_s = run.number, max(job.pause_s, TRY_S)
+    await run.book(record)
+    if record[DONE_S] < ALL_DONE_S:
+        record[DONE_S] = min(record[DONE_S], run.seconds() + 1)
+    await save(value, record)  # if another write comes first, the unused booking is lost
+    return True
+
+
+def must_pass(schedule, record) -> bool:
+    """Whether a holder that can't plan the next run passes the lock on.
+
+    The cause may be this board's alone, such as a sensor. So each board tries once when it is due.
+    """
+    job, number = schedule.job, record[NUMBER] + 1
+    if not job.reason or schedule.due_for_s(record) < 0 or job.unplanned_run == number:
+        return False
+    job.unplanned_run, job.benched = number, 2
+    return True
 
 
 async def pause(job, taking) -> None:

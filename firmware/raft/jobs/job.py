@@ -67,7 +67,7 @@ class Job:
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
     failed_ms = 0  # the uptime then
-    left_run = 0  # the number of the last run that it has left to the other boards
+    left_run = unplanned_run = 0  # the last runs that it has left to other boards (backoff.py)
     fault = ""  # see board/app/proof.py
     # By its schedule's record: the board that a request names, the pause that is left, whether no
     # run is going on, and whether one should have started

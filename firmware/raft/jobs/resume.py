@@ -11,7 +11,6 @@ The next board goes on from there (replay.py).
 
 from raft import requests
 from raft.interpreter import forget, ticks_diff, ticks_ms
-from raft.jobs.job import GiveWay
 from raft.jobs.ledger import ALL_DONE_S, DONE_S, PLACE_PREFIX, PLACE_SIZE, pack
 from raft.jobs.locking import LockLost
 from raft.jobs.run import POLL_MS, RUNNING, Run
@@ -36,7 +35,7 @@ class ResumableRun(Run):
     step = trail = sleepers = 0
     has_proof = False  # see board/app/proof.py
     _place = _stored = None
-    _replay: "Any" = None
+    replay: "Any" = None  # its replay.Replay, if it was resumed
 
     def __init__(self, job, record: list, taking) -> None:
         """Books the first seconds in the record, which is saved before the run starts."""
@@ -45,17 +44,11 @@ class ResumableRun(Run):
         self._ahead_s = taking.ttl_s
         record[DONE_S] = self.booked_s = self.done_s + self._ahead_s
 
-    async def prepare_replay(self) -> None:
-        """It may cut the run. Raises LockLost."""
-        from raft.jobs.replay import replay_of
-
-        self._replay = await replay_of(self)
-
     async def book(self, record: list) -> None:
         """Call each second. Stores its place, and notes its progress in the record."""
-        if self._replay:
+        if self.replay:
             forget("raft.jobs", "replay")
-            self._replay.check_progress()
+            self.replay.check_progress()
         wanted_s, place = min(self.slept_ms // 1000 + self._ahead_s, ALL_DONE_S), self._place
         if wanted_s - record[DONE_S] >= self.taking.ttl_s // BOOKINGS:
             record[DONE_S] = wanted_s
@@ -67,18 +60,8 @@ class ResumableRun(Run):
             except ClusterError:
                 pass  # as in a full store: the run goes on, but it may not be resumable
 
-    async def leave_rest(self, record: list) -> bool:
-        """Whether it has given way to another board, which then also gets its unused booking."""
-        # If a run comes back to a board that has left it, the others have had their try.
-        if not isinstance(self.error, GiveWay) or self.job.left_run == self.number:
-            return False
-        await self.book(record)
-        if record[DONE_S] < ALL_DONE_S:
-            record[DONE_S] = min(record[DONE_S], self.seconds() + 1)
-        return True
-
     def defers(self, output) -> bool:
-        return self._replay and self._replay.holds_back(output)
+        return self.replay and self.replay.holds_back(output)
 
     def mask(self) -> int:
         """A bit for each pin that it wants on."""
@@ -86,7 +69,7 @@ class ResumableRun(Run):
 
     async def sleep(self, seconds: float, repeat: "bool | None" = None) -> None:
         """Wait for that long, less what an earlier board has done of it. Raises ValueError."""
-        length_ms, before, replay = self._plan(seconds), ticks_ms(), self._replay
+        length_ms, before, replay = self._plan(seconds), ticks_ms(), self.replay
         left_ms = length_ms
         if self.sleepers:
             self._ahead_s = ALL_DONE_S

@@ -12,7 +12,7 @@ Schedules that share outputs take their lock (sharing.py) before they decide to 
 
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.jobs.bookkeeper import POLL_MS, Bookkeeper
-from raft.jobs.job import REASON_CHARACTERS, hold
+from raft.jobs.job import REASON_CHARACTERS, GiveWay, hold
 from raft.jobs.ledger import (
     ASKED,
     BOARD,
@@ -33,7 +33,6 @@ from raft.jobs.locking import LockLost
 
 CHECKPOINT_S = 60
 START_S = 7  # beside `late_s`, within which the record of a start is in time
-TRY_S = 5  # a board that leaves a run to the others pauses for at least twice as long
 OVERDUE_MS = 60000
 UNSTARTED_S = 90  # after which a run that is due is a problem, on any board
 REQUEST_MS = 30000  # for which a request outlives a change of holders
@@ -51,7 +50,6 @@ class Schedule(Bookkeeper):
 
     _run = None
     _has_run = False  # since this board took the lock
-    _passed_after = -1  # the number of the run after which it has failed to plan, and passed
 
     def __init__(self, job, shared, when, run_type, late_s: int, ttl_s: int) -> None:
         super().__init__(job)
@@ -85,11 +83,10 @@ class Schedule(Bookkeeper):
             await self._update_history()
             if job.wanted not in (0, self.node.id):
                 return await sleep_ms(POLL_MS)  # by then all boards have read the request
-            # `when` may fail on this board alone, as with a broken sensor. Each board tries once.
-            record = self._stored
-            if job.reason and record[PROBLEM] == "setting" and self.due_for_s(record) >= 0:
-                if self._passed_after != record[NUMBER]:
-                    self._passed_after, job.benched = record[NUMBER], 2
+            if self._stored[PROBLEM] == "setting":
+                from raft.jobs.backoff import must_pass
+
+                if must_pass(self, self._stored):
                     return
 
     async def advance(self, epoch: int, is_first: bool, taking):
@@ -149,7 +146,9 @@ class Schedule(Bookkeeper):
         record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
         run = self._run_type(self.job, record, taking)
         if run.done_s:
-            await run.prepare_replay()
+            from raft.jobs.replay import replay_of
+
+            run.replay = await replay_of(run)
         if not await self._save(value, record):
             return False
         # The write may have waited for a leader, or the board may have stood still.
@@ -173,11 +172,12 @@ class Schedule(Bookkeeper):
             value, record = await self._load()
             if not self._is_own(record, run):
                 break
-            if not (run.IS_RESUMABLE and await run.leave_rest(record)):
-                await self._record_end(value, record, result, run)
-            elif await self._save(value, record):
-                self.job.left_run, self.job.pause_s = run.number, max(self.job.pause_s, TRY_S)
-                break
+            if isinstance(run.error, GiveWay):
+                from raft.jobs.backoff import leave_rest
+
+                if await leave_rest(run, value, record, self._save):
+                    break
+            await self._record_end(value, record, result, run)
         else:
             raise run.error or LockLost(taking.loss)
         await self._update_history(run)

@@ -19,17 +19,11 @@ MAX_MISFITS = 3  # that a status names
 
 def declare(node, *arguments) -> Setting:
     """arguments: see `form.row_of`. Raises ValueError."""
-    from raft.settings.form import check_new, row_of
+    from raft.settings.form import added, row_of
 
-    row = row_of(*arguments)
+    setting = Setting(node, row_of(*arguments))
     node.declared = node.declared or Declared(node)
-    settings = node.declared.all
-    for setting in settings:
-        if setting.row == row:
-            return setting
-    check_new(settings, row)
-    settings.append(Setting(node, row))
-    return settings[-1]
+    return added(node.declared.all, setting)
 
 
 class Declared:

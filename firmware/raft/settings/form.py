@@ -26,12 +26,18 @@ def row_of(name, default, low=None, high=None, unit=None, options=None) -> tuple
     return row
 
 
-def check_new(settings: list, row: tuple) -> None:
-    """Raises ValueError if the app, which has those settings, can't have this one too."""
-    if any([setting.row[0] == row[0] for setting in settings]):
-        raise ValueError("setting %s is declared twice, and differently: remove one" % row[0])
+def added(settings: list, new):
+    """That setting, now among the app's; or an equal one from before. Raises ValueError."""
+    name = new.row[0]
+    for setting in settings:
+        if setting.row == new.row:
+            return setting
+        if setting.row[0] == name:
+            raise ValueError("setting %s is declared twice, and differently: remove one" % name)
     if len(settings) == MAX_SETTINGS:
         raise ValueError("an app has at most %d settings: use a dict for more" % MAX_SETTINGS)
+    settings.append(new)
+    return new
 
 
 def _fields(default, low, high, unit, options) -> tuple:

@@ -26,7 +26,9 @@ PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.jobs.turns"
-OUTPUTS = "board.app.guard", "board.app.outputs", LIMITED, PROOF, "board.app.renamed"
+OUTPUTS = (
+    "board.app.guard", "board.app.making", "board.app.outputs", LIMITED, PROOF, "board.app.renamed",
+)  # fmt: skip
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
 SHARING, READINGS = "raft.jobs.sharing", "raft.jobs.readings"
 RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
