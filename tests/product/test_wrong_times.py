@@ -190,13 +190,13 @@ def test_a_wrong_first_time_after_a_blackout_leaves_no_muted_or_missed_run(tmp_p
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("wrong_s", [3600, 3650 * DAY_S])
-def test_a_server_that_starts_late_soon_overrules_a_wrong_chip(tmp_path, wrong_s):
+@pytest.mark.parametrize("wrong_s, readings", [(3600, 4), (3650 * DAY_S, 16)])
+def test_a_server_that_starts_late_soon_overrules_a_wrong_chip(tmp_path, wrong_s, readings):
     with running(tmp_path, dosing(), 1, date=SIX - 10) as pump:
         pump.simulation.run(15)
         pump.simulation.time_server.is_on = False
         blackout_until(pump, SIX + 300)
-        read_chip(pump, wrong_s, 4)
+        read_chip(pump, wrong_s, readings)
         pump.simulation.time_server.is_on = True
         read_chip(pump, wrong_s, 25)
 
@@ -236,3 +236,17 @@ def test_an_app_gets_no_time_from_a_chip_that_waits_for_the_server(tmp_path):
         board.boot.loop.call_soon(board.node.set_time, utc - 7 * 3600)
 
         assert not pump.simulation.run(3, board.node.utc)
+
+
+@pytest.mark.slow
+def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_mutes_no_run(tmp_path):
+    with running(tmp_path, dosing(), 1, date=SIX - 10) as pump:
+        pump.simulation.run(15)
+        pump.simulation.time_server.is_on = False
+        blackout_until(pump, SIX + 20 * 3600)
+        read_chip(pump, -19 * 3600, 2)
+        pump.simulation.time_server.is_on = True
+        until(pump, lambda: abs(error_s(pump)) < 2, 400)
+        pump.simulation.run(3)
+
+        assert (doses(pump), record(pump).next) == (1, SIX + DAY_S)

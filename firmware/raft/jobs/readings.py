@@ -61,13 +61,14 @@ def settle(clock, last_set_at: int) -> None:
     if clock.source == STOPPED:
         return
     is_believed = clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S
-    node = clock.node
+    node, against = clock.node, "before the outage"
     if clock.source == CHIP and "server" in node.clock_config and node.events.uptime() < ROUTER_MS:
         is_believed = -JUMP_S <= step_s <= SHORT_OUTAGE_S
+        against += " (no reply from sntp yet)"
     if is_believed:
         clock.is_settled, clock.doubt = True, None
     else:
-        _doubt(clock, clock.source, "before the outage", step_s)
+        _doubt(clock, clock.source, against, step_s)
 
 
 def weigh(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:

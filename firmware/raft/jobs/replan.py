@@ -17,7 +17,7 @@ def follow_jump(daily, record: list, now: int, stepped_s: int) -> None:
     if abs(step_s) > JUMP_S:
         since = now - max(0, min(step_s, daily.late_s))
         last, old = daily.last_run[1] + stepped_s, daily.before_outage
-        if old and "server" not in daily.node.clock_config and _is_between(old, now - step_s):
+        if old and daily.node.time_of_day.source != "sntp" and _is_between(old, now - step_s):
             old = ()  # the same chip has run on through the outage
         if old and old[NUMBER] == record[NUMBER]:
             last = old[DUE]  # the clock that has jumped didn't date that run

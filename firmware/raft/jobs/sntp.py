@@ -30,7 +30,9 @@ async def keep_time(clock, host: str, port: int) -> None:
             if str(e) in ("DENY", "RSTR"):
                 pause_s = DENIED_S
             elif clock.source in ("", CHIP, STOPPED):
-                pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << failures
+                # A chip's first time waits for this server, but only for minutes (readings.py).
+                doublings = failures * (clock.is_settled or clock.source != CHIP)
+                pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << doublings
             failures += FIRST_RETRY_S << failures < MAX_RETRY_S
         forget("raft.jobs", "sntp_query")
         doubts = doubts + 1 if _is_doubted(clock) else 0
