@@ -502,7 +502,7 @@ API = {
         from raft.lock import GiveWay
         relay = node.output(26, lock="pump", min_off_s=1)
         # Before the start, or a local node might get the computer's time first
-        print(node.set_time(utc=(2040, 2, 29, 5, 59, 45)), node.utc() // 10)
+        print(node.set_time(utc=(2040, 2, 29, 5, 59, 52)), node.utc() // 10)
         @node.schedule(name="pump", at=lambda: "6:00", days="wed", resume=True, late_s=60, ttl_s=10)
         async def water(run):
             relay.on()
@@ -515,7 +515,7 @@ API = {
         node.run()
         """,
         """
-        True 221410798
+        True 221410799
         1 False (2040, 2, 29, 6, 0)
         1 True (2040, 2, 29, 6, 0)
         1 running

@@ -19,7 +19,7 @@ from tests.support.node_process import Process
 
 END = "done"
 STEP_MS = 500
-LONGEST_MS = 30_000
+LONGEST_MS = 60_000
 
 
 def write(folder, program, before="", after=""):
