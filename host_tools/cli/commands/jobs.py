@@ -128,7 +128,8 @@ def _run(client: Client, name: str, on: int, wait_s: float) -> Report:
 
 def _stop(client: Client, name: str) -> Report:
     number = client.stop_job(name)
-    sentence = f"Run {number} of {name} is stopped." if number else f"{name} has no run to stop."
+    sentence = f"Run {number} of {name} is stopped: its outputs go off within two seconds."
+    sentence = sentence if number else f"{name} has no run to stop."
     return {"name": name, "number": number}, sentence
 
 
