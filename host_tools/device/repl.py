@@ -4,6 +4,7 @@ import ast
 import binascii
 import hashlib
 import struct
+import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -37,6 +38,9 @@ CTRL_B, CTRL_C, CTRL_D = b"\x02", b"\x03", b"\x04"
 # raw REPL.
 STORM = 20 * CTRL_C + CTRL_B
 NO_SPACE = 28  # ENOSPC, as MicroPython's OSError tells it
+
+# Each board has a thread, and CPython 3.11 can raise SystemError if two of them parse at once.
+_parsing = threading.Lock()
 
 # Before it raises, mpremote prints what the board has sent last.
 transport_serial.print = lambda *said: None
@@ -149,7 +153,8 @@ class Repl:
         """The value whose `repr` the code prints."""
         printed = self.run(code, size).strip()
         try:
-            return ast.literal_eval(printed)
+            with _parsing:
+                return ast.literal_eval(printed)
         except (ValueError, SyntaxError):
             raise ReplError(
                 f"{self.port}: {printed[:60]!r} is not a valid reply: check the cable and try again"
