@@ -2,14 +2,14 @@
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from host_tools.client import Client
+from host_tools.client import Client, Unknown
 from host_tools.client.membership import Membership
 from host_tools.config.cluster import Cluster, Dead, load, on_free_ports
 from host_tools.config.edit import add_node
@@ -204,7 +204,10 @@ def test_a_cluster_without_a_majority_is_recovered_by_hand(tmp_path: Path) -> No
         told = desk.until_members(lambda told: told.voters == left)
         assert told.leader in left
         assert desk.client.get("lamp") == b"on"
+        with suppress(Unknown):  # if it is resent in the session from before the recovery
+            desk.client.put("lamp", b"dim")
         desk.client.put("lamp", b"off")
+        assert desk.client.get("lamp") == b"off"
 
 
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
