@@ -1,6 +1,6 @@
 """What the owner expects of an app, by the manual. It sees only pins, true time and results."""
 
-from itertools import combinations, pairwise
+from itertools import combinations, pairwise, product
 
 from tests.product.generated.apps import ENDLESS, LEADS, PUMP, TTL_S
 
@@ -63,15 +63,20 @@ def _outside_runs(pins, runs, diary):
                 yield f"pin {pin} is on outside a run: {period}"
 
 
+def _values(step, run, diary):
+    """For each pin, the seconds that its setting may have had."""
+    return [
+        diary.values(f"s{pin}", default, run.start_s - STALE_S, run.end_s)
+        for pin, default in zip(step.pins, step.seconds, strict=False)
+    ]
+
+
 def _doses(program, run, diary):
     """No pin gets more than was asked, and in a run that is done each gets its time."""
     breaks = max(run.resumptions, len(diary.faults_in(run.start_s, run.end_s))) * program.resume
     breaks = max(breaks, run.resumptions)
     for step in program.steps:
-        values = [
-            diary.values(f"s{pin}", default, run.start_s - STALE_S, run.end_s)
-            for pin, default in zip(step.pins, step.seconds, strict=False)
-        ]
+        values = _values(step, run, diary)
         least, most = [min(one) for one in values], [max(one) for one in values]
         loss_s = TTL_S
         if step.type in LEADS:
@@ -109,12 +114,19 @@ def _lead(step, lead_s, run, diary):
 def _overruns(program, run, diary):
     """`max_on_s` ends a run for good."""
     periods = [one for pin in program.pins for one in _within(run, pin, diary)]
+    # An app that asks for just `max_on_s` may switch off before the guard does, and go on.
+    at_limit = [
+        period
+        for step in program.steps
+        if step.type in LEADS and program.max_on_s in map(sum, product(*_values(step, run, diary)))
+        for period in _within(run, step.pins[0], diary)
+    ]
     for period in periods if program.max_on_s else ():
         length_s, held_s = period[1] - period[0], _held_s(period, diary)
         if (length_s - STEP_S - held_s) * (1 - diary.skew) > program.max_on_s:
             yield f"a pin is on for longer than max_on_s: {period}"
         is_overrun = length_s * (1 - diary.skew) >= program.max_on_s and not held_s
-        if is_overrun and any(other[0] > period[1] for other in periods):
+        if is_overrun and period not in at_limit and any(other[0] > period[1] for other in periods):
             yield f"it goes on after an overrun: {period}"
 
 
