@@ -43,4 +43,4 @@ def test_a_client_board_serves_the_page_and_the_view_shows_the_same(tmp_path):
             assert owner.control("seconds").get_property("value") == "200"
             owner.stop_the_run()
             owner.sees(".board[data-board='11']", "pump, pin 26: off")
-        assert not client.events("failure") and browser.errors() == []
+            assert not client.events("failure") and browser.errors() == []
