@@ -195,4 +195,5 @@ def replacing(raftctl, user, plug_in):
 
     # The cluster does survive another failure, which takes the new board's vote.
     user.boards.pop(0).unplug()
-    assert follow(user, "count", "settings/run_s") == "6\n"
+    follow(user, "cas", "settings/run_s", "5", "6")
+    assert follow(user, "get", "settings/run_s") == "6\n"
