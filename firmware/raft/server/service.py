@@ -146,12 +146,17 @@ class Service:
         if client[1] in recent:
             return
         if SMALL_HEAP and not told[1:] and not make_room(node, CLIENT_CODE_BYTES):
-            return self.reply(client, messages.BUSY)
+            return self.reply(client, messages.BUSY, self._short_status())
         from raft.server import status
 
         self.reply(client, messages.OK, status.result_for(node, kind))
         node.pass_time()
         self.told = (node.now, client[1]) + recent
+
+    def _short_status(self) -> bytes:
+        node, core = self.node, self._core
+        facts = core.role, core.term, core.commit, node.applied, core.log.last, node.own_kv.used
+        return struct.pack(messages.SHORT_STATUS, *facts) + bytes(core.members.voters)
 
     def rest(self):
         """Free what clients have left. The status code stays a while: an import takes 300 reads."""

@@ -159,6 +159,11 @@ GONE = 6  # what was to be told has been forgotten; the result says from where o
 REFUSED = 7  # the result says why (text); this request had no effect
 STALE = 8  # it doesn't show the node's challenge, which is the result; it had no effect
 
+# A node that lacks the heap for a STATUS or MEMBERS replies BUSY with this result: its role (a
+# place in state.ROLES), term, commit index, applied index and last index, and its store's bytes in
+# RAM. A byte for each voter follows. Nodes before 0.4.0 send no result, nor does a rate limit.
+SHORT_STATUS = "<B5I"
+
 MARK = 0xA2
 PACE_SHIFT, MAX_PACE, PACE_MS = 11, 31, 16
 REQUEST_BYTES = HEADER_BYTES + 4
