@@ -10,7 +10,7 @@ import json
 import machine
 
 from board.supervision.crash import restart
-from board.supervision.safe_mode import Lives
+from board.supervision.safe_mode import begin_life
 from board.versions import BACK, NEW
 from raft.interpreter import IS_CLIENT, LEAST_GARBAGE, WAKES_LATE, collect_early, unload
 from raft.server.events import Events
@@ -36,7 +36,7 @@ def made(make_board, folder, state, mark):
         levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
         if IS_CLIENT:
             kept = woken()  # before Lives overwrites it
-        lives = Lives()
+        lives = begin_life()
         if IS_CLIENT:
             lives.saved, lives.is_followed = kept  # type: ignore[attr-defined]
         if state == NEW:

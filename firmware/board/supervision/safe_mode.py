@@ -63,7 +63,7 @@ class Lives:
     self_restarts = 0
     checkpoint = None  # a generator that takes a step with this (checkpoint.py)
 
-    def __init__(self):
+    def _take_over(self):
         self.trial = None
         self._memory = RTC()
         found = self._memory.memory()
@@ -154,6 +154,13 @@ class Lives:
     def _keep(self, form, offset, value):
         struct.pack_into(form, self.record, offset, value)
         self._memory.memory(self.record)
+
+
+def begin_life() -> Lives:
+    """Call this once after a reset. Unlike a constructor, its code is unloaded with boot.py."""
+    lives = Lives()
+    lives._take_over()
+    return lives
 
 
 def _reset_by(is_new):

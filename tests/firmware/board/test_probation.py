@@ -33,7 +33,7 @@ class Board:
     def start(self, cause):
         reset_cause, machine.reset_cause = machine.reset_cause, lambda: cause
         try:
-            self.lives = safe_mode.Lives()
+            self.lives = safe_mode.begin_life()
         finally:
             machine.reset_cause = reset_cause
         self.tasks = tasks.Tasks(None, self.lives)

@@ -15,7 +15,7 @@ machine = stand_in("machine")
 
 from board.record import HAS_APP  # noqa: E402
 from board.supervision import halt, safe_mode  # noqa: E402
-from board.supervision.safe_mode import Lives  # noqa: E402
+from board.supervision.safe_mode import Lives, begin_life  # noqa: E402
 from raft.interpreter import ticks_ms  # noqa: E402
 
 SECOND_MS = 1000
@@ -38,7 +38,7 @@ class Board:
 
     def __init__(self) -> None:
         machine.RTC().memory(b"")
-        self.lives = Lives()
+        self.lives = begin_life()
 
     def lives_on(self, ms: int) -> None:
         self.lives._life = 0
@@ -47,14 +47,14 @@ class Board:
 
     def crashes(self) -> None:
         self.lives.crashed(OSError())
-        self.lives = Lives()
+        self.lives = begin_life()
 
     def is_reset(self, cause: int = machine.PWRON_RESET, register: int = POWER_ON) -> None:
         """Nothing on the board is told before. register: what the chip says; as a rule, a hand."""
         before = machine.reset_cause, machine.mem32
         machine.reset_cause, machine.mem32 = lambda: cause, Registers(register)
         try:
-            self.lives = Lives()
+            self.lives = begin_life()
         finally:
             machine.reset_cause, machine.mem32 = before
 
@@ -71,7 +71,7 @@ def test_after_power_came_nothing_is_known() -> None:
     for garbage in (b"", bytes(16), b"raft", bytes(100)):
         machine.RTC().memory(garbage)
 
-        lives = Lives()
+        lives = begin_life()
 
         assert (lives.cause, lives.crashes, is_loop(lives)) == (None, 0, False)
 

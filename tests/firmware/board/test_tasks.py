@@ -67,7 +67,7 @@ def test_a_task_that_fails_is_told_counted_and_started_again() -> None:
             raise ValueError(len(starts))
 
     async def main():  # type: ignore[no-untyped-def]
-        lives = safe_mode.Lives()
+        lives = safe_mode.begin_life()
         supervised = tasks.Tasks(told, lives)
         supervised.start("app", fail, "me")
         await until(lambda: len(starts) == 3)
@@ -101,7 +101,7 @@ def test_what_fails_because_leadership_is_over_is_told_and_not_started_again() -
     machine.RTC().memory(b"")
 
     async def main():  # type: ignore[no-untyped-def]
-        node.begin(tasks.Tasks(told, safe_mode.Lives()))
+        node.begin(tasks.Tasks(told, safe_mode.begin_life()))
         node.core.tick(1000)
         node._drive()
         await until(lambda: starts)
@@ -136,7 +136,7 @@ def test_a_task_goes_on_though_there_is_no_memory_to_report_that_it_has_blocked(
             await sleep_ms(1)
 
     async def main():
-        supervised = tasks.Tasks(Told(), safe_mode.Lives())
+        supervised = tasks.Tasks(Told(), safe_mode.begin_life())
         supervised.node = Node()
         supervised.start_app("work", work, ())
         await until(lambda: len(steps) == 3)
@@ -175,7 +175,7 @@ def lives_of_a_task(function, told, is_enough):  # type: ignore[no-untyped-def]
     runner.PAUSE_MS = 1
 
     async def main():  # type: ignore[no-untyped-def]
-        lives = safe_mode.Lives()
+        lives = safe_mode.begin_life()
         supervised = tasks.Tasks(told, lives)
         supervised.start("app", function)
         await until(is_enough)
@@ -198,7 +198,7 @@ def test_a_task_that_fails_is_started_again_though_nothing_can_be_told() -> None
     lives = lives_of_a_task(fail, told, lambda: len(starts) > 2)
 
     assert lives.facts["failures"] >= 2
-    assert safe_mode.Lives().facts == lives.facts  # kept over a restart
+    assert safe_mode.begin_life().facts == lives.facts  # kept over a restart
 
 
 def test_a_task_that_ends_by_anothers_cancellation_or_exit_is_started_again() -> None:
@@ -330,7 +330,7 @@ def test_what_fails_of_a_boards_duties_keeps_none_of_the_others_waiting() -> Non
                 raise ValueError(self.NAME)
 
     async def main():  # type: ignore[no-untyped-def]
-        beside = tasks.Tasks(told, safe_mode.Lives())
+        beside = tasks.Tasks(told, safe_mode.begin_life())
         beside.parts.extend([Part("led", True), Part("console", False)])
         await while_runs(beside.beat(), until(lambda: len(steps) == 6))
 
@@ -347,7 +347,7 @@ def test_a_node_ends_whose_program_has_left_no_memory_to_tell_of_it() -> None:
             raise MemoryError
 
     machine.RTC().memory(b"")
-    beside, no_memory = tasks.Tasks(tell, safe_mode.Lives()), [True]
+    beside, no_memory = tasks.Tasks(tell, safe_mode.begin_life()), [True]
     beside.node = node = Node()
     for _ in range(tasks.UNTOLD - 1):
         beside.failed("app", ValueError(1))
