@@ -24,16 +24,22 @@ PROVEN_MS = 16000  # the pause after five failed attempts: until then a power th
 
 def after_failure(wifi, pause_ms: int) -> int:
     """An attempt has failed, or the link is lost. Returns the next pause, given the last one."""
-    status = wifi.wlan.status()
+    status, before = wifi.wlan.status(), wifi.reason
     wifi.reason = "roaming" if wifi.bssid else str(_REASONS.get(status, status))
     pause_ms = min(pause_ms, MAX_SEARCH_PAUSE_MS if status == NO_AP_FOUND else MAX_PAUSE_MS)
     wifi.events("wifi_down", reason=wifi.reason, retry_ms=pause_ms, **wifi.facts)
-    # Access points also send that reason to all stations when they reload their settings.
     is_proven = wifi.has_joined and pause_ms < PROVEN_MS
-    if status == AUTH_EXPIRED and not wifi.tx_dbm and not is_proven:
-        # The antennas of some small boards distort at full power. But a board that is too far away
-        # fails in the same way, so it tries both in turn.
-        dbm = FULL_DBM if wifi.wlan.config("txpower") <= LOW_DBM else LOW_DBM
+    if not (wifi.tx_dbm or is_proven):
+        # Access points also send that reason once to all stations when they reload their settings.
+        _choose_power(wifi, status == AUTH_EXPIRED and wifi.reason == before)
+    return pause_ms
+
+
+def _choose_power(wifi, is_unheard: bool) -> None:
+    """The antennas of some small boards distort at full power. But a board that is too far away
+    fails in the same way, so low power gets one attempt at a time."""
+    is_low = wifi.wlan.config("txpower") <= LOW_DBM
+    if is_low or is_unheard:
+        dbm = FULL_DBM if is_low else LOW_DBM
         wifi.wlan.config(txpower=dbm)
         wifi.events("tx_power", dbm=dbm)
-    return pause_ms
