@@ -25,7 +25,7 @@ def look_around(wifi) -> int:
     if not wifi.scan_pause_ms:
         wifi.scan_pause_ms = FIRST_PAUSE_MS // 4
         return node.id % 10 * TURN_MS
-    if _drives_output(node):  # without its link it would lose the lock, and cut the run
+    if _is_working(node):  # without its link it would lose the lock, and cut the run
         return OUTPUT_ON_MS
     if IS_CLIENT:
         pass
@@ -45,9 +45,9 @@ def look_around(wifi) -> int:
     return wifi.scan_pause_ms
 
 
-def _drives_output(node) -> bool:
+def _is_working(node) -> bool:
     jobs = getattr(node, "known_jobs", None) or {}  # a node without an app has none
-    return any([output.is_active for job in jobs.values() for output in job.outputs])
+    return any([job.run or any([o.is_active for o in job.outputs]) for job in jobs.values()])
 
 
 def _hand_over(core) -> int:
