@@ -5,6 +5,7 @@ continued only by the life that directly follows the sleep, and a command's numb
 """
 
 import asyncio
+from binascii import crc32
 
 import machine
 
@@ -13,8 +14,10 @@ from board.supervision.safe_mode import RTC
 from raft.interpreter import sleep_ms, ticks_ms
 
 # In place of the record of Lives: MAGIC, whether `raftctl logs` has read, the length of what the
-# connection has saved, and that.
+# connection has saved, and that. The record ends with a CRC-32, because a flipped bit in the number
+# of the last command would make the cluster take the next one for a copy.
 MAGIC = b"doze"
+CRC_AT = RECORD_BYTES - 4
 FIRST_MS = 15000  # awake after any start that is no wake-up, so that a cable can reach the board
 WANTED_MS = 5000  # awake after raftctl was heard
 POLL_MS = 100
@@ -24,7 +27,7 @@ MAX_MS = 0x7FFFFFFF  # machine.deepsleep takes a signed word
 def woken() -> tuple:
     """What the connection has saved, and whether the log was read, before `deep_sleep`."""
     memory = RTC().memory()
-    if _has_slept() and memory[:4] == MAGIC:
+    if _has_slept() and memory[:4] == MAGIC and memory[:RECORD_BYTES] == _sealed(memory[:CRC_AT]):
         return memory[6 : 6 + memory[5]], bool(memory[4])
     return b"", False
 
@@ -65,8 +68,12 @@ def _sleep(node, tasks, ms: int) -> None:
     node.events("sleep", ms=ms, sent=node.connection.endpoint.sent)
     saved = node.connection.saved(ms)
     head = MAGIC + bytes((bool(tasks.log and tasks.log.has_reader), len(saved))) + saved
-    RTC().memory(head + bytes(RECORD_BYTES - len(head)) + tasks.lives.record[RECORD_BYTES:])
+    RTC().memory(_sealed(head + bytes(CRC_AT - len(head))) + tasks.lives.record[RECORD_BYTES:])
     machine.deepsleep(ms)
+
+
+def _sealed(data: bytes) -> bytes:
+    return data + crc32(data).to_bytes(4, "little")
 
 
 def _has_slept() -> bool:

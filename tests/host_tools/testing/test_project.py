@@ -159,6 +159,25 @@ node.run()
         assert project.get("opened") == 1
 
 
+@pytest.mark.parametrize("offset", [5, 10, 29])  # a length, the last command's number, an address
+def test_a_bit_that_flips_during_a_deep_sleep_loses_no_write(tmp_path, offset):
+    app = f"""{projects.HEAD}
+@node.task
+async def report():
+    await node.counter("woken").add()
+    await node.deep_sleep(60_000)
+node.run()
+"""
+    projects.make(tmp_path, "", more=f'{CLIENT}sleeps = true\napp = "door"\n', apps__door=app)
+    with Project(tmp_path) as project:
+        project.run(seconds=30)
+        board = project._simulation.boards[21]
+        board.rtc = bytes(byte ^ (at == offset) for at, byte in enumerate(board.rtc))
+        project.run(seconds=60)
+
+        assert project.get("woken") == 2
+
+
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_apps_get_their_data_files_and_leave_the_folder_alone(tmp_path, encoding):
     app = "with open('table.txt') as f: print(f.read(), 'ä')\nopen('log.txt', 'w').close()"
