@@ -62,8 +62,8 @@ def post(message):
     reply.close()
     # `requests` follows most redirects with a GET, without the message. Only then has it headers.
     if moved and (reply.headers or reply.status_code >= 300):
-        if moved[0].rstrip("/").split("/", 3)[3:] == url.rstrip("/").split("/", 3)[3:]:
-            url = moved[0]  # the same path, and so no login page
+        if moved[0].rstrip("/").split("//")[1:] == url.rstrip("/").split("//")[1:]:
+            url = moved[0]  # the same host and path, and so no login page
         raise OSError("redirected to " + moved[0])
     if not 200 <= reply.status_code < 300:
         raise OSError("HTTP status %d" % reply.status_code)
