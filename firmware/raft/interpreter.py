@@ -31,6 +31,7 @@ MAY_LEASE = True
 WAKES_LATE = sys.platform == "esp32"
 
 on_stopped_clock: list = []  # a board's functions that reset it; the last one is called
+forgotten = [0]  # modules so far; with those in `sys.modules`, that counts the imports
 
 if sys.implementation.name == "micropython":
     from asyncio import core as _core
@@ -76,6 +77,7 @@ if sys.implementation.name == "micropython":
         """Leave a module to those who have imported it; once they are done, it can be collected."""
         gone = sys.modules.pop(package + "." + module, None)
         if gone:
+            forgotten[0] += 1
             delattr(sys.modules[package], module)
         return gone
 

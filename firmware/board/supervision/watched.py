@@ -4,7 +4,7 @@ import asyncio
 import sys
 
 from board.record import OWN
-from raft.interpreter import IS_CPYTHON, ticks_diff, ticks_ms
+from raft.interpreter import IS_CPYTHON, forgotten, ticks_diff, ticks_ms
 
 LOADING_MS = 250  # allowed for a step in which the node may have loaded code for the task
 
@@ -28,14 +28,14 @@ class Watched:
             scale.before(self._mark)
         tasks.lives.note_running(self._mark)
         tasks.excused_ms = 0
-        began, modules = ticks_ms(), len(sys.modules)
+        began, modules = ticks_ms(), len(sys.modules) + forgotten[0]
         try:
             return self._coroutine.throw(error) if error else self._coroutine.send(value)
         finally:
             ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
             tasks.lives.note_running(b"")
             try:
-                self._check(ms, 0 if len(sys.modules) == modules else LOADING_MS)
+                self._check(ms, 0 if len(sys.modules) + forgotten[0] == modules else LOADING_MS)
                 if scale:
                     scale.after(self._mark)
             except Exception:
