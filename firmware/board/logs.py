@@ -22,7 +22,7 @@ from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
 
 LINES, FAILURE = 10, 11
 BUSY = b"-busy"
-LINE_BYTES = 180  # a longer line is cut
+LINE_BYTES = 200  # a longer line is cut
 AROUND_BYTES = 24  # of heap for each line, beside its text
 IDLE_MS = 10000  # without an order: then nobody reads any more
 GAP_MS = 30  # between two answers, at least
