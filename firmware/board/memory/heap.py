@@ -12,6 +12,7 @@ from raft.limits import CHANNEL_BYTES, MAX_CHANNELS, MIN_CHANNELS, SHORT_BYTES, 
 DATAGRAM_BYTES = 600  # to or from a peer: mostly for its tag
 REQUEST_DATAGRAMS = 5  # a client's request and its answer leave as much as so many
 OVERDUE_BYTES = 16384  # of garbage: MicroPython has collected by itself meanwhile
+WRITE_BYTES = 10240  # of garbage that one write leaves at most
 TURN_BYTES = 80  # of the event loop
 
 
@@ -32,7 +33,7 @@ def collections(node, facts, health):
             begun = ticks_ms()
             # The rest is for a write that begins just before the next one is due.
             room = collect_early()
-            left = max(room // 3, LEAST_GARBAGE)
+            left = max(room // 3, room - WRITE_BYTES, LEAST_GARBAGE)
             free = free_heap() if room == LEAST_GARBAGE else MAX_NUMBER  # to count it takes time
             affordable = len(node.gate.channels) + (free - SPARE_BYTES) // CHANNEL_BYTES
             node.gate.most = min(max(MIN_CHANNELS, affordable), MAX_CHANNELS)
