@@ -261,6 +261,10 @@ class Board:
 
     def _update(self, order):
         if len(order) > 5 and order[5] >= FIRST_LOG_ORDER:
+            if IS_CLIENT:
+                pass
+            elif self._tasks.node and not self._tasks.log:
+                self._tasks.node.send_heartbeats()  # because the import takes long
             from board import logs
 
             return logs.answer(self._tasks, order)

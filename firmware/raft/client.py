@@ -38,9 +38,10 @@ from raft.limits import OPENING_BYTES
 from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
 from raft.values.records import BROKEN
+from raft.wakeup import sleep_in
 from raft.wire import messages
 
-LISTEN_MS = 5  # between two looks for a result
+LISTEN_MS = 5  # between two polls for a leader, a turn, a session or the reply to a query
 RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
@@ -241,7 +242,8 @@ class Client:
                     return result[1:]
                 if not sessions.is_alive(self.session):
                     break
-            await sleep_ms(LISTEN_MS)
+            pause_ms = max(LISTEN_MS, min(due_ms, self.timeout_ms) - passed_ms)
+            await sleep_in(node.service.sleepers, pause_ms)
             passed_ms = ticks_diff(ticks_ms(), began)
             wait = wait and not node.is_stopped()
             if wait and passed_ms >= self.timeout_ms and (data or not refusal):

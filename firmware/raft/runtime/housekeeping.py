@@ -44,6 +44,12 @@ class Housekeeping(Pacing):
                 except Refused:
                     return  # again at the next tick
 
+    def send_heartbeats(self) -> None:
+        """Before they are due, if this node leads. This overwrites the buffer for datagrams."""
+        if self.core.leading:
+            self.core.leading.beat_early()
+            self._drive()
+
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
         review_capacity(self, data)

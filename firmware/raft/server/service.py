@@ -4,18 +4,33 @@ import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, WAKES_LATE, forget, ticks_diff, unload
+from raft.interpreter import (
+    HAS_PSRAM,
+    SMALL_HEAP,
+    WAKES_LATE,
+    forget,
+    free_heap,
+    ticks_diff,
+    unload,
+)
 from raft.kv import CAS, GET, MAX_KEY, PUT
-from raft.limits import CLIENT_CODE_BYTES, LAST_INDEX, MAX_WAITING, MAX_WAITING_BYTES
+from raft.limits import (
+    CLIENT_CODE_BYTES,
+    KEEP_STATUS_BYTES,
+    LAST_INDEX,
+    MAX_WAITING,
+    MAX_WAITING_BYTES,
+)
 from raft.refusals import Full
 from raft.server.memory import make_room
+from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
-POLLED_MS = 15000  # after a status: for so long its code stays in a small heap
+POLLED_MS = 15000  # after a status: for so long its code stays even in a tight heap
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
 UPDATE = b"\6"  # how an order begins that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
@@ -61,6 +76,7 @@ class Service:
         self._backlog = 0  # datagrams that were read since the socket was last empty
         self._memory_errors = 0  # in a row
         self._has_begun = False  # to change anything for the present request
+        self.sleepers = []  # the app's commands, which are woken when an entry is applied
         self.watching = None  # nobody has asked yet
         # When the latest status left (ticks), then the numbers of the requests answered last
         self.told: tuple[int, ...] = (0,)
@@ -142,10 +158,10 @@ class Service:
     def _tell(self, client, kind):
         # Both sockets fill up while a status is computed, also with copies of its request.
         node, told = self.node, self.told
-        recent = told[1:4] if ticks_diff(node.now, told[0]) < COPY_MS else ()
+        recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
         if client[1] in recent:
             return
-        if SMALL_HEAP and not told[1:] and not make_room(node, CLIENT_CODE_BYTES):
+        if SMALL_HEAP and not told[1:] and not self._prepare_to_load():
             return self.reply(client, messages.BUSY, self._short_status())
         from raft.server import status
 
@@ -153,17 +169,29 @@ class Service:
         node.pass_time()
         self.told = (node.now, client[1]) + recent
 
+    def _prepare_to_load(self) -> bool:
+        """Call this before loading code for a request. Returns whether the heap has room for it.
+
+        An import stops a board for about a heartbeat interval. So a leader sends its heartbeats
+        first, and then has a whole election timeout.
+        """
+        self._has_begun = True
+        self.node.send_heartbeats()
+        self._has_begun = False
+        return make_room(self.node, CLIENT_CODE_BYTES)
+
     def _short_status(self) -> bytes:
         node, core = self.node, self._core
         facts = core.role, core.term, core.commit, node.applied, core.log.last, node.own_kv.used
         return struct.pack(messages.SHORT_STATUS, *facts) + bytes(core.members.voters)
 
     def rest(self):
-        """Free what clients have left. The status code stays a while: an import takes 300 reads."""
+        """Free what clients have left. The status code stays if it can: an import is slow."""
         if SMALL_HEAP:
             self._gate.forget_idle(self.node.now)
             told = self.told
-            if told[1:] and ticks_diff(self.node.now, told[0]) > POLLED_MS:
+            is_idle = told[1:] and not 0 <= ticks_diff(self.node.now, told[0]) <= POLLED_MS
+            if is_idle and free_heap() < KEEP_STATUS_BYTES:
                 self.told = (0,)
                 unload("raft.server", "status")
 
@@ -174,6 +202,7 @@ class Service:
             core.leading.set_time(self._sessions.time)
         if index in self.writes:
             self._answer_write(index, term, result)
+        wake_all(self.sleepers)
 
     def _answer_write(self, index, term, result):
         proposed_in, client = self.writes.pop(index)
@@ -401,7 +430,7 @@ class Service:
 
     def _watch(self, client, question):
         if self.watching is None:
-            if SMALL_HEAP and not make_room(self.node, CLIENT_CODE_BYTES):
+            if SMALL_HEAP and not self._prepare_to_load():
                 return self.reply(client, messages.BUSY)
             from raft.server.watchers import Watching
 

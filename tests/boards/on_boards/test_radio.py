@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -99,6 +100,33 @@ def test_a_status_is_computed_once_for_all_copies_that_wait(
     house.do(work)
 
     assert replies == [1, 1]
+
+
+@pytest.mark.parametrize("is_tight", [False, True])
+def test_a_leader_keeps_its_status_code_or_sends_heartbeats_first(house, monkeypatch, is_tight):
+    house.world.air.lost = 0
+    send, kinds, heartbeats = house.world.send, [], []
+
+    def note(data, sender, to):
+        if callers.HOST in (sender[0], to[0]) or data[1] == messages.APPEND:
+            kinds.append(data[1])
+        send(data, sender, to)
+
+    def work():
+        with Client(house.described.path) as client:
+            for number in range(70 * is_tight):
+                client.put(f"key/{number}", bytes(60))
+            monkeypatch.setattr(house.world, "send", note)
+            for _ in range(5):
+                callers.sleep(20_030)
+                client.get("key/0")
+                kinds.clear()
+                assert client.statuses([client.leader])
+                heartbeats.append(kinds[: kinds.index(messages.REPLY)].count(messages.APPEND))
+
+    house.do(work)
+
+    assert median(heartbeats) == 2 * is_tight  # regular ones may fall into that time too
 
 
 def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:

@@ -97,6 +97,7 @@ class World:
             ("Endpoint", lambda address, buf: Endpoint(self)),
             ("ticks_ms", lambda: self.now - self.wrapped),
             ("sleep_ms", self.sleep_ms),
+            ("sleep_in", lambda sleepers, ms: self.sleep_ms(ms, self.applied)),
             ("forget", lambda package, module: None),  # or else `opening` would be another one
             ("OPENING_MS", opening_ms),
         ):
@@ -109,6 +110,7 @@ class World:
     timeout_ms = TIMEOUT_MS
     is_secret = False
     restored = True
+    sleepers = ()
     session_s = LIFE_S
     keys = [sealing.key(NAME)]
     clients = {node: node for node in NODES}  # in the place of their addresses
@@ -219,9 +221,9 @@ class World:
     def after(self, ms, function, argument):
         self.later.append((self.now + ms, function, argument))
 
-    async def sleep_ms(self, ms):
+    async def sleep_ms(self, ms, while_applied=None):
         end = self.now + ms
-        while self.now < end:
+        while self.now < end and while_applied in (None, self.applied):
             self.now += 1
             due = [one for one in self.later if one[0] <= self.now]
             self.later = [one for one in self.later if one[0] > self.now]
