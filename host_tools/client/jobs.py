@@ -34,10 +34,12 @@ _HELD_BY_BOARD = re.compile(rb"\d{1,9} (\d{1,3})-\d{1,10} \d{1,9}")
 
 
 def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses:
-    """Of nodes and client boards. Raises NotCommitted if no node answers."""
+    """Of nodes and client boards. Raises NotCommitted if no node answers, not even as busy."""
     asks = client._asks
     end = asks.now() + client.timeout
     while not (nodes := client._run(operations.statuses(asks, None, asks.now() + STATUS_S))):
+        if client.busy_nodes:
+            break
         if asks.now() >= end:
             raise NotCommitted(f"no node answers: {client.advice}")
     return nodes | client._client_statuses(client_board_s)
@@ -49,13 +51,19 @@ def read(client: Client) -> list[Job]:
     return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
 
 
+def holder_of(lock: bytes | None) -> int:
+    """The board that a lock's value names; 0: none."""
+    match = _HELD_BY_BOARD.fullmatch(lock or b"")
+    return int(match[1]) if match else 0
+
+
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     """With what its lock and its history say."""
     if job.name and not job.holder:
         lock = client.get(job.name)
-        # A status that would exceed a datagram omits its jobs. Then the lock names the holder.
-        match = _HELD_BY_BOARD.fullmatch(lock or b"")
-        if match and "jobs" not in seen.get(holder := int(match[1]), {"jobs": {}}):
+        # A short status has no jobs, nor has one that would exceed a datagram.
+        holder = holder_of(lock)
+        if holder in client.busy_nodes or "jobs" not in seen.get(holder, {"jobs": {}}):
             job = replace(job, holder=holder, boards=(*job.boards, holder))
         reports = schedules.reports_of(seen, job.name).values()
         is_awaited = any(state == "waiting" and not reason for state, _, reason, *_ in reports)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from host_tools.client import membership
+from host_tools.client import busy, membership
 from host_tools.client.membership import Membership
 from host_tools.client.pending import (
     PROBLEMS,
@@ -116,29 +116,35 @@ def statuses(
 ) -> Steps[dict[int, dict[str, Any]]]:
     wanted = asks.nodes() if nodes is None else asks.nodes() & set(nodes)
     question = Each(wanted, messages.STATUS, b"", deadline)
-    found, busy = {}, {}
+    found, short = {}, {}
     while reply := (yield question):
         node, status, leader, result = reply
         if status == messages.OK:
             found[node] = json.loads(result)
         elif status == messages.BUSY:
-            busy[node] = leader
-    asks.busy_nodes = {n: to for n, to in asks.busy_nodes.items() if n not in wanted} | busy
+            short[node] = busy.short_status(node, leader, result)
+    asks.short_statuses = {n: s for n, s in asks.short_statuses.items() if n not in wanted} | short
     return dict(sorted(found.items()))
 
 
 def members(asks: Exchange) -> Steps[Membership]:
-    newest = None
+    newest, short = None, {}
     question = Each(asks.nodes(), messages.MEMBERS, b"")
     while reply := (yield question):
-        node, status, _, result = reply
-        if status == messages.OK:
+        node, status, leader, result = reply
+        if status == messages.BUSY:
+            short[node] = busy.short_status(node, leader, result)
+        elif status == messages.OK:
             told = membership.read(node, result)
             asks.meet(told)
             if told.leader:
                 return told
             if newest is None or told.index > newest.index:
                 newest = told
+    replying = {n: s for n, s in asks.short_statuses.items() if n not in question.missing}
+    asks.short_statuses = replying | short
+    if newest is None and short:
+        raise busy.TooBusy(short, "the members can't be listed")
     if newest is None:
         raise NotCommitted(asks.unheard())
     return newest

@@ -98,7 +98,7 @@ class Exchange:
         self.leader = 0
         self.round_trips: defaultdict[int, RoundTrips] = defaultdict(RoundTrips)
         self.busy = 0
-        self.busy_nodes: dict[int, int] = {}  # see `HasExchange`
+        self.short_statuses: dict[int, dict[str, Any]] = {}  # see `HasExchange`
         self.quiet_until = 0.0
         self.wake_at = math.inf
         self.search = Search(UNMEASURED_S)
@@ -492,7 +492,8 @@ class HasExchange:
 
     cluster: as its file describes it. timeout: how long a call may take (s). leader: the node that
     is believed to lead; 0: none. advice: what to see to where no node answers. busy_nodes: those
-    that replied BUSY when they were last asked for their status, each with its leader.
+    that replied BUSY when they were last asked for their status or members, each with its leader.
+    short_statuses: what the same nodes have sent instead (busy.py).
     """
 
     def __init__(self, asks: Exchange) -> None:
@@ -524,4 +525,8 @@ class HasExchange:
 
     @property
     def busy_nodes(self) -> dict[int, int]:
-        return dict(self._asks.busy_nodes)
+        return {node: status["leader"] for node, status in self.short_statuses.items()}
+
+    @property
+    def short_statuses(self) -> dict[int, dict[str, Any]]:
+        return dict(sorted(self._asks.short_statuses.items()))

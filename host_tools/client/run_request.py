@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from host_tools.client import jobs, schedules
+from host_tools.client import busy, jobs, schedules
 from host_tools.client.jobs import CAS_ATTEMPTS, CONTENDED, POLL_S
 from host_tools.client.pending import ClusterError, NotCommitted, Refused, Unknown
 from host_tools.client.schedules import Record
@@ -48,6 +48,10 @@ def start(client: Client, name: str, wait_s: float, board: int = 0) -> Record:
 def _require_able(client: Client, name: str, board: int) -> None:
     jobs.record_of(client, name)
     seen = jobs.statuses(client)
+    if board in busy.detailed(client.short_statuses):  # if it lacks the job, no run starts
+        return jobs.require_new(client, name, seen, "the choice of a board")
+    if board in client.busy_nodes:
+        raise Refused(busy.explained([board], "its version is unknown"))
     if board not in seen:
         if board not in client.cluster.everyone:
             raise Refused(f"{client.cluster.path.name} has no board {board}")

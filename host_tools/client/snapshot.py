@@ -11,6 +11,7 @@ import itertools
 from dataclasses import dataclass, field
 
 from host_tools.client import expiring, operations
+from host_tools.client.busy import TooBusy
 from host_tools.client.pending import Each, NotCommitted, Question, Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
@@ -123,7 +124,11 @@ def _current_index(asks: Exchange) -> Steps[int]:
         # A node that sent a challenge first may have restarted since the read, and be behind.
         if reply and reply[1] == messages.OK and node in request.is_new_to:
             return int.from_bytes(reply[3], "little")
-        if asks.now() >= deadline:
+        if reply and reply[1] == messages.BUSY:
+            if asks.now() >= deadline:
+                raise TooBusy([node], "it can't serve the watch that a consistent read needs")
+            yield Question(deadline=asks.now() + REFUSED_S)
+        elif asks.now() >= deadline:
             raise NotCommitted(f"node {node} leads, but serves no watch within {asks.timeout:g} s")
 
 

@@ -1,0 +1,53 @@
+"""Nodes that reply BUSY to a request for their status or their members.
+
+Such a node runs and votes. Its short status has `leader`. Unless the node is older than 0.4.0 or
+limits the client's rate, it also has FIELDS and `voters`. Fields that a whole status has too mean
+the same there. `used` is the store's size in bytes, including long values that stay in flash.
+"""
+
+import struct
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from host_tools import text
+from host_tools.client.pending import NotCommitted
+from host_tools.raftlib import LEARNER, ROLES, messages
+
+FIELDS = "role", "term", "commit", "applied", "last", "used"
+HEAP_REMEDY = "delete keys or make the app smaller (`raftctl manual memory`)"
+
+
+class TooBusy(NotCommitted):
+    """What is needed of these nodes isn't in a short status."""
+
+    def __init__(self, nodes: Iterable[int], consequence: str) -> None:
+        super().__init__(explained(nodes, consequence))
+
+
+def explained(nodes: Iterable[int], consequence: str) -> str:
+    ids = sorted(nodes)
+    return (
+        f"{text.nodes(ids)} {'are' if ids[1:] else 'is'} busy (too little heap or too many "
+        f"requests), so {consequence}; if that lasts, {HEAP_REMEDY}"
+    )
+
+
+def short_status(node: int, leader: int, result: bytes) -> dict[str, Any]:
+    size = struct.calcsize(messages.SHORT_STATUS)
+    if len(result) < size or result[0] >= len(ROLES):
+        return {"leader": leader}
+    fields = dict(zip(FIELDS, struct.unpack_from(messages.SHORT_STATUS, result), strict=True))
+    role, voters = ROLES[fields["role"]], list(result[size:])
+    if role == "follower" and node not in voters:
+        role = LEARNER
+    return fields | {"role": role, "leader": leader, "voters": voters}
+
+
+def detailed(short: Mapping[int, Mapping[str, Any]]) -> dict[int, Mapping[str, Any]]:
+    """The short statuses that have all fields."""
+    return {node: status for node, status in short.items() if "role" in status}
+
+
+def newest(short: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any]:
+    """The detailed one that has applied the most; empty if there is none."""
+    return max(detailed(short).values(), key=lambda status: status["applied"], default={})
