@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from host_tools.client import operations
+from host_tools.client import busy, operations
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.pending import ClusterError, Each, Question, Steps
@@ -105,6 +105,12 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
     """
     with Rooms(described, min(timeout, ASK_S)) as asks:
         usage = usage_of(asks.statuses([told.leader] if told.leader else told.nodes))
+        if usage is None and asks.busy_nodes:
+            usage = usage_of(asks.statuses(told.nodes))
+        if usage is None and asks.busy_nodes:
+            room = planned(described, member)
+            _require_fit(asks.short_statuses, room, f"node {member.id}")
+            return _reserve(asks, member.id, room, timeout)
         if usage is None:
             return  # the leader is of an earlier version, or has no key-value store
         used, limit = usage.used, usage.ram
@@ -121,9 +127,26 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
                 f"the cluster holds {size(used)}: delete some (`raftctl keys`), or {more}"
             )
         if room.bytes < limit + usage.flash or room.is_small:
-            asks.timeout = timeout
-            with suppress(ClusterError):  # the node announces it itself, as soon as it runs
-                asks.reserve(member.id, room)
+            _reserve(asks, member.id, room, timeout)
+
+
+def _reserve(asks: Rooms, node: int, room: Room, timeout: float) -> None:
+    asks.timeout = timeout
+    with suppress(ClusterError):  # the node announces it itself, as soon as it runs
+        asks.reserve(node, room)
+
+
+def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") -> None:
+    """Raises TooSmall. A short status doesn't say what may stay in flash, so all counts as RAM."""
+    used = busy.newest(short).get("used")
+    if used is None:
+        unknown = f"it is unknown whether {subject} has room for the keys and values"
+        raise TooSmall(busy.explained(short, unknown) + remedy)
+    if used > room.bytes:
+        raise TooSmall(
+            f"{subject} would have room for {size(room.bytes)} of keys and values, and the busy "
+            f"nodes hold up to {size(used)}: delete some (`raftctl keys`){remedy}"
+        )
 
 
 def statuses(described: Cluster, nodes: Iterable[int]) -> Statuses:
@@ -131,21 +154,24 @@ def statuses(described: Cluster, nodes: Iterable[int]) -> Statuses:
     return replies(described, nodes)[0]
 
 
-def replies(described: Cluster, nodes: Iterable[int]) -> tuple[Statuses, dict[int, int]]:
-    """The same, and the nodes that reply without a status, as a client's `busy_nodes`."""
+def replies(described: Cluster, nodes: Iterable[int]) -> tuple[Statuses, Statuses]:
+    """The same, and the short statuses of those that are busy."""
     try:
         with Rooms(described, ASK_S) as asks:
-            return asks.statuses(nodes), asks.busy_nodes
+            return asks.statuses(nodes), asks.short_statuses
     except (ClusterError, FileError, OSError):
         return {}, {}
 
 
-def shrinks(told: Statuses, node: int, room: Room) -> bool:
-    """Whether a deployment with that room leaves the member less than it has.
+def shrinks(told: Statuses, short: Statuses, node: int, room: Room) -> bool:
+    """Whether a deployment with that room may leave the member less than it has.
 
     Raises TooSmall if that is less than the cluster holds, too.
     """
     usage = usage_of(told)
+    if usage is None and short:
+        _require_fit(short, room, "it", ", or go on with --force")
+        return True
     if usage is None:
         return False
     keeps_ram = room.bytes >= told.get(node, {}).get("room", usage.ram)

@@ -4,7 +4,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from host_tools.client import Client, NotCommitted, Refused
+from host_tools.client import Client, NotCommitted, Refused, busy
 from host_tools.client.membership import Membership
 from host_tools.config import cluster
 from host_tools.config.cluster import AUTO, CLIENT_PORT, LOOPBACK, PORT, Member
@@ -40,7 +40,7 @@ def new_member(node: int, fields: Mapping[str, Any]) -> Member:
 
 def add(client: Client, member: Member) -> bool:
     """Returns whether it was a member already. Raises Refused if it is too small."""
-    told = client.members()
+    told = quorum.membership(client)
     if member.id not in told.nodes:
         try:
             capacity.admit(client.cluster, member, told, client.timeout)
@@ -54,11 +54,14 @@ def await_caught_up(client: Client, member: Member) -> None:
     """Until it has caught up, and votes if it is to. Raises NotCommitted."""
     end = time.monotonic() + WAIT_S
     while time.monotonic() < end:
-        told = client.members()
+        told = quorum.membership(client)
         known = told.nodes.get(member.id)
-        if known is None and told.leader:
+        if known is None and told.leader and not isinstance(told, quorum.Inferred):
             raise NotCommitted(f"node {member.id} was removed meanwhile")
         if known and (known.role == "voter" or not member.voter and known.state == "replicate"):
+            return
+        is_close = known and known.match and (told.behind(member.id) or 0) <= quorum.CLOSE
+        if isinstance(told, quorum.Inferred) and not member.voter and is_close:
             return
         time.sleep(LOOK_S)
     raise NotCommitted(
@@ -67,9 +70,21 @@ def await_caught_up(client: Client, member: Member) -> None:
     )
 
 
+def deciding(client: Client, node: int) -> Membership:
+    """The members, if they show for certain whether that node is one. Raises NotCommitted."""
+    told = quorum.membership(client)
+    if node not in told.nodes and not told.index and client.busy_nodes:
+        raise busy.TooBusy(client.busy_nodes, f"it is unknown whether node {node} is a member")
+    return told
+
+
 def remove(client: Client, node: int) -> None:
-    """Raises Refused if the remaining voters would have no majority."""
-    _check_removal(client.members(), node)
+    """Raises Refused if the remaining voters would have no majority, or if that is unknown."""
+    told = quorum.membership(client)
+    if not told.leader and client.busy_nodes:
+        unknown = f"it is unknown whether a majority runs without node {node}"
+        raise Refused(busy.explained(client.busy_nodes, unknown))
+    _check_removal(told, node)
     client.remove_member(node)
 
 

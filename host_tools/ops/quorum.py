@@ -2,12 +2,14 @@
 
 import time
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from host_tools.client import Client, ClusterError
-from host_tools.client.membership import Membership
+from host_tools.client import Client, ClusterError, busy
+from host_tools.client.membership import Known, Membership
+from host_tools.client.status import leader_of
 from host_tools.config.cluster import ClusterFileError
+from host_tools.raftlib import LEARNER, OUT
 
 ASK_S = 2.0
 APPLY_S, LOOK_S = 30.0, 0.3
@@ -17,11 +19,15 @@ CLOSE = 64  # entries that a node may lack and still confirm new ones at once
 
 @dataclass(frozen=True)
 class Voters:
-    """standing: those that are known to run, of a total. late: those of them that lack much yet."""
+    """standing: those that are known to run, of a total. late: those of them that lack much yet.
+
+    is_led: a node leads, so a majority runs even if fewer are known to.
+    """
 
     standing: set[int]
     total: int
     late: frozenset[int] = frozenset()
+    is_led: bool = False
 
     @property
     def needed(self) -> int:
@@ -30,7 +36,7 @@ class Voters:
     @property
     def can_lead(self) -> bool:
         """Whether they are a majority."""
-        return len(self.standing) >= self.needed
+        return self.is_led or len(self.standing) >= self.needed
 
     def can_spare(self, node: int) -> bool:
         """Whether its absence costs no majority that is there, or can't be helped: of two.
@@ -41,14 +47,50 @@ class Voters:
         return others >= self.needed or not self.can_lead or self.total <= 2
 
 
+class Inferred(Membership):
+    """Made of the nodes' statuses. A member counts as heard if it replies and names the leader.
+
+    Its index is 0 if all nodes are busy. Then it lacks addresses, and non-voters that are down.
+    """
+
+
+def membership(client: Client) -> Membership:
+    """As `client.members()`, but `Inferred` if the leader is busy. Raises NotCommitted."""
+    try:
+        told = client.members()
+    except busy.TooBusy:
+        if not busy.newest(client.short_statuses).get("voters"):
+            raise
+        told = Membership(0, 0, {})
+    if told.leader or not client.busy_nodes:
+        return told
+    statuses = client.statuses(told.nodes) if told.nodes else {}
+    statuses |= client.short_statuses
+    leader = leader_of(busy.detailed(statuses))
+    voting = statuses.get(leader, busy.newest(client.short_statuses)).get("voters")
+    if not voting or told.index and not leader:
+        return told
+    following = {node for node in statuses if leader and statuses[node]["leader"] == leader}
+    nodes = {}
+    for node in sorted({*voting, *(told.nodes or following)}):
+        status, known = statuses.get(node, {}), told.nodes.get(node)
+        known = known or Known(node, LEARNER, 0, "", 0, 0)
+        role = "voter" if node in voting else LEARNER if known.role == "voter" else known.role
+        is_heard = node in following and status.get("role") != OUT and not status.get("doubt")
+        heard_ms = 0 if is_heard else ALIVE_MS + 1
+        match = status.get("commit", 0) if is_heard else 0
+        nodes[node] = replace(known, role=role, match=match, heard_ms=heard_ms if leader else None)
+    return Inferred(told.index, leader, nodes)
+
+
 def members(path: Path) -> Membership | None:
     """The members of that file's cluster; None if nobody answers, or there is no cluster yet."""
     try:
         with Client(path, ASK_S) as client:
-            told = client.members()
+            told = membership(client)
     except (ClusterError, ClusterFileError, OSError):
         return None
-    return told if told.index else None
+    return told if told.index or isinstance(told, Inferred) else None
 
 
 def voters(told: Membership) -> Voters:
@@ -59,7 +101,7 @@ def voters(told: Membership) -> Voters:
         if node == told.leader or (told.nodes[node].heard_ms or 0) <= ALIVE_MS
     }
     late = {node for node in standing if (told.behind(node) or 0) > CLOSE}
-    return Voters(standing, len(told.voters), frozenset(late))
+    return Voters(standing, len(told.voters), frozenset(late), isinstance(told, Inferred))
 
 
 def applying(path: Path, nodes: Iterable[int]) -> set[int]:
@@ -69,7 +111,7 @@ def applying(path: Path, nodes: Iterable[int]) -> set[int]:
     """
     try:
         with Client(path, ASK_S) as client:
-            told = client.statuses(nodes)
+            told = {**client.statuses(nodes), **busy.detailed(client.short_statuses)}
     except (ClusterError, ClusterFileError, OSError):
         return set()
     # An overfull node applies nothing, however long one waits.

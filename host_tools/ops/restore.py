@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
 from host_tools.client import Client, NotCommitted, Refused, settings, snapshot
+from host_tools.client.busy import TooBusy
 from host_tools.client.locks import marked
 from host_tools.client.status import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
@@ -211,6 +212,8 @@ class Import:
         """False if the leader's version doesn't report its room."""
         # Only the leader: a node that is down would cost the whole timeout.
         statuses = self._client.statuses([self._client.leader])
+        if not statuses and self._client.leader in self._client.busy_nodes:
+            raise TooBusy([self._client.leader], "its room is unknown, and nothing was changed")
         if not statuses:
             raise NotCommitted("the leader has not told its room; nothing was changed; try again")
         if not (usage := usage_of(statuses)):

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted
+from host_tools.client.busy import TooBusy
 from host_tools.client.status import leader_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.loader import Loader
@@ -134,6 +135,9 @@ class SelfTest:
         patient.put(KEY, "0")
         with Client(self._cluster.path) as client:
             statuses = client.statuses()
+        if client.busy_nodes:
+            patient.delete(KEY)
+            raise TooBusy(client.busy_nodes, "it is unknown whether a reset would undo an update")
         if any("trial" in status for status in statuses.values()):
             patient.delete(KEY)
             raise NotCommitted("an update is on trial, which a reset would undo: try again later")

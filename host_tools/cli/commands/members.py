@@ -21,6 +21,7 @@ from host_tools.cli.options import (
     timeout_option,
 )
 from host_tools.client import NotCommitted
+from host_tools.client.busy import explained
 from host_tools.client.membership import Known, Membership
 from host_tools.client.resolver import Names
 from host_tools.config import cluster, edit
@@ -28,6 +29,7 @@ from host_tools.config.cluster import AUTO, MAX_NODE, Cluster, Member
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked
 from host_tools.ops import members as procedures
+from host_tools.ops import quorum
 from host_tools.text import UNTOLD, duration
 from host_tools.ui import tables
 
@@ -92,7 +94,7 @@ def members(cluster_file: Path, timeout: float, as_json: bool) -> None:
       behind    entries that it lacks
       heard     time since its last message
 
-    The exit status is 3 if no leader answers.
+    The exit status is 3 if no leader answers, or it is too busy to list them.
     """
     with connected(cluster_file, timeout) as client:
         described = client.cluster
@@ -105,6 +107,9 @@ def members(cluster_file: Path, timeout: float, as_json: bool) -> None:
         for sentence in _remarks(told, described):
             click.echo(sentence)
     if not told.leader:
+        if leaders := [node for node, leader in client.busy_nodes.items() if node == leader]:
+            whose = "these are the members as its followers know them"
+            raise Failure(explained(leaders, whose), NOT_COMMITTED)
         raise Failure(
             "no leader answers: these are the members as other nodes know them", NOT_COMMITTED
         )
@@ -127,7 +132,7 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
     refused.
     """
     with _written(cluster_file, node, facts) as member, connected(cluster_file, timeout) as client:
-        unlisted = _unlisted(client.members(), client.cluster)
+        unlisted = _unlisted(quorum.membership(client), client.cluster)
         was_in = procedures.add(client, member)
     if wait:
         _tell_waiting(member)
@@ -160,7 +165,7 @@ def remove(node: int, cluster_file: Path, keep: bool, timeout: float) -> None:
     """
     with connected(cluster_file, timeout) as client:
         member = client.cluster.nodes.get(node)
-        told = client.members()
+        told = procedures.deciding(client, node)
         if node in told.nodes:
             procedures.remove(client, node)
         elif member is None:
@@ -193,7 +198,7 @@ def replace(old: int, new: int, cluster_file: Path, timeout: float, **facts: Any
         facts["voter"] = leaving.voter if facts["voter"] is None else facts["voter"]
         facts["priority"] = facts["priority"] or leaving.priority
     with connected(cluster_file, timeout) as client:
-        told = client.members()
+        told = procedures.deciding(client, old)
     if old not in told.nodes:
         known = ", ".join(map(str, told.nodes))
         raise Failure(f"node {old} is no member: the members are {known}", NOT_POSSIBLE)
@@ -220,7 +225,7 @@ def promote(node: int, cluster_file: Path, timeout: float) -> None:
     It gets its vote once it has caught up.
     """
     with connected(cluster_file, timeout) as client:
-        was_voter = node in client.members().voters
+        was_voter = node in quorum.membership(client).voters
         client.promote(node)
     if node in client.cluster.nodes:
         edit.make_voter(cluster_file, node)

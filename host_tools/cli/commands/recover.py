@@ -19,7 +19,7 @@ from host_tools.client import Client, Refused
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
-from host_tools.ops import health, key_rotation, verdict
+from host_tools.ops import health, key_rotation, quorum, verdict
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -136,7 +136,7 @@ def _recovered(client: Client, best: int, survivors: Sequence[int]) -> int:
             raise
     end = time.monotonic() + LEAD_S
     while time.monotonic() < end:
-        leader = client.members().leader
+        leader = quorum.membership(client).leader
         if leader:
             return leader
         time.sleep(LOOK_S)

@@ -9,6 +9,7 @@ from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, timeout_option
 from host_tools.client import Refused
 from host_tools.config.cluster import MAX_NODE
+from host_tools.ops import quorum
 
 
 @click.command()
@@ -25,7 +26,7 @@ def transfer(node: int | None, cluster_file: Path, timeout: float) -> None:
     """
     with connected(cluster_file, timeout) as client:
         try:
-            leader = client.transfer(node or 0) or client.members().leader
+            leader = client.transfer(node or 0) or quorum.membership(client).leader
         except Refused:
             members = client.members().nodes
             if node and node not in members:

@@ -100,6 +100,8 @@ class _Watch:
 
     def _obstacle(self, statuses: Statuses, leader: int) -> str:
         """Why a job may not have started on one of the boards; empty if all have."""
+        if not leader and (busy := self._client.busy_nodes):
+            return f"node {min(busy)} is too busy to send its status"
         if not leader:
             return "no leader answers"
         if statuses[leader]["applied"] < statuses[leader]["commit"] - 64:

@@ -14,7 +14,7 @@ from host_tools.device import flashing, heaps, romfs
 from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
-from host_tools.ops.capacity import TooSmall, planned, shrinks, statuses
+from host_tools.ops.capacity import TooSmall, planned, replies, shrinks
 from host_tools.ops.deploy.outcome import DeployError
 
 
@@ -45,9 +45,9 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
     has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
     has_lost = has_lost_romfs or before.is_released and not measured.is_released
     if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost) and not force:
-        others = statuses(described, described.nodes.keys() - {member.id})
+        others, short = replies(described, described.nodes.keys() - {member.id})
         try:
-            shrinks(others, member.id, planned(described, member))
+            shrinks(others, short, member.id, planned(described, member))
         except TooSmall as e:
             raise DeployError(f"{repl.port} has less memory than before; {e}") from e
 

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+from host_tools.client import busy
 from host_tools.client.pending import text
 from host_tools.config.cluster import Cluster
 from host_tools.device.flashing import Report
@@ -52,6 +53,8 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
                         "has: deploy again"
                     )
             asking[0].pause(PAUSE_S)
+    if any(node in asks.busy_nodes for asks in asking):
+        raise UpdateError(busy.explained([node], "it is unknown whether it kept the new version"))
     raise UpdateError(
         f"node {node} has the new version, and isn't heard since: see what it says on its serial "
         "line, with `raftctl monitor`"

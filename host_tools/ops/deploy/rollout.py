@@ -18,8 +18,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from host_tools.client import address_book
+from host_tools.client import address_book, busy
 from host_tools.client.membership import Membership
+from host_tools.client.settings import Statuses
 from host_tools.config import boards, cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
@@ -111,13 +112,17 @@ class Rollout:
         self._settle_founders(members, asked)
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
-        if members and not all(job.is_done for job in jobs):
-            self._check_rooms(jobs, members)
+        statuses, short = self._replies(jobs, asked, members)
+        self._name_busy(jobs, short)
+        if members or short:
+            self._check_rooms(jobs, statuses, short)
 
         running = [] if self._at_once else order.one_by_one(jobs, members)
         others = [job for job in jobs if job not in running]
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
         seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
+        voters = members.voters if members else self._cluster.voters
+        seen |= {node for node in short if node in voters}
         majority = order.Majority(self._cluster, seen)
 
         is_led = bool(running) and majority.voters().can_lead
@@ -198,18 +203,35 @@ class Rollout:
     def _survey(self, job: Job) -> None:
         survey(job, self._cluster, self._secrets, self._firmwares, self._force)
 
-    def _check_rooms(self, jobs: list[Job], told: Membership) -> None:
+    def _replies(
+        self, jobs: list[Job], asked: Mapping[str, Asked], told: Membership | None
+    ) -> tuple[Statuses, Statuses]:
+        """The whole and the short statuses of the nodes that may run."""
+        if all(job.was_up for job in jobs):
+            return {}, {}
+        if told:
+            nodes = {i for i, one in told.nodes.items() if (one.heard_ms or 0) <= quorum.ALIVE_MS}
+            nodes |= {job.member.id for job in jobs if not (job.asked or job.reached)}
+        else:
+            idle = {mac for mac, board in asked.items() if not board.takes_part}
+            nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
+        return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
+
+    def _name_busy(self, jobs: list[Job], short: Statuses) -> None:
+        """An update needs a whole status: for the board's MicroPython, outputs and trial."""
+        for job in jobs:
+            if job.member.id in short and job.member.mac and not (job.asked or job.reached):
+                only_cable = "it can't be updated over the network: plug it in, or try again"
+                job.problem = busy.explained([job.member.id], only_cable)
+
+    def _check_rooms(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """Leave members as they are that would get too little room for the cluster's state."""
-        heard = [
-            node for node, known in told.nodes.items() if (known.heard_ms or 0) <= quorum.ALIVE_MS
-        ]
-        statuses = capacity.statuses(self._cluster, heard)
 
         def check(job: Job) -> None:
             node = job.member.id
             room = capacity.configured(job.config)
             try:
-                if capacity.shrinks(statuses, node, room) and node in statuses:
+                if capacity.shrinks(statuses, short, node, room) and node in {*statuses, *short}:
                     self._reporter(job)("writing a snapshot", None)
                     capacity.compact(self._cluster, node)
             except capacity.TooSmall:

@@ -46,6 +46,7 @@ class Boards:
         failing: tuple[int, ...] = (),
     ) -> None:
         self.failing = failing
+        self.short: dict[int, dict[str, Any]] = {}  # of busy nodes
         self.roles = roles
         self.broken = broken
         self.learners = learners  # when they have come up
@@ -90,7 +91,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
-        monkeypatch.setattr(capacity, "statuses", lambda described, nodes: {})
+        monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
         program = f'\n[app]\nname = "{app}"\n' if app else ""
         described.path.write_text(described.to_toml() + program)
@@ -166,6 +167,24 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     boards = Boards({1: "leader", 2: "follower", 3: "follower"}, failing=(1, 2, 3))
     jobs = roll_out(boards, nodes=3, app="leader_led", at_once=True)
     assert all(job.was_tried for job in jobs) and len(boards.restarted) == 3
+
+
+def test_a_busy_board_is_named_and_counts_towards_the_majority(roll_out) -> None:  # type: ignore[no-untyped-def]
+    boards = Boards({1: "follower"})
+    boards.short = {2: {"role": "leader", "applied": 9, "used": 100}}
+
+    jobs = roll_out(boards, nodes=3)
+
+    assert not boards.restarted and "without it 1 of 3 voters run" in jobs[0].problem
+    assert "node 2 is busy" in jobs[1].problem and "not found" in jobs[2].problem
+
+
+@pytest.mark.parametrize("short", [{"role": "leader", "applied": 9, "used": 1 << 20}, {}])
+def test_the_store_of_busy_nodes_must_be_known_to_fit(roll_out, short) -> None:  # type: ignore[no-untyped-def]
+    boards = Boards({1: "leader", 2: "follower", 3: "follower"})
+    boards.short = dict.fromkeys(boards.roles, short | {"leader": 1})
+
+    assert all("room for" in job.problem for job in roll_out(boards, nodes=3))
 
 
 def test_a_learner_is_no_voter_that_the_others_could_do_without(roll_out) -> None:  # type: ignore[no-untyped-def]
