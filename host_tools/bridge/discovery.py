@@ -142,9 +142,11 @@ def with_removals(old: bytes, new: bytes) -> bytes | None:
 
 
 def node_states(member: Member, status: Mapping[str, Any] | None) -> dict[str, bytes]:
-    """Sensor -> payload. status: None if the node doesn't reply."""
+    """Sensor -> payload. status: whole or short; None if the node doesn't reply."""
     found: dict[str, Any] = {"role": "offline"}
-    if status:
+    if status and "uptime_ms" not in status:
+        found = {"role": status.get("role", "busy")}
+    elif status:
         found = {**status, "uptime": status["uptime_ms"] // 1000}
         found["signal"] = status.get("rssi") or None  # 0 until a board has joined a network
     return {

@@ -2,12 +2,15 @@
 
 import asyncio
 import time
+from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from host_tools.aio import AsyncClient, ClusterError
 from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import Topics
 from host_tools.client import Job, schedules, settings
+from host_tools.client.jobs import holder_of
 from host_tools.client.status import leader_of
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, verdict
@@ -44,13 +47,13 @@ class Health:
             if unlisted := verdict.unlisted(cluster, nodes):
                 await self._client.members()  # which gives the client their addresses
                 nodes = {**nodes, **await self._client.statuses(unlisted)}
-            for key in verdict.record_keys(nodes, clients):
+            for key in verdict.record_keys(nodes, clients, self._client.short_statuses):
                 records[key] = await self._client.get(key) or b""
             steps = settings.misfits(self._client._asks, verdict.sleepers(cluster))
             misfits = await self._client._run(steps)
         except ClusterError:
             is_read, misfits = False, []
-        busy = self._client.busy_nodes
+        busy = self._client.short_statuses
         found = verdict.judge(
             nodes,
             clients,
@@ -63,9 +66,17 @@ class Health:
         is_absent = any(type_ in ("unreachable", "busy", "disabled") for _, type_ in found.problems)
         is_complete = bool(leader_of(nodes)) and not is_absent
         self._note_jobs(schedules.jobs({**nodes, **clients}, records), is_complete)
+        if busy and is_read:
+            with suppress(ClusterError):
+                await self._note_busy_holders(busy)
         is_new, self._verdict = found != self._verdict, found
         self._describe(found)
         return is_new and not found.healthy
+
+    async def _note_busy_holders(self, busy: Statuses) -> None:
+        for job in [job for job in self._jobs.values() if job.name and not job.holder]:
+            if (holder := holder_of(await self._client.get(job.name))) in busy:
+                self._jobs[job.name] = replace(job, holder=holder)
 
     def _note_jobs(self, found: list[Job], is_complete: bool) -> None:
         """Keep the entities of a job whose boards are down, or which is being handed over."""

@@ -233,7 +233,8 @@ class Session:
     async def _poll_status(self, member: Member, delay_s: float) -> Statuses:
         await asyncio.sleep(delay_s)
         statuses = await self._client.statuses([member.id])
-        for sensor, payload in discovery.node_states(member, statuses.get(member.id)).items():
+        status = (self._client.short_statuses | statuses).get(member.id)
+        for sensor, payload in discovery.node_states(member, status).items():
             self._show(self._topics.node(member.id, sensor), payload)
         return statuses
 

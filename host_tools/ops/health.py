@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from host_tools import text
+from host_tools.client.busy import HEAP_REMEDY
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of, members_of
 from host_tools.raftlib import limits
@@ -14,7 +15,6 @@ HEARD_MS = 2000  # a member that has replied to the leader since then is running
 FAR_BEHIND = 20  # entries; fewer may be in flight
 EASY_RADIO_BYTES = 24_000  # a chip whose heap wasn't measured may have this much to spare
 DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual backup`'
-HEAP_REMEDY = "delete keys or make the app smaller (`raftctl manual memory`)"
 LINK_REMEDY = (
     "its link probably loses long datagrams, so move it nearer to the access point, or check the "
     "network's MTU"

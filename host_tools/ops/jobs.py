@@ -33,7 +33,9 @@ class _Job(NamedTuple):
     paused_s: int
 
 
-def summaries(statuses: Statuses, free: Collection[str] = ()) -> Iterator[Trouble]:
+def summaries(
+    statuses: Statuses, free: Collection[str] = (), busy_holders: Mapping[str, int] | None = None
+) -> Iterator[Trouble]:
     """One for each job. It has a remedy only if something is wrong. free: locks that are."""
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
@@ -44,6 +46,8 @@ def summaries(statuses: Statuses, free: Collection[str] = ()) -> Iterator[Troubl
             jobs[name].append(_Job(node, board, state, seconds, reason, bool(more), paused_s))
     for name, boards in sorted(jobs.items()):
         what, remedy = _summary(boards, name in free)
+        if holder := (busy_holders or {}).get(name):
+            what, remedy = f"node {holder} holds its lock, and is too busy to report on it", ""
         if paused_s := max(job.paused_s for job in boards):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         yield _printable(f"job {name}", what, remedy)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from host_tools import text
 from host_tools.client import Client, NotCommitted
+from host_tools.client.busy import newest
 from host_tools.client.status import members_of
 from host_tools.config import keys, secrets_file
 from host_tools.config.cluster import Cluster
@@ -21,15 +22,16 @@ from host_tools.config.secrets_file import Secrets
 class Rotation:
     """own: numbers of the keys that secrets.toml has, the newest first.
 
-    held: by node, of those that it has told; None: it doesn't answer.
+    held: by node, of those that it has told; None: it doesn't answer, or is one of `busy`.
     """
 
     own: list[int]
     held: Mapping[int, list[int] | None]
+    busy: Collection[int] = ()
 
     @property
     def silent(self) -> list[int]:
-        return [node for node, numbers in self.held.items() if numbers is None]
+        return [n for n, held in self.held.items() if held is None and n not in self.busy]
 
     @property
     def lacking(self) -> list[int]:
@@ -50,11 +52,10 @@ def look(client: Client) -> Rotation:
     statuses = client.statuses()
     members = members_of(statuses).values()
     nodes = {node for ids in members if isinstance(ids, list) for node in ids} | statuses.keys()
-    held = {
-        node: statuses[node]["keys"] if node in statuses else None
-        for node in sorted(nodes or client.cluster.nodes)
-    }
-    return Rotation(own, held)
+    short = client.short_statuses
+    nodes = (nodes or set(client.cluster.nodes)) | {*short, *newest(short).get("voters", ())}
+    held = {node: statuses[node]["keys"] if node in statuses else None for node in sorted(nodes)}
+    return Rotation(own, held, list(short))
 
 
 def begin(described: Cluster) -> None:

@@ -9,7 +9,7 @@ from typing import Any
 from host_tools.client import Client, NotCommitted
 from host_tools.config import zone_data
 from host_tools.config.cluster import Cluster
-from host_tools.ops import client_boards, verdict
+from host_tools.ops import client_boards
 from host_tools.raftlib import clock
 
 SOURCE = "raftctl"
@@ -39,10 +39,8 @@ def node_statuses(client: Client) -> dict[int, dict[str, Any]]:
     timeout, deadline = client.timeout, time.monotonic() + client.timeout
     client.timeout = min(timeout, STATUS_S)
     try:
-        while not (statuses := client.statuses()):
+        while not (statuses := client.statuses()) and not client.busy_nodes:
             if time.monotonic() >= deadline:
-                if busy := next(verdict.busy_troubles(client.busy_nodes), None):
-                    raise NotCommitted(busy.line)
                 raise NotCommitted(f"no node answers: {client.advice}")
     finally:
         client.timeout = timeout
@@ -50,7 +48,7 @@ def node_statuses(client: Client) -> dict[int, dict[str, Any]]:
 
 
 def read(client: Client) -> dict[int, Reading | None]:
-    """By board; None if it doesn't reply. Those that sleep or keep no time are left out."""
+    """By board; None without a status. Those that sleep or keep no time are left out."""
     cluster, started = client.cluster, time.time()
     nodes = dict.fromkeys(cluster.nodes) | node_statuses(client)
     now = time.time()

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from host_tools.client import schedules
+from host_tools.client.busy import HEAP_REMEDY, detailed, newest
 from host_tools.client.status import leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops.health import HEAP_REMEDY, Statuses, Trouble
+from host_tools.ops.health import Statuses, Trouble
 from host_tools.raftlib import verdict as rules
 
 
@@ -30,13 +31,13 @@ def judge(
     expected: Collection[int],
     records: Mapping[bytes, bytes] | None,
     misfits: Collection[str] = (),
-    busy: Mapping[int, int] | None = None,
+    busy: Statuses | None = None,
     listed: Collection[int] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
     records: the values of `record_keys`; None if no leader has served that read. misfits: those
-    of the `sleepers`. busy: a client's `busy_nodes`. listed: the nodes of cluster.toml.
+    of the `sleepers`. busy: a client's `short_statuses`. listed: the nodes of cluster.toml.
     """
     busy = busy or {}
     leader = 0 if records is None else leader_among(nodes, busy)
@@ -44,8 +45,8 @@ def judge(
     runs = {job.name: (job.result or "", job.problem) for job in jobs}
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
-    for node, follows in busy.items():
-        summaries.setdefault(node, ("busy", follows, *rules.UNREACHABLE[2:]))
+    for node, short in busy.items():
+        summaries.setdefault(node, ("busy", short["leader"], *rules.UNREACHABLE[2:]))
     last = max((status["last"] for status in nodes.values()), default=0)
     members = members_among(nodes, busy, listed)
     found = rules.judge(members, leader, last, summaries, runs, expected)
@@ -53,16 +54,16 @@ def judge(
     return Verdict(**found)
 
 
-def leader_among(nodes: Statuses, busy: Mapping[int, int]) -> int:
+def leader_among(nodes: Statuses, busy: Statuses) -> int:
     """The leader, even if it is too busy to send its status; 0: none."""
-    return leader_of(nodes) or min((node for node in busy if busy[node] == node), default=0)
+    without_term = (node for node, short in busy.items() if short == {"leader": node})
+    return leader_of({**detailed(busy), **nodes}) or min(without_term, default=0)
 
 
-def members_among(
-    nodes: Statuses, busy: Mapping[int, int], listed: Collection[int]
-) -> dict[str, Any]:
-    """As `members_of`. If only busy nodes reply, those of cluster.toml count as the voters."""
-    return members_of(nodes) | ({"voters": sorted(listed)} if busy and not nodes else {})
+def members_among(nodes: Statuses, busy: Statuses, listed: Collection[int]) -> dict[str, Any]:
+    """As `members_of`. If only busy nodes reply, the voters are theirs, or else `listed`."""
+    voters = newest(busy).get("voters", sorted(listed))
+    return members_of(nodes) | ({"voters": voters} if busy and not nodes else {})
 
 
 def busy_troubles(busy: Collection[int]) -> Iterator[Trouble]:
@@ -76,9 +77,9 @@ def sleepers(cluster: Cluster) -> list[int]:
     return [client.id for client in cluster.clients.values() if client.sleeps]
 
 
-def record_keys(nodes: Statuses, clients: Statuses) -> list[bytes]:
+def record_keys(nodes: Statuses, clients: Statuses, busy: Statuses) -> list[bytes]:
     """The keys of the schedules that these boards have; none without a leader to read them."""
-    jobs = schedules.jobs({**nodes, **clients}, {}) if leader_of(nodes) else []
+    jobs = schedules.jobs({**nodes, **clients}, {}) if leader_among(nodes, busy) else []
     return [schedules.PREFIX + job.name.encode() for job in jobs if job.is_schedule]
 
 

@@ -60,17 +60,22 @@ def table(
     cluster: Cluster,
     statuses: Mapping[int, Mapping[str, Any]],
     absent: str,
-    busy: Container[int] = (),
+    busy: Mapping[int, Mapping[str, Any]] | None = None,
 ) -> Table:
-    """One line per node; `absent` is what is shown for the role of one that doesn't answer."""
+    """One line per node. absent: the role of one that doesn't answer. busy: short statuses."""
+    busy = busy or {}
     names = ("node", "role", "term", "leader", "commit", "applied", "last", "flash", "up")
     has_marks = any(status.get("deployed") for status in statuses.values())  # of boards
     more = ["interpreter", "version"] + ["deployed"] * has_marks
     links = ["link"] if any(map(link, statuses.values())) else []
     made = plain_table(*names, *more, *links, left=("role", *more, *links))
-    for node in sorted({*cluster.nodes, *statuses, *verdict.member_ids(members_of(statuses))}):
+    for node in sorted(
+        {*cluster.nodes, *statuses, *busy, *verdict.member_ids(members_of(statuses))}
+    ):
         status = statuses.get(node)
-        if status is None:
+        if status is None and "role" in (own := busy.get(node, {})):
+            made.add_row(str(node), f"{own['role']}, {BUSY}", *_progress(own), style="yellow")
+        elif status is None:
             made.add_row(str(node), BUSY if node in busy else absent, style="red")
         else:
             role = _role(status, members_of(statuses))
@@ -178,15 +183,17 @@ def _role(status: Mapping[str, Any], members: Mapping[str, Any]) -> str:
     return str(status["role"])
 
 
+def _progress(status: Mapping[str, Any]) -> list[str]:
+    indexes = [str(status[name]) for name in ("commit", "applied", "last")]
+    return [str(status["term"]), str(status["leader"] or "-"), *indexes]
+
+
 def _cells(status: Mapping[str, Any], role: str) -> list[str]:
     flash = status["flash"]
-    numbers = [str(status[name]) for name in ("commit", "applied", "last")]
     return [
         str(status["node"]),
         role,
-        str(status["term"]),
-        str(status["leader"] or "-"),
-        *numbers,
+        *_progress(status),
         f"{100 * flash['used'] / flash['sectors']:.0f}%",
         duration(status["uptime_ms"]),
         status["interpreter"],

@@ -1,7 +1,7 @@
 """`raftctl time`"""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import asdict
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
+from host_tools.client.busy import TooBusy
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import time_of_day
@@ -48,6 +49,8 @@ def time(is_setting: bool, cluster_file: Path, timeout: float, as_json: bool) ->
     with connected(cluster_file, timeout) as client:
         cluster, clocks = client.cluster, time_of_day.read(client)
         lacking = [board for board, clock in clocks.items() if clock == Reading()]
+        if client.busy_nodes and not any(clocks.values()):
+            raise TooBusy(client.busy_nodes, "no clock can be read")
         if is_setting:
             if not any(clocks.values()):
                 raise Failure(UNUSED, NOT_POSSIBLE)
@@ -58,14 +61,14 @@ def time(is_setting: bool, cluster_file: Path, timeout: float, as_json: bool) ->
         boards = {board: asdict(clock) if clock else None for board, clock in clocks.items()}
         click.echo(json.dumps({"timezone": cluster.clock.timezone or None, "boards": boards}))
     elif any(clocks.values()):
-        _print(cluster, clocks)
+        _print(cluster, clocks, client.busy_nodes)
     if not any(clocks.values()):
         answer_no(UNUSED)
     if lacking:
         answer_no(_advice(cluster, lacking, is_setting))
 
 
-def _print(cluster: Cluster, clocks: Mapping[int, Reading | None]) -> None:
+def _print(cluster: Cluster, clocks: Mapping[int, Reading | None], busy: Container[int]) -> None:
     table = tables.plain_table("board", "time", "ahead", "source", "set", left=("time", "source"))
     for board, clock in sorted(clocks.items()):
         if clock and clock.utc and clock.set_at is not None:
@@ -76,6 +79,8 @@ def _print(cluster: Cluster, clocks: Mapping[int, Reading | None]) -> None:
                 Text(UNPRINTABLE.sub("\ufffd", str(clock.source))),
                 f"{text.duration(1000 * max(0, clock.utc - clock.set_at))} ago",
             )
+        elif board in busy:
+            table.add_row(str(board), tables.BUSY)
         else:
             table.add_row(str(board), "unknown" if clock else tables.UNREACHABLE)
     tables.console().print(table)

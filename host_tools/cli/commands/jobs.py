@@ -12,7 +12,7 @@ from rich.text import Text
 
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
-from host_tools.client import Client, ClusterError, Job, Run, run_request, schedules
+from host_tools.client import Client, ClusterError, Job, Run, busy, run_request, schedules
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import jobs as advice
@@ -150,9 +150,11 @@ def _list(client: Client, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
-        _print(client.cluster, found)
-    else:
+        _print(client.cluster, found, bool(client.busy_nodes))
+    elif not client.busy_nodes:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
+    if client.busy_nodes:
+        click.echo(busy.explained(client.busy_nodes, "exclusive jobs may be missing"), err=True)
 
 
 def _history(client: Client, name: str, as_json: bool) -> None:
@@ -184,7 +186,7 @@ def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
     return "" if age_s is None else f"{duration(1000 * age_s)} ago"
 
 
-def _print(cluster: Cluster, found: list[Job]) -> None:
+def _print(cluster: Cluster, found: list[Job], is_any_busy: bool) -> None:
     names = "job", "holder", "last run", "next run", "runs", "cut", "missed"
     table = tables.plain_table(*names, left=("job", "last run", "next run"))
     for column in table.columns[2:4]:
@@ -196,7 +198,7 @@ def _print(cluster: Cluster, found: list[Job]) -> None:
         table.add_row(*(Text(_safe(cell)) for cell in (job.name, job.holder or UNTOLD, *cells)))
     tables.console().print(table)
     for job in found:
-        for note in _notes(job):
+        for note in _notes(job, is_any_busy):
             click.echo(_safe(f"job {job.name}: {note}"))
 
 
@@ -225,9 +227,9 @@ def _next(cluster: Cluster, job: Job) -> str:
     return ", ".join(parts) or "unknown"
 
 
-def _notes(job: Job) -> Iterator[str]:
+def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
     why = f" ({reason(job.reason)})" if job.reason else ""
-    if not job.boards:
+    if not (job.boards or is_any_busy):
         key = schedules.PREFIX.decode() + job.name
         yield f"no board reports it: if no app has it any more, delete the key {key}"
     elif not (job.holder or job.is_free):

@@ -16,7 +16,7 @@ from host_tools.cli.options import (
     tell_openness,
     timeout_option,
 )
-from host_tools.client import Client
+from host_tools.client import Client, busy
 from host_tools.config import cluster, keys, secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.keys import label
@@ -63,7 +63,8 @@ def show(cluster_file: Path, timeout: float, as_json: bool) -> None:
     else:
         rows = tables.plain_table("node", "keys", left=("keys",))
         for node, held in found.held.items():
-            rows.add_row(str(node), tables.UNREACHABLE if held is None else _listed(held))
+            absent = tables.BUSY if node in found.busy else tables.UNREACHABLE
+            rows.add_row(str(node), absent if held is None else _listed(held))
         tables.console().print(rows)
         for line in _state(found, described):
             click.echo(line)
@@ -136,6 +137,8 @@ def finish(cluster_file: Path, force: bool, timeout: float) -> None:
     left = sorted(found.behind if len(found.own) == 1 else found.held)
     if len(found.own) == 1 and found.silent:
         click.echo(f"No answer from {text.nodes(found.silent)}, whose keys are therefore unknown.")
+    if len(found.own) == 1 and found.busy:
+        click.echo(_too_busy(found))
     if left:
         click.echo("Until this is done, nodes still accept the old one:")
         _tell_restart(described, left)
@@ -144,6 +147,8 @@ def finish(cluster_file: Path, force: bool, timeout: float) -> None:
 
 def _check_heard(found: Rotation, client: Client) -> None:
     """Raises Failure if nobody has answered, so that nothing is known."""
+    if found.busy and not any(found.held.values()):
+        raise Failure(busy.explained(found.busy, "no node's keys are known"), NOT_COMMITTED)
     if len(found.silent) == len(found.held):
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
 
@@ -158,6 +163,9 @@ def _check(found: Rotation, described: Cluster) -> None:
         raise Failure(
             f"the key {newest} is missing at {text.nodes(found.lacking)}: {how}", NOT_POSSIBLE
         )
+    if found.busy:
+        unknown = f"it is unknown whether all nodes have the key {newest}"
+        raise Failure(busy.explained(found.busy, unknown), NOT_POSSIBLE)
     if found.silent:
         raise Failure(
             f"no answer from {text.nodes(found.silent)}: start nodes that are down, `raftctl "
@@ -180,19 +188,25 @@ def _state(found: Rotation, described: Cluster) -> list[str]:
     """What there is to be done, if anything."""
     newest, *older = map(label, found.own)
     lines = [f"secrets.toml has {' and '.join([newest, *older])}."]
-    if not (older or found.silent or found.lacking or found.behind):
+    if not (older or found.silent or found.busy or found.lacking or found.behind):
         return [f"secrets.toml has {newest}, as all nodes do."]
     if found.silent:
         lines.append(f"No answer from {text.nodes(found.silent)}: down, or with another key.")
+    if found.busy:
+        lines.append(_too_busy(found))
     if found.lacking:
         lines.append(f"The key {newest} is missing at {text.nodes(found.lacking)}:")
         lines += _indented(found.lacking, described)
-    elif older and not found.silent:
+    elif older and not (found.silent or found.busy):
         lines.append(f"All nodes have {newest}: `raftctl key finish` drops {older[0]}.")
     if found.behind:
         lines.append(f"An old key is still accepted by {text.nodes(found.behind)}:")
         lines += _indented(found.behind, described)
     return lines
+
+
+def _too_busy(found: Rotation) -> str:
+    return f"Too busy to list the keys: {text.nodes(found.busy)}. See `raftctl status`."
 
 
 def _tell_restart(described: Cluster, nodes: list[int], at_once: bool = False) -> None:

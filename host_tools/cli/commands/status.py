@@ -2,7 +2,7 @@
 
 import dataclasses
 import json
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +18,7 @@ from host_tools.cli.options import (
     json_option,
 )
 from host_tools.client import Client, ClusterError, schedules, settings
+from host_tools.client.jobs import holder_of
 from host_tools.client.status import leader_of, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
@@ -84,14 +85,16 @@ def status(
     with connected(cluster_file, timeout) as client:
         cluster = client.cluster
         statuses, lagging = _survey(client)
-        busy = client.busy_nodes
+        busy = {n: short for n, short in client.short_statuses.items() if n not in statuses}
         ask_s = max(timeout, client_boards.ASK_S)
         clients = {} if flash else client_boards.statuses(cluster, ask_s)
         heard = {board: fields for board, fields in clients.items() if fields}
-        records = {} if flash else _records(client, verdict.record_keys(statuses, heard))
-        misfits = _misfits(client) if leader_of(statuses) and not flash else []
+        records = {} if flash else _records(client, verdict.record_keys(statuses, heard, busy))
+        is_led = verdict.leader_among(statuses, busy) and not flash
+        misfits = _misfits(client) if is_led else []
         everyone = {**statuses, **heard}
-        free = _free_locks(client, everyone) if records and not (check or as_json) else []
+        needs_locks = (records or busy and is_led) and not (check or as_json)
+        locks = _unclaimed_locks(client, everyone) if needs_locks else {}
     expected = client_boards.expected(cluster)
     found = verdict.judge(statuses, heard, expected, records, misfits, busy, cluster.nodes)
     if as_json:
@@ -104,6 +107,7 @@ def status(
             "leader": verdict.leader_among(statuses, busy) or None,
             "nodes": nodes,
         }
+        whole |= {"busy": busy} if busy else {}
         whole |= {} if flash else {"health": dataclasses.asdict(found)}
         click.echo(json.dumps(whole | ({"clients": clients} if clients else {})))
     elif check:
@@ -112,11 +116,13 @@ def status(
     else:
         if not flash:
             click.echo(found.text)
-        of_jobs = *jobs.summaries(everyone, free), *jobs.troubles(everyone, records or {})
+        free = [name for name, lock in locks.items() if schedules.is_free(lock)]
+        held = {name: holder_of(lock) for name, lock in locks.items() if holder_of(lock) in busy}
+        of_jobs = *jobs.summaries(everyone, free, held), *jobs.troubles(everyone, records or {})
         _show(cluster, statuses, clients, [*lagging, *of_jobs], flash, busy)
     if cluster.clock.problem and not check:
         click.echo(f"warning: {cluster.clock.problem}", err=True)
-    _require_service(client, statuses)
+    _require_service(client, statuses, busy)
     if check and not found.healthy:
         raise Failure(f"{found.text} `raftctl status` shows more.", NEGATIVE)
 
@@ -127,7 +133,7 @@ def _show(
     clients: Mapping[int, Mapping[str, Any] | None],
     troubles: list[health.Trouble],
     flash: bool,
-    busy: Collection[int],
+    busy: health.Statuses,
 ) -> None:
     table = tables.flash_table if flash else tables.table
     console = tables.console()
@@ -160,9 +166,8 @@ def _show(
         click.echo(sentence)
 
 
-def _require_service(client: Client, statuses: health.Statuses) -> None:
+def _require_service(client: Client, statuses: health.Statuses, busy: health.Statuses) -> None:
     """Raises Failure unless the cluster can commit."""
-    busy = client.busy_nodes
     leader = verdict.leader_among(statuses, busy)
     if not statuses and not busy:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
@@ -197,7 +202,7 @@ def _survey(client: Client) -> tuple[health.Statuses, list[health.Trouble]]:
         return statuses, []
     if unlisted:
         statuses |= client.statuses(unlisted)
-    return statuses, list(health.unanswering(statuses, membership))
+    return statuses, list(health.unanswering(client.short_statuses | statuses, membership))
 
 
 def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
@@ -208,13 +213,13 @@ def _records(client: Client, keys: list[bytes]) -> dict[bytes, bytes] | None:
         return None
 
 
-def _free_locks(client: Client, statuses: health.Statuses) -> list[str]:
-    """Such as one that schedules share, between their runs."""
+def _unclaimed_locks(client: Client, statuses: health.Statuses) -> dict[str, bytes | None]:
+    """The values of the locks that no board reports holding."""
     names = [job.name for job in schedules.jobs(statuses, {}) if job.name and not job.holder]
     try:
-        return [name for name in names if schedules.is_free(client.get(name))]
+        return {name: client.get(name) for name in names}
     except ClusterError:
-        return []
+        return {}
 
 
 def _misfits(client: Client) -> list[str]:

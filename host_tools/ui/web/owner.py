@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, operations, schedules, settings
-from host_tools.client.status import leader_of
 from host_tools.ops import client_boards, verdict
 from host_tools.raftlib import setting_rules
 
@@ -55,18 +54,20 @@ class Owner:
         client, cluster = self._reader, self._reader.cluster
         nodes = client._run(operations.statuses(client._asks, None, client._asks.now() + STATUS_S))
         clients = client._client_statuses(client_boards.ASK_S)
-        everyone = nodes | clients
+        everyone, busy = nodes | clients, client.short_statuses
         records: dict[bytes, bytes] | None = None
         try:
-            if leader_of(nodes):
+            if verdict.leader_among(nodes, busy):
                 self._settings = [*_settings(client, everyone)]
-                keys = verdict.record_keys(nodes, clients)
+                keys = verdict.record_keys(nodes, clients, busy)
+                if not nodes:  # all are busy, so only the store names their schedules
+                    keys = client.keys(schedules.PREFIX)
                 records = {key: client.get(key) or b"" for key in keys}
                 self._read_at = time.monotonic()
         except ClusterError:
             pass  # the age says so
         misfits = [row[1]["name"] for row in self._settings if row[2] is None]
-        expected, busy = client_boards.expected(cluster), client.busy_nodes
+        expected = client_boards.expected(cluster)
         found = verdict.judge(nodes, clients, expected, records, misfits, busy, cluster.nodes)
         jobs = [
             job

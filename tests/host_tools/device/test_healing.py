@@ -20,7 +20,7 @@ def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkey
     client = SimpleNamespace(
         cluster=on_desk(tmp_path / "cluster.toml", 1),
         statuses=lambda: {1: status(node)},
-        busy_nodes=[],
+        short_statuses={},
     )
     monkeypatch.setattr(command, "_survey", lambda client: (client.statuses(), []))
     monkeypatch.setattr(command, "_misfits", lambda client: [])

@@ -1,0 +1,107 @@
+"""Commands against nodes that have too little heap for a whole status."""
+
+import json
+import struct
+
+import pytest
+
+from host_tools.bridge import discovery
+from host_tools.client import NotCommitted, Refused, snapshot
+from host_tools.client.membership import Known
+from host_tools.ops import members, quorum, verdict
+from host_tools.raftlib import ROLES, messages
+from host_tools.testing import Project
+from tests.host_tools.cli.running import LONG, run
+from tests.support import projects
+from tests.support.fake import Reply, fake_cluster, members_answer
+
+PUMP = """
+@node.schedule("pump", every_s=3600)
+async def water(run):
+    await run.sleep(600)
+"""
+
+
+def starve(project, nodes):
+    for node in nodes:
+        boot = project._simulation.boards[node].boot
+        boot.importer.modules["raft.server.service"].make_room = lambda node, size: False
+
+
+@pytest.fixture
+def project(tmp_path):
+    with Project(projects.make(tmp_path, PUMP)) as made:
+        made.jump_to_run()
+        yield made
+
+
+def test_schedules_are_listed_stopped_and_run_while_all_nodes_are_busy(project):
+    starve(project, [1, 2, 3])
+    client = project._client
+
+    (job,) = client.jobs()
+    assert client.statuses() == {} and job.holder == job.last_board
+    assert client.stop_job("pump") == 1
+    client._sleep(5)
+    assert client.run_job("pump", 2) == (2, 2)
+
+    with pytest.raises(NotCommitted, match="is busy"):
+        snapshot.read(client, b"")
+    leader = client.cluster.nodes[project.leader.id]
+    assert discovery.node_states(leader, client.short_statuses[leader.id])["role"] == b"leader"
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_busy_leader_keeps_its_majority(project, count):
+    client, leader = project._client, project.leader.id
+    alive, dead = {1, 2, 3} - {leader}
+    starve(project, [leader, alive][:count])
+    assert verdict.record_keys(client.statuses([leader, dead]), {}, client.short_statuses)
+    assert quorum.voters(quorum.membership(client)).can_spare(alive)
+    project.boards[dead].cut_power()
+
+    assert not quorum.voters(quorum.membership(client)).can_spare(alive)
+    with pytest.raises(Refused, match=f"remove node {dead} first"):
+        members.remove(client, alive)
+    members.remove(client, dead)
+    assert quorum.membership(client).voters == sorted([leader, alive])
+
+
+def busy(request):
+    role = ROLES.index("leader" if request.node == 1 else "follower")
+    result = struct.pack(messages.SHORT_STATUS, role, 3, 8, 7, 9, 100) + b"\1\2\3"
+    return [Reply(messages.BUSY, 1, result)]
+
+
+def test_status_shows_short_statuses(tmp_path):
+    file = tmp_path / "cluster.toml"
+    with fake_cluster(file, busy, busy, busy):
+        table = run(file, "status", *LONG).stdout
+        shown = json.loads(run(file, "status", "--json", *LONG).stdout)
+
+    assert "1 leader, busy 3 1 8 7 9" in " ".join(table.split())
+    assert shown["nodes"]["2"] is None and shown["busy"]["2"]["voters"] == [1, 2, 3]
+
+
+@pytest.mark.parametrize("command", ["members", "time", "key show", "remove 4"])
+def test_a_command_that_needs_more_names_the_cause(tmp_path, command):
+    file = tmp_path / "cluster.toml"
+    with fake_cluster(file, busy, busy, busy):
+        result = run(None, *command.split(), "--cluster", str(file), *LONG)
+
+    assert result.exit_code == 3 and "are busy" in result.output
+    assert "unreachable" not in result.output
+
+
+def test_remove_refuses_if_the_leader_sends_no_short_status(tmp_path):
+    file = tmp_path / "cluster.toml"
+    listed = members_answer(1, [Known(i, "voter", 0, "127.0.0.1", 1, 1) for i in (1, 2)])
+
+    def bare(request):
+        is_served = (request.node, request.kind) == (2, messages.MEMBERS)
+        return [Reply(messages.OK, 1, listed) if is_served else Reply(messages.BUSY, 1)]
+
+    with fake_cluster(file, bare, bare):
+        result = run(file, "remove", "2", *LONG)
+
+    assert result.exit_code == 2 and "unknown whether a majority runs" in result.output
