@@ -26,12 +26,12 @@ OTHER_REMEDY = "see why with `raftctl logs`"
 def troubles(facts: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """(what is wrong, remedy) for a status, or for the facts of a `stat` or `board` event."""
     if "blamed" in facts:
-        what = _deed(facts["blamed"], facts["cause"])
+        what = _deed(facts["blamed"], facts.get("cause", ""))
         if "left_out" in facts:
-            what += (
-                f"; the {facts['left_out']} is disabled, and tried again in {facts['retry_s']} s"
-            )
-        yield what, REMEDIES.get(facts["cause"], OTHER_REMEDY)
+            what += f"; the {facts['left_out']} is disabled"
+            if "retry_s" in facts:  # a `stat` line may be cut before it
+                what += f", and tried again in {facts['retry_s']} s"
+        yield what, REMEDIES.get(facts.get("cause", ""), OTHER_REMEDY)
     if facts.get("blocked_ms", 0) >= LONG_MS:
         yield _blocked(facts["blocked"], facts["blocked_ms"]), THREAD
 

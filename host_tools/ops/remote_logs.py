@@ -1,12 +1,13 @@
 """Reads what boards print, over the network (firmware/board/logs.py)."""
 
 import queue
+import re
 import struct
 import threading
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Self
 
 from host_tools.client.pending import text
@@ -26,6 +27,11 @@ MAX_FAILURE_BYTES = 16384
 ANSWER_S = 3.0
 IDLE_S, HURRY_S = 0.25, 0.04  # between two orders; the latter while lines wait
 BUSY_TRIES = 50
+CUT_BYTES = 180, 210  # where boards cut a line, without marking it: up to version 0.3.0, and since
+EVENT = re.compile(rb"\[raft\] n\d+ \d+ ([a-z_]+)")
+# What the monitor's table needs from the end of a `stat` line, whose fields are sorted
+LAST_FIELDS = "leader", "restarts", "role", "rssi", "term"
+STATUS_S = 10.0  # between two requests for these; a status takes much of a small heap
 
 
 class Unreadable(Exception):
@@ -93,6 +99,19 @@ def last_failure(asks: Updater, node: int, known: symbols.Symbols | None) -> tup
     return task, (known.read(item) if known else item).text
 
 
+def trimmed(line: bytes) -> bytes:
+    """Drop an event's last field if the board may have cut it: `term=1` may have been `term=12`.
+
+    A text, such as an error, stays and ends in an ellipsis.
+    """
+    start, _, last = line.rpartition(b" ")
+    if len(line) not in CUT_BYTES or not (event := EVENT.search(start)):
+        return line
+    if event[1] != b"stat" and re.search(rb"=.*[^-\d.,]", last):
+        return f"{line.decode(errors='ignore').rstrip('0123456789')}…".encode()
+    return start
+
+
 class Reader:
     """Turns one board's log into items, as a serial line's are."""
 
@@ -107,6 +126,7 @@ class Reader:
         self._known: symbols.Symbols | None = None
         self._stream = self._next = 0
         self._uptime_ms = 0
+        self._status_due = 0.0
         self._failure = "", ""
         self._said = ""  # of the board's state
 
@@ -143,9 +163,21 @@ class Reader:
             said = f"{dropped:,} line{'s' * (dropped != 1)} dropped"
             yield Item(now, self.name, node, "line", said, {"dropped": dropped}, raw=said.encode())
         self._next = found.first + len(found.lines)
-        data = b"".join(line + b"\n" for line in found.lines)
-        yield from self._decoded(self._parser.feed(data, now) if data else self._parser.rest(now))
+        for line in found.lines:
+            for item in self._decoded(self._parser.feed(trimmed(line) + b"\n", now)):
+                is_cut_stat = item.what == "stat" and len(line) in CUT_BYTES
+                yield self._completed(asks, item) if is_cut_stat else item
+        yield from self._decoded(self._parser.rest(now))
         asks.pause(HURRY_S if self._next < found.end else IDLE_S)
+
+    def _completed(self, asks: Updater, stat: Item) -> Item:
+        """Add the fields that were cut off from the board's status, at most every STATUS_S."""
+        if time.monotonic() < self._status_due:
+            return stat
+        status = asks.statuses([self._member.id]).get(self._member.id, {})
+        self._status_due = time.monotonic() + STATUS_S
+        fields = {name: status[name] for name in LAST_FIELDS if name in status}
+        return replace(stat, facts=stat.facts | fields)
 
     def _begin(self, asks: Updater, found: Page) -> Iterator[Item]:
         """The board has begun to keep lines: for the first time, after a restart, or anew."""
@@ -157,6 +189,7 @@ class Reader:
             said = "some lines were dropped: the board keeps none without a reader or spare memory"
             yield Item(now, self.name, node, "line", said, {"dropped": None}, raw=said.encode())
         is_first = not self._stream
+        self._status_due = 0.0
         self._known = symbols.load(self._folder, node, found.deployed)
         failure = last_failure(asks, node, self._known)
         self._stream, self._uptime_ms = found.stream, found.uptime_ms

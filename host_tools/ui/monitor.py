@@ -31,6 +31,7 @@ READ_S = 0.1  # the longest wait for bytes, before other things are looked at
 REOPEN_S = 0.2  # between two attempts to open a port that has gone
 REFRESH_S = 0.1  # of a terminal, however much comes
 OWN = "--"  # in the place of a board's time: said by the monitor itself
+NUMBERS = "term", "heap", "restarts", "blocked_ms"  # fields that the table computes with
 NODE_STYLES = ("cyan", "magenta", "blue", "yellow", "green", "bright_red")
 KIND_STYLES = {"traceback": "red", "reset": "yellow"}
 PORT_STYLES = {"open": "bold", "gone": "bold red", "absent": "bold red"}
@@ -175,14 +176,18 @@ class Glance:
             self._starting.discard(row.port)
         row.node = item.node
         if item.what == "stat":
-            row.role = item.facts.get("role", "")
+            row.role = item.facts.get("role", row.role)
             for name in app_failures.FACTS:  # the board stops reporting them when it is over
                 row.facts.pop(name, None)
         elif item.what in ROLES:
             row.role = item.what
             row.facts["leader"] = item.node if item.what == "leader" else 0
         if item.what != "heal":  # its `cause` isn't that of a blamed task
-            row.facts.update(item.facts)
+            row.facts |= {
+                name: value
+                for name, value in item.facts.items()
+                if name not in NUMBERS or isinstance(value, int)
+            }
 
 
 class Lines:
