@@ -134,12 +134,13 @@ class Repl:
         """A soft reset: the heap is empty again."""
         self._call(self._transport.enter_raw_repl, True, ENTER_S)
 
-    def run(self, code: str, size: int = 0) -> str:
+    def run(self, code: str, size: int | None = None) -> str:
         """What it prints. Raises ReplError; BoardFailed for an exception there.
 
-        size: the bytes of flash that the code works on, for which it gets more time.
+        size: the bytes of flash that the code works on, for which it gets more time; 0 for an
+        empty file.
         """
-        wait_s = COMPACTING * READ_S + size / SLOW_BYTES_PER_S if size else READ_S
+        wait_s = READ_S if size is None else COMPACTING * READ_S + size / SLOW_BYTES_PER_S
         printed: bytes = self._call(self._execute, code, wait_s)
         return printed.decode(errors="replace")
 
@@ -149,7 +150,7 @@ class Repl:
             raise TransportExecError(printed, error.decode(errors="replace"))
         return printed
 
-    def value(self, code: str, size: int = 0) -> Any:
+    def value(self, code: str, size: int | None = None) -> Any:
         """The value whose `repr` the code prints."""
         printed = self.run(code, size).strip()
         try:

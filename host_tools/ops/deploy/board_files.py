@@ -120,6 +120,8 @@ def synchronise(
     is_code_new = has_versions or bool(stale) or any(path != CONFIG for path in differing)
     if is_code_new and MAIN not in differing:
         differing.append(MAIN)
+    if is_code_new and FAILURE_FILE in held:  # the new symbols would decode it as another error
+        stale.append(FAILURE_FILE)
     sizes = [len(wanted[path]) for path in differing if path != ROM]
     # The board copies data files to where the app reads them.
     sizes += [len(wanted[p]) for p in differing if p.startswith(APPS) and not p.endswith(".mpy")]
