@@ -248,6 +248,9 @@ def _port(job: Job) -> str:
 def _table(jobs: Sequence[Job]) -> Table:
     names = "node", "port", "MAC", "MicroPython", "address", "done"
     made = tables.plain_table(*names, left=names)
+    for column in made.columns:
+        if column.header in ("MicroPython", "done"):
+            column.no_wrap, column.overflow = False, "fold"
     for job in jobs:
         cells = (_port(job), job.member.mac, job.micropython, job.address, _done(job))
         made.add_row(

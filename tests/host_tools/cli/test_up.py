@@ -1,0 +1,20 @@
+"""The table with which `up` and `deploy` end."""
+
+from unittest.mock import Mock
+
+import pytest
+from rich.console import Console
+
+from host_tools.cli.commands.up import _table
+
+
+@pytest.mark.parametrize("port", ["ttyUSB0", "usbserial-0001"])
+def test_nothing_is_cut_at_80_columns(port, capsys):
+    member = Mock(id=1, mac="24:0a:c4:00:00:01")
+    job = Mock(member=member, port=port, address="192.168.178.101", micropython="1.26.1")
+    job.configure_mock(reached=None, was_up=False, problem="", written=["main.py"], room_kb=12)
+
+    Console(width=80).print(_table([job]))
+
+    words = set(capsys.readouterr().out.split())
+    assert {port, member.mac, job.address, "1.26.1", "flashed,", "values;", "1`"} <= words
