@@ -171,17 +171,20 @@ def _time(boot: Boot) -> ModuleType:
     reads = read_at = within_us = 0
     within_ms = -1
 
+    def present_ms() -> int:
+        return 0 if loop.is_clock_stopped else (first_ms + int(loop.time() * 1000 + 1e-6)) % period
+
     def ticks_ms() -> int:
         nonlocal reads, read_at
         if boot.reads_until_interrupt:
             boot.reads_until_interrupt -= 1
             if not boot.reads_until_interrupt:
                 boot.press_ctrl_c()
-        now = loop.time()
+        now, ms = loop.time(), present_ms()
         reads, read_at = reads + 1 if now == read_at else 0, now  # type: ignore[assignment]
         if reads >= FREE_READS:
             boot.block(1)
-        return 0 if loop.is_clock_stopped else (first_ms + int(now * 1000 + 1e-6)) % period
+        return ms
 
     def ticks_us() -> int:
         """The simulation counts in ms, so each read takes READ_US within the present one."""
@@ -193,10 +196,23 @@ def _time(boot: Boot) -> ModuleType:
         return 0 if loop.is_clock_stopped else (1000 * ms + within_us) % period
 
     def sleep(seconds: float) -> None:
-        boot.sleep(math.ceil(seconds * 1000 / loop.rate))
+        """Fractions of a ms add up in the clock of `ticks_us`."""
+        nonlocal within_us, within_ms
+        ms, us = divmod(max(0, round(seconds * 1e6)), 1000)
+        carry, rest = divmod(us + (within_us if present_ms() == within_ms else 0), 1000)
+        boot.check()
+        if ms or carry or not us:
+            boot.sleep(math.ceil(ms / loop.rate) + carry)
+        if carry and present_ms() == within_ms:  # a slow clock hasn't ticked yet
+            boot.sleep(1)
+        within_us, within_ms = rest, present_ms()
+
+    def time_ns() -> int:
+        ticks_us()
+        return int(own["time_ns"]()) + 1000 * within_us
 
     own = time_module.attributes(boot.chip, ticks_ms, ticks_us, sleep)
-    return module("time", **own)
+    return module("time", **own | {"time_ns": time_ns})
 
 
 class BoardSocket(lwip.Socket):

@@ -208,3 +208,20 @@ print("shortest", min(map(time.ticks_diff, reads[1:], reads)))
         project.run(3)
 
         assert "shortest 10" in project.boards[1].lines
+
+
+def test_time_ns_and_sleep_us_use_the_clock_of_ticks_us(tmp_path):
+    app = """
+import time
+reads = [time.time_ns() for _ in range(300)]
+print("rises", reads == sorted(set(reads)))
+for us in 1, 70, 1500:
+    start = time.ticks_us()
+    for _ in range(50):
+        time.sleep_us(us)
+    print("took", time.ticks_diff(time.ticks_us(), start) // 50)
+"""
+    with Project(projects.make(tmp_path, app)) as project:
+        project.run(3)
+
+        assert {"rises True", "took 1", "took 70", "took 1500"} <= set(project.boards[1].lines)
