@@ -367,6 +367,9 @@ def _check_app_name(table: Table, key: str) -> None:
     name = table.text(key)
     places = (table.path.parent / "apps", APPS)
     if not any((place / f"{name}.py").is_file() for place in places):
+        stem = Path(name).name.removesuffix(".py").removesuffix(".mpy")
+        if stem and stem != name:
+            table.fail(key, f'is {name}: write "{stem}", which stands for apps/{stem}.py')
         known = sorted({file.stem for place in places for file in place.glob("[!_]*.py")})
         told = f"is {name}: choose one of {', '.join(known)}, or put {name}.py into {places[0]}"
         table.fail(key, told)

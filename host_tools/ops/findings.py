@@ -7,7 +7,7 @@ from typing import Any
 from host_tools.client.status import _fullest, members_of, usage_of
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.raftlib import Store
-from host_tools.text import duration, failed, size
+from host_tools.text import duration, failed, reason, size
 from host_tools.toolchain import symbols
 
 NEARLY_FULL = 0.8
@@ -106,7 +106,8 @@ def last_failure(status: Mapping[str, Any], folder: Path) -> str:
     task, error = status["last_failure"]
     known = symbols.load(folder, status["node"], status.get("deployed", ""))
     subject = {"app": "the app", "node": "the node"}.get(task, f"the task {task}")
-    return UNPRINTABLE.sub("\ufffd", f"{subject} raised {known.text(error) if known else error}")
+    error = reason(known.text(error) if known else error)
+    return UNPRINTABLE.sub("\ufffd", f"{subject} raised {error}")
 
 
 def last_failures(statuses: Mapping[int, Mapping[str, Any]], folder: Path) -> list[str]:

@@ -25,12 +25,12 @@ def write(folder: Path, free: Collection[int]) -> dict[str, object]:
     for name in FILES:
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_bytes(_contents(name).replace(b"{pin}", b"%d" % pin))
-    _ignore(folder / ".gitignore")
     return {"name": "pump", "pin": pin}
 
 
-def _ignore(file: Path) -> None:
-    """Append the lines of IGNORED that the file lacks."""
+def write_gitignore(folder: Path) -> None:
+    """Append the lines of IGNORED that the folder's .gitignore lacks. Raises OSError."""
+    file = folder / ".gitignore"
     old = file.read_bytes() if file.exists() else b""
     missing = [line.encode() for line in IGNORED if line.encode() not in old.splitlines()]
     if missing:

@@ -105,7 +105,7 @@ def init(
 
     Detects the boards on USB and asks for the Wi-Fi name and password. These go into secrets.toml,
     which only you can read, along with a new cluster key unless the file has one. Keep a backup of
-    it. Without boards, the nodes are processes on this machine.
+    it; a .gitignore keeps it out of git. Without boards, the nodes are processes on this machine.
 
     If cluster.toml has only local nodes, the boards take their places. The app, your settings and
     your comments stay, and the old file is kept as cluster-desk.toml.
@@ -269,6 +269,7 @@ def _with_key(file: Path, name: str, wifi: Wifi | None) -> str:
     """Let secrets.toml have a key, and the Wi-Fi; what is written, as people are told it."""
     secrets = secrets_file.path_beside(file)
     is_new = keys.ensure(file, name)
+    starter.write_gitignore(file.parent)
     if wifi:
         secrets_file.save(secrets, Secrets(wifi=wifi))
     tell_openness(secrets)

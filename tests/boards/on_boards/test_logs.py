@@ -114,7 +114,7 @@ def test_prints_and_a_traceback_arrive_and_the_failure_outlives_the_power(desk, 
 
     until(lambda: client.statuses([2]).get(2, {}).get("failures") == 0)
     has(logs, "it has restarted")
-    assert "node 2: last failure: the task talk raised ValueError('unplugged" in desk.told("status")
+    assert "node 2: last failure: the task talk raised ValueError: unplugged" in desk.told("status")
     assert f"line {RAISE_LINE}, in talk" in desk.told("logs", "2")
     assert any("hello-\ufffd]0;title\ufffd-" in line for line in logs.lines)
     assert all(line.isprintable() for text in desk.said[-2:] for line in text.split("\n"))

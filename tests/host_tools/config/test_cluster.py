@@ -159,6 +159,8 @@ def test_a_nodes_configuration_tells_of_members_what_is_not_as_usual(tmp_path: P
         ("id = 7", f'id = 7\nmac = "{MAC}"', "number 2: board is missing"),
         ("id = 7", 'id = 7\nmac = "24-0a"', "mac is 24-0a: give it as `raftctl boards` does"),
         ('host = "b"', 'host = ""', "number 2: host is '': give a string"),
+        ("[cluster]", '[app]\nname = "pump.py"\n[cluster]', 'write "pump", which'),
+        ("[cluster]", '[app]\nname = "apps/pump"\n[cluster]', 'write "pump", which'),
         ("[cluster]", '[app]\nname = "tetris"\n[cluster]', "tetris: choose one of .*leader_led"),
         ("[cluster]", "[app]\npin = 4\n[cluster]", r"\[app\]: name is missing"),
         ("[[node]]", "[[nodes]]", "nodes is not known here: .* node"),
