@@ -99,8 +99,12 @@ def chip_warnings(
     settings: Mapping[str, Any], spec: Spec, project: Path | None = None
 ) -> list[str]:
     """What that chip would refuse of the app. Links nothing. Raises BuildError."""
-    modules = _loaded(main_file(settings["name"], project), MACHINE_CODES[spec.name])
-    return chip_check.warnings(modules, pins.numbers_in(settings), spec)
+    main = main_file(settings["name"], project)
+    modules = _loaded(main, MACHINE_CODES[spec.name])
+    reported = {found.advice for found in conflicts.find(conflicts.sources_beside(main), ())}
+    return chip_check.warnings(
+        modules, pins.numbers_in(settings), spec, conflicts.TIMER in reported
+    )
 
 
 @lru_cache(maxsize=64)
@@ -152,6 +156,7 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     if "small_heap" in board and (built.budget.is_tight or not has_room):
         built = _squeezed(built, app, board)
     has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
+    has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     found = conflicts.find(app.sources, built.shared)
     return replace(built, conflicts=found, has_expiry=has_expiry)
 

@@ -18,9 +18,15 @@ READ_LINES = "miso", "rx", "cts", "sd"  # of buses
 
 
 def warnings(
-    modules: Iterable[Module], numbers: Iterable[tuple[str, Hashable]], spec: Spec
+    modules: Iterable[Module],
+    numbers: Iterable[tuple[str, Hashable]],
+    spec: Spec,
+    has_timer_conflict: bool = False,
 ) -> list[str]:
-    """numbers: see `pins.numbers_in`. Computed numbers aren't seen."""
+    """numbers: see `pins.numbers_in`. Computed numbers aren't seen.
+
+    has_timer_conflict: conflicts.py already reports the use of OUTPUTS_TIMER, with its line.
+    """
     found: dict[Hashable, str] = {}  # one for each pin: that of the outermost call
     calls = list(constants.calls(modules, (*USES, *DRIVING, *pins.BUSES, "Timer"), numbers))
     has_outputs = any(call.name == "output" for call in calls)
@@ -38,7 +44,7 @@ def warnings(
                 start = f"the app uses {call.name}({id}), which the {spec.title}"
                 if id not in ids:
                     found[call.name, id] = f"{start} lacks: use {free}"
-                elif id == taken != OUTPUTS_TIMER:  # conflicts.py reports that one, with its line
+                elif id == taken and not (id == OUTPUTS_TIMER and has_timer_conflict):
                     found[call.name, id] = f"{start} needs for its guarded outputs: use {free}"
     return sorted(found.values())
 

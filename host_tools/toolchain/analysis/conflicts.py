@@ -113,6 +113,12 @@ def find(sources: Mapping[str, Path], shared: Collection[str]) -> tuple[Conflict
     return tuple(found.values())
 
 
+def has_positional_ttl(sources: Mapping[str, Path]) -> bool:
+    """Whether the app has a call like `shared.set(key, value, 20)`."""
+    trees = (parsed(file) for path, file in sources.items() if path.endswith(".py"))
+    return any(_Module(tree, set(), (), False).has_positional_ttl() for tree in trees)
+
+
 def parsed(file: Path) -> ast.Module:
     """Empty if it can't be read, which compiling it reports."""
     try:
@@ -179,6 +185,17 @@ class _Module:
                 if stems & {"sys/stdin", "usys/stdin"}:
                     yield node.lineno, CONSOLE, ANY
         yield from ((number, EARLY_READ, ANY) for number in self._early_reads())
+
+    def has_positional_ttl(self) -> bool:
+        """A driver's `led.set(r, g, b)` doesn't count: it isn't awaited, and isn't the node's."""
+        awaited = {node.value for node in ast.walk(self._tree) if isinstance(node, ast.Await)}
+        return any(
+            isinstance(call, ast.Call)
+            and _last(self._value(call.func)) in ("set", "put")
+            and any(ast.unparse(ttl) != "None" for ttl in call.args[2:3])
+            and (call in awaited or self._maker(call.func) in ("dict", "from_config"))
+            for call in ast.walk(self._tree)
+        )
 
     def _name(self, node: ast.AST) -> str:
         return self._aliases.get(_last(node), _last(node))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from host_tools.toolchain import building
 from host_tools.toolchain.analysis import chip_check
 from host_tools.toolchain.mpy import compiler
 from host_tools.toolchain.mpy.bytecode import Module
@@ -35,3 +36,11 @@ def test_the_warning(chip: str, source: str, wanted: str) -> None:
     found = chip_check.warnings([module], [("pin", 26)], Spec(*chip.split()))
 
     assert [wanted in line for line in found] == [True] * bool(wanted), found
+
+
+@pytest.mark.parametrize("use, count", [("def f(n): Timer(n)\nf(2)", 1), ("Timer(2)", 0)])
+def test_the_outputs_timer_is_reported_unless_it_is_a_known_conflict(use, count, tmp_path):
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps/pump.py").write_text(f'node.output(4, lock="a")\n{use}')
+
+    assert len(building.chip_warnings({"name": "pump"}, Spec("esp32"), tmp_path)) == count

@@ -86,3 +86,17 @@ def test_no_shipped_app_is_warned_of():
     sources = {file.name: file for file in (FIRMWARE / "apps").glob("*.py")}
 
     assert len(sources) > 5 and conflicts.find(sources, sharing.ALL) == ()
+
+
+@pytest.mark.parametrize(
+    "source, wanted",
+    [
+        ("async def f(d): await d.put(k, v, 20)", True),
+        ("d = node.dict('a'); create_task(d.set(k, v, ttl))", True),
+        ("async def f(d): await d.set(k, v, None, True); led.set(1, 2, 3)", False),
+    ],
+)
+def test_a_positional_ttl(source, wanted, tmp_path):
+    (tmp_path / "app.py").write_text(source)
+
+    assert conflicts.has_positional_ttl({"app.py": tmp_path / "app.py"}) == wanted
