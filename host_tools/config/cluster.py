@@ -52,6 +52,7 @@ __all__ = [
     "AUTO",
     "BROADCAST",
     "CLIENT_PORT",
+    "CLUSTER_KEYS",
     "DEFAULT_FILE",
     "ELECTION_MS",
     "FLASH_KB",
@@ -75,6 +76,10 @@ __all__ = [
     "save",
 ]
 
+CLUSTER_KEYS = (
+    "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
+    "broadcast", "link", "channel", "room_kb", *board_settings.CLUSTER_KEYS,
+)  # fmt: skip
 MAX_ROOM_KB = 24  # what the flash log of every kind of board holds
 MAX_NODE = 254
 MAX_NODES = members.MAX_MEMBERS
@@ -175,10 +180,7 @@ def _cluster(path: Path, root: Table) -> Cluster:
     root.known("cluster", "desk", "app", "clock", "dead", "node", "client", "mqtt", "entity")
     cluster = root.table("cluster")
     _refuse_cpu_mhz(cluster)
-    cluster.known(
-        "name", "heartbeat_ms", "election_ms", "founders", "lease", "session_s", "secrecy",
-        "broadcast", "link", "channel", "room_kb", *board_settings.CLUSTER_KEYS,
-    )  # fmt: skip
+    cluster.known(*CLUSTER_KEYS)
     desk = root.table("desk", {})
     desk.known("flash_kb", "state_kb", "habits")
     heartbeat_ms = cluster.number("heartbeat_ms", 1, 10_000, HEARTBEAT_MS)

@@ -13,7 +13,16 @@ from typing import Any
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain import budget
-from host_tools.toolchain.analysis import chip_check, conflicts, jobs, outputs, pins, running, tls
+from host_tools.toolchain.analysis import (
+    app_keys,
+    chip_check,
+    conflicts,
+    jobs,
+    outputs,
+    pins,
+    running,
+    tls,
+)
 from host_tools.toolchain.analysis.conflicts import Conflict
 from host_tools.toolchain.analysis.settings import heap_bytes
 from host_tools.toolchain.apps import sharing, short_names
@@ -117,6 +126,13 @@ def declared(
 ) -> outputs.Declared:
     """The outputs of that app on the board with that id. Compiles nothing. Raises BuildError."""
     return outputs.Declared(main_file(settings["name"], project), settings, board)
+
+
+def keys_of(app: str, machine_code: str, project: Path | None = None) -> app_keys.Keys | None:
+    """The keys of [app] that it reads; None if unknown. Links nothing. Raises BuildError."""
+    main = main_file(app, project)
+    compiled = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
+    return None if compiled.missing else app_keys.find(compiled.sources, main.name)
 
 
 def jobs_of(app: str, machine_code: str, project: Path | None = None) -> jobs.Jobs:

@@ -11,12 +11,12 @@ import click
 from rich.text import Text
 
 from host_tools.cli.options import NOT_POSSIBLE, Failure
-from host_tools.config.boards import Board
+from host_tools.config.boards import MACHINE_CODES, Board
 from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
-from host_tools.ops.deploy import plan
+from host_tools.ops.deploy import key_warnings, plan
 from host_tools.ops.deploy import settings as stored_settings
 from host_tools.toolchain import budget, building, machines, symbols
 from host_tools.toolchain.analysis import settings as app_settings
@@ -104,7 +104,19 @@ def _builds(
     if rooms and min(rooms) <= EXPIRY_KB + 1:
         for _, built, _, notes in builds:
             notes += [_expiry_note(min(rooms))] * built.has_expiry
+    builds[0][-1].extend(key_notes(described))
     return builds
+
+
+def key_notes(described: Cluster) -> list[str]:
+    """Warnings about the keys of [app]. Links nothing. Raises BuildError."""
+    codes = {
+        app["name"]: MACHINE_CODES[heaps.kind_of(described, member).chip]
+        for member in _boards(described)
+        if (app := described.app_of(member))
+    }
+    keys = {app: building.keys_of(app, code, described.folder) for app, code in codes.items()}
+    return [*dict.fromkeys(key_warnings.warnings(described, keys, _apps(described).values()))]
 
 
 def _expiry_note(room_kb: int) -> str:
