@@ -24,13 +24,13 @@ def warnings(
             )
     for key in sorted({key for table in tables for key in table} - read):
         place = "[app]" if key in described.app else "a board's `app`"
-        yield f"`{key}` in {place} has no effect, since the app never reads it: {_advice(key, apps)}"
+        yield f"`{key}` in {place} has no effect, as the app never reads it: {_advice(key, apps)}"
 
 
 def _advice(key: str, apps: Collection[Declared]) -> str:
     calls = (call for app in apps for call in app.node_calls("setting"))
     if any(key in (*call.arguments[:1], call.values.get("name")) for call in calls):
-        return f"change that setting with `raftctl set {key} VALUE`, or its default in the app"
+        return f"change that setting with `raftctl put settings/{key} VALUE`"
     if key in CLUSTER_KEYS:
         return "move it to [cluster]"
     for method in ("output", "schedule"):

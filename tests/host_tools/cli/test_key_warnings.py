@@ -24,7 +24,7 @@ def project(folder, code="", **keys):
     [
         ("pin", "", ""),
         ("active_low", "", "to node.output()"),
-        ("run_s", "", "raftctl set run_s"),
+        ("run_s", "", "raftctl put settings/run_s"),
         ("page", "", "move it to [cluster]"),
         ("a", "s = node.settings; s.get('b')", "never reads"),
         ("a", "s = node.settings; s.get('a')", ""),
@@ -57,3 +57,7 @@ def test_a_shipped_app_gets_no_warning(file, tmp_path):
     app = json.loads(re.findall(r'"app": (.*)', file.read_text())[0])
 
     assert not key_notes(replace(cluster.on_desk(tmp_path / "cluster.toml", 3), app=app))
+
+
+def test_the_greenhouse_gets_no_warning():
+    assert not key_notes(cluster.load(cluster.APPS.parent / "examples/greenhouse/cluster.toml"))

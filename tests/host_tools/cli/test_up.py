@@ -8,7 +8,7 @@ from rich.console import Console
 from host_tools.cli.commands.up import _table
 
 
-@pytest.mark.parametrize("port", ["ttyUSB0", "usbserial-0001"])
+@pytest.mark.parametrize("port", ["ttyUSB0", "usbmodem1101"])
 def test_nothing_is_cut_at_80_columns(port, capsys):
     member = Mock(id=1, mac="24:0a:c4:00:00:01")
     job = Mock(member=member, port=port, address="192.168.178.101", micropython="1.26.1")
