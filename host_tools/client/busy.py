@@ -2,7 +2,7 @@
 
 Such a node runs and votes. Its short status has `leader`. Unless the node is older than 0.4.0 or
 limits the client's rate, it also has FIELDS and `voters`. Fields that a whole status has too mean
-the same there. `used` is the store's size in bytes, including long values that stay in flash.
+the same there. `used` is the store's size in bytes, and `outside` the part that may stay in flash.
 """
 
 import struct
@@ -13,7 +13,7 @@ from host_tools import text
 from host_tools.client.pending import NotCommitted
 from host_tools.raftlib import LEARNER, ROLES, messages
 
-FIELDS = "role", "term", "commit", "applied", "last", "used"
+FIELDS = "role", "term", "commit", "applied", "last", "doubt", "used", "outside"
 HEAP_REMEDY = "delete keys or make the app smaller (`raftctl manual memory`)"
 
 
@@ -38,7 +38,7 @@ def short_status(node: int, leader: int, result: bytes) -> dict[str, Any]:
         return {"leader": leader}
     fields = dict(zip(FIELDS, struct.unpack_from(messages.SHORT_STATUS, result), strict=True))
     role, voters = ROLES[fields["role"]], list(result[size:])
-    if role == "follower" and node not in voters:
+    if role == "follower" and (fields["doubt"] or node not in voters):
         role = LEARNER
     return fields | {"role": role, "leader": leader, "voters": voters}
 

@@ -137,15 +137,15 @@ def _reserve(asks: Rooms, node: int, room: Room, timeout: float) -> None:
 
 
 def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") -> None:
-    """Raises TooSmall. A short status doesn't say what may stay in flash, so all counts as RAM."""
-    used = busy.newest(short).get("used")
-    if used is None:
+    """Raises TooSmall."""
+    if not (newest := busy.newest(short)):
         unknown = f"it is unknown whether {subject} has room for the keys and values"
         raise TooSmall(busy.explained(short, unknown) + remedy)
+    used = newest["used"] - min(newest["outside"], room.flash)
     if used > room.bytes:
         raise TooSmall(
             f"{subject} would have room for {size(room.bytes)} of keys and values, and the busy "
-            f"nodes hold up to {size(used)}: delete some (`raftctl keys`){remedy}"
+            f"nodes hold {size(used)}: delete some (`raftctl keys`){remedy}"
         )
 
 

@@ -27,7 +27,7 @@ MAX_FAILURE_BYTES = 16384
 ANSWER_S = 3.0
 IDLE_S, HURRY_S = 0.25, 0.04  # between two orders; the latter while lines wait
 BUSY_TRIES = 50
-CUT_BYTES = 180, 210  # where boards cut a line, without marking it: up to version 0.3.0, and since
+CUT_BYTES = 180, 200  # where boards cut a line, without marking it: up to version 0.3.0, and since
 EVENT = re.compile(rb"\[raft\] n\d+ \d+ ([a-z_]+)")
 # What the monitor's table needs from the end of a `stat` line, whose fields are sorted
 LAST_FIELDS = "leader", "restarts", "role", "rssi", "term"

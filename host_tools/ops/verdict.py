@@ -46,7 +46,8 @@ def judge(
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
     for node, short in busy.items():
-        summaries.setdefault(node, ("busy", short["leader"], *rules.UNREACHABLE[2:]))
+        fault = "damaged" if short.get("doubt") else "busy"
+        summaries.setdefault(node, (fault, short["leader"], *rules.UNREACHABLE[2:]))
     last = max((status["last"] for status in nodes.values()), default=0)
     members = members_among(nodes, busy, listed)
     found = rules.judge(members, leader, last, summaries, runs, expected)

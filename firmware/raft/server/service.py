@@ -182,8 +182,10 @@ class Service:
 
     def _short_status(self) -> bytes:
         node, core = self.node, self._core
-        facts = core.role, core.term, core.commit, node.applied, core.log.last, node.own_kv.used
-        return struct.pack(messages.SHORT_STATUS, *facts) + bytes(core.members.voters)
+        return struct.pack(
+            messages.SHORT_STATUS, core.role, core.term, core.commit, node.applied, core.log.last,
+            core.doubt, node.own_kv.used, node.own_kv.outside,
+        ) + bytes(core.members.voters)  # fmt: skip
 
     def rest(self):
         """Free what clients have left. The status code stays if it can: an import is slow."""

@@ -160,9 +160,10 @@ REFUSED = 7  # the result says why (text); this request had no effect
 STALE = 8  # it doesn't show the node's challenge, which is the result; it had no effect
 
 # A node that lacks the heap for a STATUS or MEMBERS replies BUSY with this result: its role (a
-# place in state.ROLES), term, commit index, applied index and last index, and its store's bytes in
-# RAM. A byte for each voter follows. Nodes before 0.4.0 send no result, nor does a rate limit.
-SHORT_STATUS = "<B5I"
+# place in state.ROLES), term, commit index, applied index, last index and doubt, its store's bytes,
+# and those of them that may stay in flash. A byte for each voter follows. Nodes before 0.4.0 send
+# no result, nor does a rate limit.
+SHORT_STATUS = "<B7I"
 
 MARK = 0xA2
 PACE_SHIFT, MAX_PACE, PACE_MS = 11, 31, 16

@@ -69,7 +69,7 @@ def test_a_busy_leader_keeps_its_majority(project, count):
 
 def busy(request):
     role = ROLES.index("leader" if request.node == 1 else "follower")
-    result = struct.pack(messages.SHORT_STATUS, role, 3, 8, 7, 9, 100) + b"\1\2\3"
+    result = struct.pack(messages.SHORT_STATUS, role, 3, 8, 7, 9, 0, 100, 0) + b"\1\2\3"
     return [Reply(messages.BUSY, 1, result)]
 
 

@@ -171,7 +171,7 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
 
 def test_a_busy_board_is_named_and_counts_towards_the_majority(roll_out) -> None:  # type: ignore[no-untyped-def]
     boards = Boards({1: "follower"})
-    boards.short = {2: {"role": "leader", "applied": 9, "used": 100}}
+    boards.short = {2: {"role": "leader", "applied": 9, "used": 20_000, "outside": 19_000}}
 
     jobs = roll_out(boards, nodes=3)
 
@@ -179,7 +179,9 @@ def test_a_busy_board_is_named_and_counts_towards_the_majority(roll_out) -> None
     assert "node 2 is busy" in jobs[1].problem and "not found" in jobs[2].problem
 
 
-@pytest.mark.parametrize("short", [{"role": "leader", "applied": 9, "used": 1 << 20}, {}])
+@pytest.mark.parametrize(
+    "short", [{"role": "leader", "applied": 9, "used": 1 << 20, "outside": 0}, {}]
+)
 def test_the_store_of_busy_nodes_must_be_known_to_fit(roll_out, short) -> None:  # type: ignore[no-untyped-def]
     boards = Boards({1: "leader", 2: "follower", 3: "follower"})
     boards.short = dict.fromkeys(boards.roles, short | {"leader": 1})
