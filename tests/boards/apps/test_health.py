@@ -237,7 +237,7 @@ def test_the_linked_webhook_runs_in_a_stock_esp32s_heap_and_ignores_a_deployment
     assert not house.events("webhook")
 
     used, room = house.status()["state"]
-    for number in range((room - used - 400) // 100):  # a nearly full store
+    for number in range((room - used - 400) // 112):  # a nearly full store
         house.ask("put", f"key/{number:02}", bytes(60))
     house.boards[0].power_off()
     house.until(lambda: house.events("webhook"), 150)  # the server's machine is off
