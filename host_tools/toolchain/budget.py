@@ -19,7 +19,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
 FUNCTION = 32  # beside its code
-REST = 19_800  # of the firmware: neither code nor keys and values
+REST = 20_200  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
@@ -46,6 +46,7 @@ YIELDED = 9 * limits.CHANNEL_BYTES
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 300  # more with locks or counters, beside their code, which is a part of the node
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
+OBSERVING = 10_000  # the code and buffers of a status, of `logs` and of a watch, all at once
 THREAD_START = "start_new_thread"
 # Reserve and room together. Until a node has started, the code for its start and its trial is
 # loaded too. With 16,600 bytes, stock MicroPython 1.28 ran out of heap then.
@@ -65,6 +66,7 @@ GAIN = 28_672
 
 FLASH_KB = 32  # a node takes less if its partition can't hold that
 LEAST_ROOM_KB, USUAL_ROOM_KB = 2, limits.SMALL_STATE_KB  # for keys and values
+SETTINGS_ROOM_KB = 3  # for some thirty settings beside the records of a schedule
 
 USE_PSRAM = "use a board with PSRAM, such as the kind esp32_psram (`raftctl manual boards`)"
 MORE_MEMORY = (
@@ -89,8 +91,8 @@ class Budget:
     for_tls: TLS_BYTES or 0, by which `heap` is smaller.
 
     running: what the node takes besides, once it runs (analysis/running.py). It lowers the reserve,
-    and a radio with Bluetooth's memory lends it. It changes neither the room nor what is refused,
-    so an upgrade keeps every app and every store.
+    and a radio with Bluetooth's memory lends it. It neither lowers the room nor gets an app
+    refused, so an upgrade keeps every app and every store.
     """
 
     node: int
@@ -130,8 +132,10 @@ class Budget:
         beyond = max(0, self.heap - self.gain - HEAP) + self.in_flash
         most = USUAL_ROOM_KB + beyond // 2048
         left = self.free - self.roaming - max(OWN_RESERVE, RESERVE - self.usual_loan) + YIELDED
-        if self.gain:  # the radio goes first: more room is no reason for a loan
+        if self.gain:  # the radio goes first: only room for an app's settings is reason for a loan
             left = self.free - self.full_reserve
+            with_loan = left + self.max_loan - self.running + YIELDED
+            left = max(left, min(with_loan, 1024 * SETTINGS_ROOM_KB))
         return self.chosen_kb or min(max(LEAST_ROOM_KB, left // 1024), most, limits.STATE_KB)
 
     @property
@@ -162,6 +166,11 @@ class Budget:
     def reserve(self) -> int:
         """What stays free beside a full store."""
         return self.free + self.loan - self.running - 1024 * self.room_kb
+
+    @property
+    def observed_reserve(self) -> int:
+        """What observers leave of it. Below SHORT_BYTES a node unloads their code."""
+        return max(self.reserve - OBSERVING, min(self.reserve, int(limits.SHORT_BYTES)))
 
     @property
     def is_short(self) -> bool:

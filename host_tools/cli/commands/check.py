@@ -255,6 +255,9 @@ def _print(kind: str, estimated: Budget, is_small: bool) -> None:
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")
     tables.console().print(table)
+    if is_small and estimated.max_loan and not estimated.is_short and not estimated.missing:
+        left = estimated.observed_reserve
+        click.echo(f"Status, logs and a watch together leave {left:,} of the reserve.", err=True)
     if estimated.gain:
         click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
     elif is_small and estimated.max_loan and estimated.heap == budget.HEAP:

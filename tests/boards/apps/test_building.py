@@ -138,6 +138,7 @@ def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
     assert sum(int(figure.replace(",", "")) for figure in figures.values()) == heap
     assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8
     assert "apps/lib/gauge.py imports on_the_board" in printed.stderr
+    assert f"leave {built.budget.observed_reserve:,} of the reserve" in printed.stderr
 
 
 def test_check_assumes_that_up_releases_bluetooths_memory_on_a_new_board(build, tmp_path):

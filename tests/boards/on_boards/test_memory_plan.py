@@ -51,6 +51,17 @@ def test_an_app_that_leaves_little_room_gets_the_heap_for_its_start_or_a_warning
         assert plan.is_tight or plan.free + plan.loan >= budget.STARTING - budget.YIELDED, size
 
 
+def test_a_released_board_borrows_room_for_settings_if_that_needs_no_warning():
+    heap = budget.HEAP + budget.GAIN
+    plans = [
+        budget.Budget(120_000, {"app": size}, heap=heap, gain=budget.GAIN, running=9_000)
+        for size in range(0, 14_000, 250)
+    ]
+
+    assert any(plan.room_kb == 3 and plan.free < plan.full_reserve + 2048 for plan in plans)
+    assert {plan.room_kb for plan in plans if plan.is_tight} == {budget.LEAST_ROOM_KB}
+
+
 def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
     board = frozenset({"small_heap", "watchdog_ms", "button", "xtensawin"})
     plan = building.build("mqtt_gateway", board).budget
