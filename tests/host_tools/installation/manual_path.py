@@ -1,25 +1,32 @@
-"""Follows the manual from the installation to a replaced board, by the pages' own commands.
+"""Follows the manual from the installation to a replaced board and to the owner's page.
 
-The pages are read with `raftctl manual`, so they are those of the wheel.
+The commands and blocks are read with `raftctl manual`, so they are those of the wheel.
 """
 
 import ast
+import gzip
 import re
 import shlex
 import subprocess
 import textwrap
 import threading
+import tomllib
 from contextlib import ExitStack, contextmanager
 
+from host_tools.config.boards import load as load_kind
 from host_tools.device.event_words import TROUBLES
+from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import images
+from tests.boards.apps.broker import free_port
+from tests.boards.board import PROMPT, PSRAM_HEAP
 from tests.boards.several_boards import Desk
 from tests.boards.wired import AUTO_RESET, WiredBoard, virtual_usb
 from tests.host_tools.installation.ways import run
-from tests.support import waiting
+from tests.support import raw_http, waiting
 from tests.support.clusters import free_cluster
 
 PATIENCE_S = 180
+WROVER = "Generic ESP32 module with SPIRAM with ESP32"
 VERDICT = re.compile(r"\$ raftctl status\n +(.+)")
 # The fixture has installed the wheel. A test downloads no MicroPython; `up` is given an image.
 NOT_RUN = "python3 -m venv", "source", "pip install", "raftctl firmware"
@@ -197,3 +204,65 @@ def replacing(raftctl, user, plug_in):
     user.boards.pop(0).unplug()
     follow(user, "cas", "settings/run_s", "5", "6")
     assert follow(user, "get", "settings/run_s") == "6\n"
+
+
+def owners_page(raftctl, folder):
+    """The starter serves its page from boards with PSRAM, as the manual advises.
+
+    The boards have MicroPython already, so one link and one deployment are enough.
+    """
+    with virtual_usb(folder / "usb") as bus, ExitStack() as stack:
+        boards = [stack.enter_context(wrover(bus, address)) for address in ADDRESSES[:3]]
+        for board in boards:
+            board.until_printed(PROMPT)
+        user = Desk(folder, boards, folder, [str(raftctl)])
+        assert follow(user, "init", "--starter").count("esp32_psram") >= len(boards)
+
+        port = free_port()  # port 80 would need root
+        password = deploy_page(page(raftctl, "page"), user, port)
+        urls = " ".join(f"http://{board.address}:{port}/" for board in boards)
+        assert f"page: {urls}" in user.said[-1]
+        assert f"page: {urls}" in without_warning(await_verdict(user, "Healthy."))
+        check_events(boards, {"alone"})  # `deploy` tries the app on one board first
+
+        use_page([(board.address, port) for board in boards], password)
+        assert follow(user, "get", "settings/run_s") == "5\n"
+        check_events(boards)
+
+
+def wrover(bus, address):
+    board = WiredBoard(bus, "esp32", AUTO_RESET)
+    images.install(board.flash, "esp32", load_kind("esp32_psram").partitions)
+    board.heap, board.machine, board.address = PSRAM_HEAP, WROVER, address
+    return board
+
+
+def deploy_page(text, user, port):
+    """Follow the manual's steps, with another port. Returns the page's password."""
+    lines = block(text, "[cluster]").replace("true", str(port))
+    user.file.write_text(user.file.read_text("utf-8").replace("[cluster]\n", lines), "utf-8")
+    section = block(text, "[page]")
+    with (user.project / "secrets.toml").open("a", encoding="utf-8") as secrets:
+        secrets.write(section)
+    for line in commands(text):
+        follow(user, *shlex.split(line)[1:])
+    return tomllib.loads(section)["page"]["password"]
+
+
+def use_page(addresses, password):
+    """Each board serves the page, and shows a setting that was changed at the first one."""
+
+    def run_s(address):
+        rows = raw_http.rows(address, password, "state")
+        return next(row[2] for row in rows if row[0] == "setting" and row[1]["name"] == "run_s")
+
+    def shows_job(address):
+        return ["job", "pump"] in [row[:2] for row in raw_http.rows(address, password, "state")]
+
+    waiting.until(lambda: all(map(shows_job, addresses)))
+    for address in addresses:
+        status, body = raw_http.exchange(address, raw_http.request(address, "", "GET /"))
+        assert status == 200 and gzip.decompress(body).lower().startswith(b"<!doctype html>")
+        assert run_s(address) == 30
+    assert raw_http.rows(addresses[0], password, "set", "run_s", "5") == [["committed"]]
+    waiting.until(lambda: all(run_s(address) == 5 for address in addresses))

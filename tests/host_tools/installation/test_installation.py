@@ -31,6 +31,10 @@ def test_a_wheel_follows_the_manual_from_the_demo_to_a_replaced_board(raftctl, t
     assert files(raftctl) == before  # nothing is written there
 
 
+def test_a_wheel_follows_the_manual_to_the_starters_page(raftctl, tmp_path):
+    manual_path.owners_page(raftctl, tmp_path)
+
+
 def test_a_wheel_tests_and_simulates_the_starter_project(raftctl, tmp_path):
     def call(program, *words, status=0):
         return ways.run(raftctl.with_name(program), *words, cwd=tmp_path, status=status)
