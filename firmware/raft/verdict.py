@@ -114,8 +114,10 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         problems.append(("cluster", "last_index"))
     for name in sorted({name for found in summaries.values() for name in found[4]}):
         problems.append(("setting " + name, "misfit"))
+    # A busy node doesn't list its jobs, and may hold any of them.
+    unseen = [("running", 0, "") for found in summaries.values() if found[0] == "busy"]
     for name in sorted(jobs):
-        fault = _job_fault(jobs[name], *runs.get(name, ("", ""))) or troubles.get(name)
+        fault = _job_fault(jobs[name] + unseen, *runs.get(name, ("", ""))) or troubles.get(name)
         if fault:
             problems.append(("job " + name, fault))
     return _verdict(max(0, min([fit - needed] + [count - 1 for count in able.values()])), problems)

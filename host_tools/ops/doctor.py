@@ -1,7 +1,7 @@
 """What is wrong with boards and their cluster, and what to do about it: judged, not measured."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -84,14 +84,14 @@ def findings(
     marks: Mapping[int, str],
     statuses: Mapping[int, Mapping[str, Any]] | None = None,
     remote: Sequence[Probed] = (),
-    busy: Collection[int] = (),
+    busy: health.Statuses | None = None,
 ) -> list[Finding]:
     """All that is wrong, the worst first.
 
     described: None where there is no cluster.toml; boards that aren't in it are left alone.
     marks: by nodes that run, what a deployment of now would be marked with (deploying.mark).
     statuses: of the nodes that answer over the network. remote: other boards that do (`as_told`).
-    busy: the nodes that reply, but can't send their status.
+    busy: the short statuses of nodes that can't send a whole one.
     """
     ours = [board for board in boards if described is None or member_of(board, described)]
     found = [*_ports(silent), *_doubles(boards), *_versions(ours)]
@@ -114,8 +114,8 @@ def findings(
     statuses = statuses or {}
     found += _room(statuses)
     found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
-    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy)]
-    found += _cluster(ours, described, statuses, busy)
+    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy or ())]
+    found += _cluster(ours, described, statuses, busy or {})
     found += _links(measured, answering(ours), _starved(ours, statuses), link)
     if described:
         found += timing(described.heartbeat_ms, described.election_ms, measured)
@@ -401,7 +401,7 @@ def _cluster(
     boards: Sequence[Probed],
     described: Cluster | None,
     statuses: Mapping[int, Mapping[str, Any]],
-    busy: Collection[int],
+    busy: health.Statuses,
 ) -> Iterator[Finding]:
     alive = answering(boards) | {*statuses, *busy}
     known = alive | {link.peer for board in boards for link in board.links}
@@ -418,7 +418,7 @@ def _cluster(
             yield Finding(ERROR, f"node {member.id}", what, remedy)
     voters = set(described.voters) if described else known
     without = [board for board in boards if board.runs in (LEARNER, OUT)]
-    damage = None if busy else health.damaged_majority(statuses)
+    damage = health.damaged_majority(statuses, busy)
     for board in without:
         if board.asked.node in voters and not damage:
             yield _without_a_vote(board)

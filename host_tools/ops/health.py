@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from host_tools import text
-from host_tools.client.busy import HEAP_REMEDY
+from host_tools.client.busy import HEAP_REMEDY, newest
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of, members_of
 from host_tools.raftlib import limits
@@ -82,13 +82,19 @@ def unanswering(statuses: Statuses, membership: Membership) -> Iterator[Trouble]
             yield Trouble(f"node {node}", what, f"if that lasts, {LINK_REMEDY}")
 
 
-def damaged_majority(statuses: Statuses) -> Trouble | None:
-    """If the trusted voters would be no majority, even with those that don't answer."""
-    if not any(status.get("doubt") for status in statuses.values()) or leader_of(statuses):
+def damaged_majority(statuses: Statuses, short: Statuses | None = None) -> Trouble | None:
+    """If the trusted voters would be no majority, even with those that don't answer.
+
+    short: the statuses of busy nodes.
+    """
+    short = short or {}
+    replies = {**short, **statuses}
+    is_led = leader_of(statuses) or any(short[node]["leader"] == node for node in short)
+    if is_led or not any(status.get("doubt") for status in replies.values()):
         return None
     # A node that has lost its whole log may know no members.
-    voters = members_of(statuses)["voters"] or sorted(statuses)
-    damaged = [node for node in voters if statuses.get(node, {}).get("doubt")]
+    voters = members_of(statuses)["voters"] or newest(short).get("voters") or sorted(replies)
+    damaged = [node for node in voters if replies.get(node, {}).get("doubt")]
     if len(voters) - len(damaged) > len(voters) // 2:
         return None
     what = f"the flash of {text.nodes(damaged)} was damaged or wiped, so no majority can vote"

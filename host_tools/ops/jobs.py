@@ -20,6 +20,7 @@ REMEDIES = {
     "the sensor",
     "overdue": "`raftctl jobs --stop NAME` ends it; let the function end sooner",
 }
+UNREPORTED = "no board reports running it"
 OF_A_BOARD = "no_proof", "stuck"
 
 
@@ -36,7 +37,10 @@ class _Job(NamedTuple):
 def summaries(
     statuses: Statuses, free: Collection[str] = (), busy_holders: Mapping[str, int] | None = None
 ) -> Iterator[Trouble]:
-    """One for each job. It has a remedy only if something is wrong. free: locks that are."""
+    """One for each job. It has a remedy only if something is wrong. free: locks that are.
+
+    busy_holders: by job, as far as they are known; None if no node is busy.
+    """
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
         board = _board(statuses, node)
@@ -47,7 +51,11 @@ def summaries(
     for name, boards in sorted(jobs.items()):
         what, remedy = _summary(boards, name in free)
         if holder := (busy_holders or {}).get(name):
-            what, remedy = f"node {holder} holds its lock, and is too busy to report on it", ""
+            others = [_why(job) for job in boards if job.state in ("failed", "declined")]
+            held = f"node {holder} holds its lock, and is too busy to report on it"
+            what, remedy = "; ".join([held, *others]), ""
+        elif busy_holders is not None and name not in free:
+            what = what.replace(UNREPORTED, f"{UNREPORTED}, but a busy node may run it", 1)
         if paused_s := max(job.paused_s for job in boards):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         yield _printable(f"job {name}", what, remedy)
@@ -94,7 +102,7 @@ def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:
         others = [_why(job) for job in jobs if job.state != "waiting" or job.reason]
         return "; ".join(["its lock is free", *others]), ""
     # Not "no board runs it": the holder may be unreachable, or its status too long for its jobs.
-    return "; ".join(["no board reports running it", *map(_why, jobs)]), _remedy(jobs)
+    return "; ".join([UNREPORTED, *map(_why, jobs)]), _remedy(jobs)
 
 
 def _why(job: _Job) -> str:

@@ -1,5 +1,6 @@
 """What a node does for clients: their commands, reads and questions after its state."""
 
+import gc
 import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
@@ -194,8 +195,10 @@ class Service:
             told = self.told
             is_idle = told[1:] and not 0 <= ticks_diff(self.node.now, told[0]) <= POLLED_MS
             if is_idle and free_heap() < KEEP_STATUS_BYTES:
-                self.told = (0,)
-                unload("raft.server", "status")
+                gc.collect()
+                if free_heap() < KEEP_STATUS_BYTES:
+                    self.told = (0,)
+                    unload("raft.server", "status")
 
     def applied(self, index, term, result):
         """The entry at `index` is applied: answer whoever waits for it."""

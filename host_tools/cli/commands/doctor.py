@@ -86,7 +86,8 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     findings = judging.findings(examined, silent, described, marks, statuses, remote, busy)
     findings += unknown
     answering = {node: status for node, status in {**statuses, **clients}.items() if status}
-    findings += [Finding(WARNING, *job) for job in jobs.summaries(answering) if job.remedy]
+    summaries = jobs.summaries(answering, busy_holders={} if busy else None)
+    findings += [Finding(WARNING, *job) for job in summaries if job.remedy]
     findings += [Finding(WARNING, *job) for job in jobs.troubles(answering, {})]
     notes = judging.notes([*examined, *remote], described)
     notes += [Finding(NOTE, *note) for note in health.notes(statuses)]

@@ -118,7 +118,8 @@ def status(
             click.echo(found.text)
         free = [name for name, lock in locks.items() if schedules.is_free(lock)]
         held = {name: holder_of(lock) for name, lock in locks.items() if holder_of(lock) in busy}
-        of_jobs = *jobs.summaries(everyone, free, held), *jobs.troubles(everyone, records or {})
+        summaries = jobs.summaries(everyone, free, held if busy else None)
+        of_jobs = *summaries, *jobs.troubles(everyone, records or {})
         _show(cluster, statuses, clients, [*lagging, *of_jobs], flash, busy)
     if cluster.clock.problem and not check:
         click.echo(f"warning: {cluster.clock.problem}", err=True)
@@ -171,11 +172,11 @@ def _require_service(client: Client, statuses: health.Statuses, busy: health.Sta
     leader = verdict.leader_among(statuses, busy)
     if not statuses and not busy:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
-    if not busy and (damage := health.damaged_majority(statuses)):
+    if damage := health.damaged_majority(statuses, busy):
         raise Failure(f"{damage.what}: {damage.remedy}", NOT_COMMITTED)
     voters = verdict.members_among(statuses, busy, client.cluster.nodes)["voters"]
-    answering = [node for node in voters if node in statuses and not statuses[node]["doubt"]]
-    answering += [node for node in voters if node in busy]
+    replies = {**busy, **statuses}
+    answering = [node for node in voters if node in replies and not replies[node].get("doubt")]
     needed = len(voters) // 2 + 1
     if len(answering) < needed:
         raise Failure(

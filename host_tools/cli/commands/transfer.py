@@ -28,7 +28,7 @@ def transfer(node: int | None, cluster_file: Path, timeout: float) -> None:
         try:
             leader = client.transfer(node or 0) or quorum.membership(client).leader
         except Refused:
-            members = client.members().nodes
+            members = quorum.membership(client).nodes
             if node and node not in members:
                 known = ", ".join(map(str, members))
                 raise Refused(f"there is no node {node}: the members are {known}") from None

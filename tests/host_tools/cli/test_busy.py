@@ -8,7 +8,7 @@ import pytest
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
-from host_tools.ops import members, quorum, verdict
+from host_tools.ops import health, jobs, members, quorum, verdict
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
 from tests.host_tools.cli.running import LONG, run
@@ -105,3 +105,27 @@ def test_remove_refuses_if_the_leader_sends_no_short_status(tmp_path):
         result = run(file, "remove", "2", *LONG)
 
     assert result.exit_code == 2 and "unknown whether a majority runs" in result.output
+
+
+def follower(node, **fields):
+    voters = {"index": 1, "voters": [1, 2, 3], "standby": [], "learners": [], "dead": []}
+    status = {"node": node, "role": "follower", "term": 1, "leader": 1, "last": 9, "applied": 9}
+    return status | {"members": voters, "voters": [1, 2, 3]} | fields
+
+
+def test_a_job_that_a_busy_node_may_hold_is_not_called_abandoned():
+    others = {node: follower(node, jobs={"heat": ["declined", 30, "no sensor"]}) for node in (2, 3)}
+
+    found = verdict.judge(others, {}, [], {}, (), {1: follower(1, role="leader")})
+    (known,), (unknown,) = jobs.summaries(others, (), {"heat": 1}), jobs.summaries(others, (), {})
+
+    assert found.problems == [("node 1", "busy")]
+    assert "node 1 holds" in known.what and "node 2 gave way (no sensor)" in known.what
+    assert "a busy node may run it" in unknown.what
+
+
+def test_damage_counts_on_a_busy_node_too():
+    first, second = (follower(node, leader=0, doubt=20) for node in (1, 2))
+
+    assert "nodes 1 and 2" in health.damaged_majority({1: first}, {2: second}).what
+    assert not health.damaged_majority({1: first}, {2: second | {"doubt": 0}})
