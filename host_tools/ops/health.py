@@ -89,8 +89,9 @@ def damaged_majority(statuses: Statuses, short: Statuses | None = None) -> Troub
     """
     short = short or {}
     replies = {**short, **statuses}
-    is_led = leader_of(statuses) or any(short[node]["leader"] == node for node in short)
-    if is_led or not any(status.get("doubt") for status in replies.values()):
+    if not any(status.get("doubt") for status in replies.values()):
+        return None
+    if leader_of(statuses) or any(short[node]["leader"] == node for node in short):
         return None
     # A node that has lost its whole log may know no members.
     voters = members_of(statuses)["voters"] or newest(short).get("voters") or sorted(replies)

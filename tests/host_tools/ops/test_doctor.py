@@ -65,7 +65,8 @@ def with_second(**changes: Any) -> list[Probed]:
 
 
 def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
-    lines = [one.line for one in findings([], [], described(), MARKS, busy=NODES)]
+    busy = {node: {"leader": 1} for node in NODES}
+    lines = [one.line for one in findings([], [], described(), MARKS, busy=busy)]
 
     assert [line.partition(", but")[0] for line in lines] == [
         f"node {node}: it replies" for node in NODES
