@@ -131,6 +131,7 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     job.flashed, job.wiped = done.written, done.wiped
     report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
     job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
+    report("waiting for its turn", None)
 
 
 def _lacking(job: Job, image: bytes) -> list[str]:

@@ -7,11 +7,21 @@ from host_tools.raftlib import node_parameters
 from host_tools.toolchain.analysis.app_keys import Keys
 from host_tools.toolchain.analysis.outputs import Declared
 
+PLACES = dict.fromkeys(CLUSTER_KEYS, "[cluster]") | {
+    "timezone": "[clock]",
+    "priority": "a [[node]]",
+    "voter": "a [[node]]",
+    "sleeps": "a [[client]]",
+    "cpu_mhz": "the board.toml of its kind",
+    "ssid": "[wifi] in secrets.toml",
+}
+SAFEGUARDS = {"active_low", "max_on_s", "min_off_s"}  # arguments of node.output()
+
 
 def warnings(
     described: Cluster, keys: Mapping[str, Keys | None], apps: Collection[Declared]
 ) -> Iterator[str]:
-    """keys: by the name of each app. Apps inherit [app], so one reader of a key is enough."""
+    """keys: by the name of each app. Apps inherit [app], so its keys need only one reader."""
     tables = [*filter(None, map(described.running_app, described.everyone.values()))]
     read = {"name"}
     for table in tables:
@@ -22,17 +32,30 @@ def warnings(
                 f'apps/{table["name"]}.py reads node.settings["{key}"], and will fail with '
                 f"KeyError: add `{key}` to [app]"
             )
-    for key in sorted({key for table in tables for key in table} - read):
-        place = "[app]" if key in described.app else "a board's `app`"
-        yield f"`{key}` in {place} has no effect, as the app never reads it: {_advice(key, apps)}"
+    for table in tables:
+        found = keys.get(table["name"])
+        for key in sorted(table.keys() - {"name"}):
+            is_own = table[key] != described.app.get(key)
+            subject = f"`{key}` in " + ("a board's `app`" if is_own else "[app]")
+            if key not in (found.read if is_own and found else read):
+                yield f"{subject} has no effect, as the app never reads it: {_advice(key, apps)}"
+            elif not found and key in SAFEGUARDS and _is_left_out(key, apps):
+                yield f"{subject} may have no effect: {_advice(key, apps)}"
+
+
+def _is_left_out(key: str, apps: Collection[Declared]) -> bool:
+    """Whether there are outputs, and certainly none gets that argument."""
+    calls = [call for app in apps for call in app.node_calls("output")]
+    may_pass = (call.arguments[2:] or {key, None} & call.values.keys() for call in calls)
+    return bool(calls) and not any(may_pass)
 
 
 def _advice(key: str, apps: Collection[Declared]) -> str:
     calls = (call for app in apps for call in app.node_calls("setting"))
     if any(key in (*call.arguments[:1], call.values.get("name")) for call in calls):
         return f"change that setting with `raftctl put settings/{key} VALUE`"
-    if key in CLUSTER_KEYS:
-        return "move it to [cluster]"
+    if key in PLACES:
+        return f"move it to {PLACES[key]}"
     for method in ("output", "schedule"):
         if key in node_parameters(method) and any(app.node_calls(method) for app in apps):
             return f'pass `{key}=node.settings["{key}"]` to node.{method}(), or remove it'

@@ -24,6 +24,9 @@ def project(folder, code="", **keys):
     [
         ("pin", "", ""),
         ("active_low", "", "to node.output()"),
+        ("active_low", "print('app')", "may have no effect"),
+        ("max_on_s", "print('app')", ""),
+        ("timezone", "", "move it to [clock]"),
         ("run_s", "", "raftctl put settings/run_s"),
         ("page", "", "move it to [cluster]"),
         ("a", "s = node.settings; s.get('b')", "never reads"),
@@ -50,6 +53,15 @@ def test_a_key_may_be_for_the_app_of_another_board(tmp_path):
     other = replace(described.nodes[3], app=described.app | {"name": "traffic_light"})
 
     assert not key_notes(replace(described, nodes={**described.nodes, 3: other}))
+
+
+def test_a_boards_own_key_is_for_its_own_app(tmp_path):
+    described = project(tmp_path, "node.settings.get('a')")
+    other = replace(described.nodes[3], app=described.app | {"name": "leader_led", "a": 1})
+
+    (note,) = key_notes(replace(described, nodes={**described.nodes, 3: other}))
+
+    assert note.startswith("`a` in a board's `app` has no effect")
 
 
 @pytest.mark.parametrize("file", sorted(cluster.APPS.glob("[!_]*.py")), ids=lambda file: file.stem)
