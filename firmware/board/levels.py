@@ -33,8 +33,11 @@ def expire(deployed: str) -> None:
 
 def checked(outputs: list, pin, safe, active_low) -> int:
     """The safe level of a new output beside those. Raises ValueError."""
-    if not isinstance(pin, int) or safe not in (0, 1):
+    if not isinstance(pin, int) or isinstance(pin, bool) or safe not in (0, 1):
         raise ValueError("node.output() takes the number of a pin, and safe=0 or safe=1")
+    # Any text counts as true, so "false" would switch the load on whenever it should be off.
+    if isinstance(active_low, str) and active_low.lower() not in ("", "1", "on", "true", "yes"):
+        raise ValueError("active_low is true or false, without quotes: %.20r" % active_low)
     for output in outputs:
         if output.number == pin:
             raise ValueError("pin %d is an output already" % pin)

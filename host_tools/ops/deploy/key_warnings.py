@@ -39,6 +39,8 @@ def warnings(
             subject = f"`{key}` in " + ("a board's `app`" if is_own else "[app]")
             if key not in (found.read if is_own and found else read):
                 yield f"{subject} has no effect, as the app never reads it: {_advice(key, apps)}"
+            elif isinstance(table[key], str) and table[key].lower() == "false":
+                yield f"{subject} is a text, which Python takes as true: write false without quotes"
             elif not found and key in SAFEGUARDS and _is_left_out(key, apps):
                 yield f"{subject} may have no effect: {_advice(key, apps)}"
 

@@ -55,6 +55,12 @@ def test_a_key_may_be_for_the_app_of_another_board(tmp_path):
     assert not key_notes(replace(described, nodes={**described.nodes, 3: other}))
 
 
+def test_false_in_quotes(tmp_path):
+    (note,) = key_notes(project(tmp_path, "node.settings.get('resume')", resume="False"))
+
+    assert "without quotes" in note
+
+
 def test_a_boards_own_key_is_for_its_own_app(tmp_path):
     described = project(tmp_path, "node.settings.get('a')")
     other = replace(described.nodes[3], app=described.app | {"name": "leader_led", "a": 1})

@@ -225,3 +225,17 @@ for us in 1, 70, 1500:
         project.run(3)
 
         assert {"rises True", "took 1", "took 70", "took 1500"} <= set(project.boards[1].lines)
+
+
+@pytest.mark.parametrize("text, is_refused", [("false", True), ("no", True), ("true", False)])
+def test_a_text_never_inverts_a_relay_against_its_meaning(tmp_path, text, is_refused):
+    app = f"""
+try:
+    node.output(26, lock="pump", active_low="{text}")
+except ValueError as e:
+    assert "without quotes" in str(e)
+"""
+    with Project(projects.make(tmp_path, app, 1)) as project:
+        project.run(seconds=5)
+
+        assert bool(project.driving(26, level=1)) != is_refused
