@@ -13,7 +13,8 @@ async def sleep_in(sleepers: list, ms: int) -> None:
     """Sleep for that long, or until `wake_all` is called with that list."""
     if IS_CPYTHON:
         sleeper = asyncio.Event()
-        timer = asyncio.get_running_loop().call_later(ms / 1000, sleeper.set)
+        loop = asyncio.get_running_loop()  # type: ignore[attr-defined, unused-ignore]
+        timer = loop.call_later(ms / 1000, sleeper.set)
     else:
         sleeper = asyncio.current_task()  # type: ignore[assignment]
     sleepers.append(sleeper)

@@ -176,5 +176,6 @@ def test_where_files_have_no_permissions_they_are_not_asked_for(
     )
     assert told.exit_code == 0 and "keeps no permissions" in told.stderr
     assert sorted(tmp_path.iterdir()) == [
+        tmp_path / ".gitignore",
         cluster, tmp_path / "credentials", tmp_path / secrets_file.FILE,
     ]  # fmt: skip
