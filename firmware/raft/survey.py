@@ -16,6 +16,7 @@ from raft.wire.udp import Endpoint
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
 WAIT_MS = 500  # for the reply to one of them
 POLL_MS = 20
+DOUBT_AT = 17  # in messages.SHORT_STATUS
 FAR_BEHIND = 64  # entries
 
 # By node. A new caller for each survey would leave an unused channel on every member.
@@ -32,11 +33,11 @@ async def survey(node) -> dict:
     else:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
-    summaries, busy, newest, last = {}, [], (0, 0), 0
+    summaries, busy, newest, last = {}, {}, (0, 0), 0
     for member in pending:
         status = await _status(node, member)
-        if status == BUSY:
-            busy.append(member)
+        if isinstance(status, str):
+            busy[member] = status
         elif status:
             summaries[member] = summary(status)
             last = max(last, status["last"])
@@ -46,7 +47,7 @@ async def survey(node) -> dict:
         status = None  # freed before the next one arrives
     leader = node.core.leader if node.core.leader in busy else newest[1]
     for member in busy:
-        summaries[member] = ("busy", leader) + UNREACHABLE[2:]
+        summaries[member] = (busy[member], leader) + UNREACHABLE[2:]
     if busy and members["index"] < 0:
         raise NotCommitted("no node has the heap for a status now")
     if IS_CLIENT:
@@ -76,14 +77,14 @@ def _add_heard(core, summaries: dict) -> None:
 
 
 async def _status(node, member: int):
-    """A dict; BUSY if the member has no heap for one; None if it doesn't reply."""
+    """A dict; the member's fault if it has no heap for one; None if it doesn't reply."""
     if IS_CLIENT:
         for _ in range(ATTEMPTS):
             reply = await node.connection.ask(member, STATUS, b"", WAIT_MS, POLL_MS)
             if reply and reply[0] == OK:
                 return json.loads(reply[1])
             if reply and reply[0] == BUSY:
-                return BUSY
+                return _fault_in(reply[1])
         return None
     if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
         raise NotCommitted("the heap has no room for a status now")
@@ -112,9 +113,13 @@ async def _request(node, member: int, address):
             if reply and reply[:3] == (member, number, OK):
                 return json.loads(reply[4])
             if reply and reply[:3] == (member, number, BUSY):
-                return BUSY
+                return _fault_in(reply[4])
     finally:
         endpoint.close()
+
+
+def _fault_in(short_status: bytes) -> str:
+    return "damaged" if any(short_status[DOUBT_AT : DOUBT_AT + 4]) else "busy"
 
 
 async def _last_run(node, name: str) -> tuple:

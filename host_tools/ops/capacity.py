@@ -14,7 +14,7 @@ from host_tools.client import busy, operations
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.pending import ClusterError, Each, Question, Steps
-from host_tools.client.status import usage_of
+from host_tools.client.status import Usage, usage_of
 from host_tools.config.boards import NODE_STATE_KB
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
@@ -104,9 +104,10 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
     Raises TooSmall, ClusterError, FileError.
     """
     with Rooms(described, min(timeout, ASK_S)) as asks:
-        usage = usage_of(asks.statuses([told.leader] if told.leader else told.nodes))
+        asked = [told.leader] if told.leader else told.nodes
+        usage = _current_usage(asks.statuses(asked), asks.short_statuses)
         if usage is None and asks.busy_nodes:
-            usage = usage_of(asks.statuses(told.nodes))
+            usage = _current_usage(asks.statuses(told.nodes), asks.short_statuses)
         if usage is None and asks.busy_nodes:
             room = planned(described, member)
             _require_fit(asks.short_statuses, room, f"node {member.id}")
@@ -128,6 +129,12 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
             )
         if room.bytes < limit + usage.flash or room.is_small:
             _reserve(asks, member.id, room, timeout)
+
+
+def _current_usage(told: Statuses, short: Statuses) -> Usage | None:
+    """By whole statuses, unless a busy node has a newer state, as beside a wiped node."""
+    applied = busy.newest(short).get("applied", 0)
+    return usage_of({n: s for n, s in told.items() if s.get("applied", 0) >= applied})
 
 
 def _reserve(asks: Rooms, node: int, room: Room, timeout: float) -> None:
@@ -168,7 +175,7 @@ def shrinks(told: Statuses, short: Statuses, node: int, room: Room) -> bool:
 
     Raises TooSmall if that is less than the cluster holds, too.
     """
-    usage = usage_of(told)
+    usage = _current_usage(told, short)
     if usage is None and short:
         _require_fit(short, room, "it", ", or go on with --force")
         return True

@@ -114,7 +114,7 @@ def findings(
     statuses = statuses or {}
     found += _room(statuses)
     found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
-    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy or ())]
+    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy or {})]
     found += _cluster(ours, described, statuses, busy or {})
     found += _links(measured, answering(ours), _starved(ours, statuses), link)
     if described:
@@ -423,6 +423,7 @@ def _cluster(
         if board.asked.node in voters and not damage:
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
+    standing -= {node for node in busy if busy[node].get("doubt")}
     needed = len(voters) // 2 + 1
     if damage:
         yield Finding(ERROR, *damage)

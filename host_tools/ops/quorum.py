@@ -104,10 +104,11 @@ def voters(told: Membership) -> Voters:
     return Voters(standing, len(told.voters), frozenset(late), isinstance(told, Inferred))
 
 
-def applying(path: Path, nodes: Iterable[int]) -> set[int]:
+def applying(path: Path, nodes: Iterable[int], or_damaged: bool = False) -> set[int]:
     """Those that have yet to go through their logs after a start.
 
     Who leads before that is done answers nobody: with a long log it takes a board many seconds.
+    or_damaged: also those that can't vote until they trust their flash again.
     """
     try:
         with Client(path, ASK_S) as client:
@@ -116,7 +117,8 @@ def applying(path: Path, nodes: Iterable[int]) -> set[int]:
         return set()
     # An overfull node applies nothing, however long one waits.
     able = {node: facts for node, facts in told.items() if not facts.get("overfull")}
-    return {node for node, facts in able.items() if facts["commit"] - facts["applied"] > CLOSE}
+    late = {node for node, facts in able.items() if facts["commit"] - facts["applied"] > CLOSE}
+    return late | {node for node, facts in told.items() if or_damaged and facts.get("doubt")}
 
 
 def await_caught_up(path: Path, node: int) -> None:

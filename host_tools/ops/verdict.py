@@ -11,7 +11,7 @@ from host_tools.client.busy import HEAP_REMEDY, detailed, newest
 from host_tools.client.status import leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops.health import Statuses, Trouble
+from host_tools.ops.health import DAMAGE_MANUAL, Statuses, Trouble
 from host_tools.raftlib import verdict as rules
 
 
@@ -67,10 +67,13 @@ def members_among(nodes: Statuses, busy: Statuses, listed: Collection[int]) -> d
     return members_of(nodes) | ({"voters": voters} if busy and not nodes else {})
 
 
-def busy_troubles(busy: Collection[int]) -> Iterator[Trouble]:
+def busy_troubles(busy: Statuses) -> Iterator[Trouble]:
     for node in sorted(busy):
         what = "it replies, but has too little heap or too many requests to send its status"
         yield Trouble(f"node {node}", what, f"if that lasts, {HEAP_REMEDY}")
+        if busy[node].get("doubt"):
+            what = "it has no vote, because its flash was damaged or wiped"
+            yield Trouble(f"node {node}", what, f"start all other voters; {DAMAGE_MANUAL}")
 
 
 def sleepers(cluster: Cluster) -> list[int]:

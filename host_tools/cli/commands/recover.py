@@ -51,7 +51,7 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         _check_unled(told.leader)
         statuses = client.statuses()
         _check_unled(leader_of(statuses))
-        if busy := next(verdict.busy_troubles(client.busy_nodes), None):  # it would be left out
+        if busy := next(verdict.busy_troubles(client.short_statuses), None):  # else left out
             raise Failure(busy.line, NOT_COMMITTED)
         _check_majority(statuses, told)
         survivors = [node for node in statuses if node in told.nodes]

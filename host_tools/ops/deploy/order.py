@@ -62,7 +62,7 @@ class Majority:
         if members is None or not members.leader:
             return Voters(self.seen, len(self._cluster.voters))
         known = quorum.voters(members)
-        late = known.late | quorum.applying(self._cluster.path, known.standing)
+        late = known.late | quorum.applying(self._cluster.path, known.standing, or_damaged=True)
         return replace(known, standing=known.standing - self.down, late=late)
 
     def release(self, node: int, report: Callable[[str, None], None]) -> None:

@@ -122,7 +122,7 @@ class Rollout:
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
         seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
         voters = members.voters if members else self._cluster.voters
-        seen |= {node for node in short if node in voters}
+        seen |= {node for node in short if node in voters and not short[node].get("doubt")}
         majority = order.Majority(self._cluster, seen)
 
         is_led = bool(running) and majority.voters().can_lead

@@ -2,13 +2,15 @@
 
 import json
 import struct
+from contextlib import nullcontext
 
 import pytest
 
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
-from host_tools.ops import health, jobs, members, quorum, verdict
+from host_tools.ops import capacity, health, jobs, members, quorum, verdict
+from host_tools.ops.deploy.order import Majority
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
 from tests.host_tools.cli.running import LONG, run
@@ -129,3 +131,39 @@ def test_damage_counts_on_a_busy_node_too():
 
     assert "nodes 1 and 2" in health.damaged_majority({1: first}, {2: second}).what
     assert not health.damaged_majority({1: first}, {2: second | {"doubt": 0}})
+
+
+REPORTING = """
+@node.leader_only
+async def report():
+    while True:
+        await asyncio.sleep(5)
+        await node.dict("seen").set("problems", (await node.health())["problems"])
+"""
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_a_wiped_node_is_no_spare_voter(tmp_path, monkeypatch, is_busy):
+    with Project(projects.make(tmp_path, REPORTING, 5)) as project:
+        project.run(seconds=10)
+        wiped, dead, sound, _ = project.boards.keys() - {project.leader.id}
+        for node in wiped, dead:
+            project.boards[node].cut_power()
+        project._simulation.boards[wiped].flash.wipe()
+        project.boards[wiped].restore_power()
+        project.run(seconds=10)
+        starve(project, [wiped] * is_busy)
+        project._simulation.boards[wiped].node.service.told = (0,)
+        project.run(seconds=20)
+        monkeypatch.setattr(quorum, "Client", lambda *_: nullcontext(project._client))
+
+        assert not Majority(project._client.cluster, set()).voters().can_spare(sound)
+        assert bool(project._client.busy_nodes) == is_busy
+        assert [f"node {wiped}", "damaged"] in project.get("seen/problems")
+
+
+def test_the_empty_store_of_a_wiped_node_does_not_hide_that_of_a_busy_one():
+    wiped, full = follower(1, applied=0, state=[0, 8192]), follower(2, used=4611, outside=0)
+
+    with pytest.raises(capacity.TooSmall):
+        capacity.shrinks({1: wiped}, {2: full}, 2, capacity.Room(2048, True))

@@ -57,7 +57,7 @@ class Boards:
         self.restarted: list[tuple[int, bool]] = []  # node, whether it had to have a leader
         self.handed_over: list[int] = []  # how many were restarted before
 
-    def applying(self, path: Path, nodes: Iterable[int]) -> set[int]:
+    def applying(self, path: Path, nodes: Iterable[int], or_damaged: bool = False) -> set[int]:
         return set()
 
     def hand_over(self, path: Path) -> bool:
@@ -361,7 +361,7 @@ class Applying(Boards):
         self.left, self.late = 3, config["id"]
         return super().deploy(port, config, *args)
 
-    def applying(self, path: Path, nodes: Iterable[int]) -> set[int]:
+    def applying(self, path: Path, nodes: Iterable[int], or_damaged: bool = False) -> set[int]:
         self.left = max(0, self.left - 1)
         return {self.late} if self.left else set()
 
