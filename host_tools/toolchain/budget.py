@@ -47,6 +47,7 @@ ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgott
 COUNTING = 300  # more with locks or counters, beside their code, which is a part of the node
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
 OBSERVING = 10_000  # the code and buffers of a status, of `logs` and of a watch, all at once
+SURVEYING = 3_000  # for `node.health()` beside a full store, where the radio doesn't lend `running`
 THREAD_START = "start_new_thread"
 # Reserve and room together. Until a node has started, the code for its start and its trial is
 # loaded too. With 16,600 bytes, stock MicroPython 1.28 ran out of heap then.
@@ -88,7 +89,7 @@ class Budget:
     loan. chosen_kb: the room that cluster.toml asks for, or 0. max_loan: 0 on a client board, whose
     app may need ESP-IDF's memory. in_flash: of the node's code, which `node` doesn't count.
     has_thread: whether the node or its app starts one. gain: GAIN or 0, a part of `heap`.
-    for_tls: TLS_BYTES or 0, by which `heap` is smaller.
+    for_tls: TLS_BYTES or 0, by which `heap` is smaller. surveying: SURVEYING or 0.
 
     running: what the node takes besides, once it runs (analysis/running.py). It lowers the reserve,
     and a radio with Bluetooth's memory lends it. It neither lowers the room nor gets an app
@@ -108,6 +109,7 @@ class Budget:
     gain: int = 0
     for_tls: int = 0
     running: int = 0
+    surveying: int = 0
 
     @property
     def usual_loan(self) -> int:
@@ -132,6 +134,7 @@ class Budget:
         beyond = max(0, self.heap - self.gain - HEAP) + self.in_flash
         most = USUAL_ROOM_KB + beyond // 2048
         left = self.free - self.roaming - max(OWN_RESERVE, RESERVE - self.usual_loan) + YIELDED
+        left -= self.surveying
         if self.gain:  # the radio goes first: only room for an app's settings is reason for a loan
             left = self.free - self.full_reserve
             with_loan = left + self.max_loan - self.running + YIELDED
@@ -151,7 +154,8 @@ class Budget:
     @property
     def wanted(self) -> int:
         """The heap that should be free: for the full reserve and the room, and for a start."""
-        least = max(self.full_reserve + 1024 * self.room_kb, STARTING if self.max_loan else 0)
+        in_use = self.full_reserve + self.surveying + 1024 * self.room_kb
+        least = max(in_use, STARTING if self.max_loan else 0)
         return least + (self.running if self.gain else 0)
 
     @property
@@ -287,6 +291,7 @@ def estimate(
         node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
         is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
         (TLS in board) * TLS_BYTES, is_node * running,
+        (is_node and not gain and "health" in parts) * SURVEYING,
     )  # fmt: skip
 
 

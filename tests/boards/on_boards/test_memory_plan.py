@@ -6,6 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
+from host_tools.config import boards
 from host_tools.config.model import BOTH, WIFI
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
@@ -60,6 +61,13 @@ def test_a_released_board_borrows_room_for_settings_if_that_needs_no_warning():
 
     assert any(plan.room_kb == 3 and plan.free < plan.full_reserve + 2048 for plan in plans)
     assert {plan.room_kb for plan in plans if plan.is_tight} == {budget.LEAST_ROOM_KB}
+
+
+def test_the_webhook_keeps_the_heap_for_its_verdict_on_a_stock_esp32():
+    plan = building.build("health_webhook", frozenset(boards.load(deployed.KIND).config())).budget
+
+    assert not (plan.is_short or plan.is_tight)
+    assert plan.room_kb >= 3, "as much as at f0dcf43c"
 
 
 def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
