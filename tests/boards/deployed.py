@@ -53,9 +53,9 @@ def link_programs(folder: Path) -> None:
     (folder / "apps").symlink_to(PROGRAMS / "apps")
 
 
-def settings_of(app: str) -> dict[str, Any]:
-    """Those of a program in firmware/apps/ or PROGRAMS that its text has as an example."""
-    example = re.search(r'"app": (\{.*\})', building.main_file(app, PROGRAMS).read_text("utf-8"))
+def settings_of(app: str, project: Path = PROGRAMS) -> dict[str, Any]:
+    """Those of a program in firmware/apps/ or the project that its text has as an example."""
+    example = re.search(r'"app": (\{.*\})', building.main_file(app, project).read_text("utf-8"))
     assert example, app
     found: dict[str, Any] = json.loads(example[1])
     return found

@@ -41,7 +41,8 @@ class Greenhouse:
     ) -> None:
         self.world = World(7, is_measured)
         self.world.program = program
-        self.described = deployed.cluster(folder, nodes, deployed.settings_of(app), kind_name=kind)
+        settings = deployed.settings_of(app, folder)
+        self.described = deployed.cluster(folder, nodes, settings, kind_name=kind)
         self.boards = [
             Board(self.world, node, deployed.flash(self.described, node, more), heap)
             for node in self.described.nodes

@@ -31,7 +31,7 @@ class House(Greenhouse):
     def __init__(self, folder, app, **settings):
         self.acknowledged = []
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(deployed, "settings_of", lambda name: {"name": name, **settings})
+            patch.setattr(deployed, "settings_of", lambda name, _: {"name": name, **settings})
             files = umqtt.files() if "port" in settings else {}
             super().__init__(folder, 3, files, app=app, program=BLOCKING)
         Caller(self.world, self._count)
