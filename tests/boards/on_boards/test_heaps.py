@@ -117,7 +117,7 @@ def test_init_asks_where_psram_can_not_be_seen(tmp_path, monkeypatch):
         assert found == "esp32_generic" and "pass --board esp32_psram" in result.stderr
 
         monkeypatch.setattr(prompts, "is_somebody_there", lambda: True)
-        assert init(desk.board, "esp32_psram\n")[0] == "esp32_psram"
+        assert init(desk.board, "y\n")[0] == "esp32_psram"
         assert init(desk.board, "\n")[0] == "esp32_generic"
 
 

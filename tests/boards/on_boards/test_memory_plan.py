@@ -60,7 +60,7 @@ def test_a_released_board_borrows_room_for_settings_if_that_needs_no_warning():
     ]
 
     assert any(plan.room_kb == 3 and plan.free < plan.full_reserve + 2048 for plan in plans)
-    assert {plan.room_kb for plan in plans if plan.is_tight} == {budget.LEAST_ROOM_KB}
+    assert all(plan.is_tight == replace(plan, chosen_kb=2).is_tight for plan in plans)
 
 
 def test_the_webhook_keeps_the_heap_for_its_verdict_on_a_stock_esp32():
