@@ -22,12 +22,13 @@ LOAD_MS = 10_000
 SETTLE_MS = 1000
 SLOW_READ_MS = 10  # three boards then take some 35 writes a second, as emulated ones do
 ACKNOWLEDGEMENTS = 4  # that wait for a leader: two appends are in flight to each of two followers
+BALLAST = {"boot.py": b"ballast = bytearray(12000)"}
 NAMES = {messages.WRITE: "write", messages.READ: "read", messages.STATUS: "status"}
 
 
 @pytest.fixture
-def house(tmp_path: Path) -> Iterator[Greenhouse]:
-    made = Greenhouse(tmp_path, 3, {})
+def house(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Greenhouse]:
+    made = Greenhouse(tmp_path, 3, getattr(request, "param", {}))
     yield made
     made.end()
 
@@ -102,7 +103,7 @@ def test_a_status_is_computed_once_for_all_copies_that_wait(
     assert replies == [1, 1]
 
 
-@pytest.mark.parametrize("is_tight", [False, True])
+@pytest.mark.parametrize(("house", "is_tight"), [({}, False), (BALLAST, True)], indirect=["house"])
 def test_a_leader_keeps_its_status_code_or_sends_heartbeats_first(house, monkeypatch, is_tight):
     house.world.air.lost = 0
     send, kinds, heartbeats = house.world.send, [], []
@@ -114,8 +115,6 @@ def test_a_leader_keeps_its_status_code_or_sends_heartbeats_first(house, monkeyp
 
     def work():
         with Client(house.described.path) as client:
-            for number in range(70 * is_tight):
-                client.put(f"key/{number}", bytes(60))
             monkeypatch.setattr(house.world, "send", note)
             for _ in range(5):
                 callers.sleep(20_030)
