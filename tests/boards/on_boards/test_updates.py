@@ -177,6 +177,7 @@ def test_a_board_goes_back_from_a_password_that_is_wrong(built: Built) -> None:
 def test_a_full_file_system_is_told_before_anything_is_sent(built: Built) -> None:
     many = (load(KIND).partition(VFS).size - 440_000) // (5 * 4096)
     house = built(more={f"{i}.wav": bytes(SONG_BYTES) for i in range(many)})
+    assert any(len(house.statuses()) == 3 for _ in range(30))  # so many files slow the start down
     before = house.versions()
     house.change(session_s=1800)
 
