@@ -205,7 +205,7 @@ MUTANTS = {
         ),
     ),
     "reused-sector-keeps-its-old-snapshot-offset": Mutant(
-        32,
+        465,
         "",
         (
             (
@@ -276,7 +276,7 @@ MUTANTS = {
         ),
     ),
     "read-is-answered-one-entry-early": Mutant(
-        6,
+        9,
         "",
         (
             (
@@ -337,7 +337,7 @@ MUTANTS = {
         4, "", (("raft.fsm.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
     ),
     "old-deadlines-survive-loading-a-snapshot": Mutant(
-        23,
+        115,
         "",
         (
             (
@@ -359,7 +359,7 @@ MUTANTS = {
         ),
     ),
     "interval-restarts-with-its-holder": Mutant(
-        62,
+        78,
         "starts twice",
         (
             (
@@ -371,13 +371,13 @@ MUTANTS = {
         needs="interval",
     ),
     "resumed-run-skips-nothing": Mutant(
-        45,
+        49,
         "on for too long",
         (("raft.jobs.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
-        67,
+        87,
         "neither started nor missed",
         (("raft.jobs.daily", "record[MISSED] += 1", "pass"),),
         needs="daily",
