@@ -82,12 +82,15 @@ class Bookkeeper:
         """A holder that can't know its settings leaves the lock to another board."""
         while True:
             try:
-                urgent = self.job.run and b"stopped"
-                return await self.node.read_when_current(PREFIX + self.job.key, urgent)
+                return await self.node.read_when_current(PREFIX + self.job.key, self._is_stop)
             except ClusterError as e:
                 self.job.explain(e)
                 if self.job.taking and self.job.taking.holder is asyncio.current_task():
                     raise GiveWay(str(e))
+
+    def _is_stop(self, reply: bytes):
+        """Asked for each reply, because a run may start while a read waits for the cache."""
+        return self.job.run and b"stopped" in reply
 
     async def _save(self, value, record: list) -> bool:
         """Store the record in place of `value`. Returns False if another write came first."""

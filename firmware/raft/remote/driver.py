@@ -152,17 +152,17 @@ class Driver:
                 await cache.catch_up(wait)
         return result
 
-    async def read_when_current(self, key: bytes, urgent=None):
+    async def read_when_current(self, key: bytes, is_urgent=None):
         """A key's value, as soon as the leader replies and the cache is complete.
 
-        urgent: a value that contains these bytes doesn't wait for the cache.
+        is_urgent(reply): whether that value must not wait for the cache.
         Raises ClusterError if the leader has replied for a while, and the cache still isn't.
         """
         replies = 0
         while replies * TICK_MS < CACHE_MS:
             try:
                 reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False, False)
-                if not self.cache or self.cache.is_current or urgent and urgent in reply:
+                if not self.cache or self.cache.is_current or is_urgent and is_urgent(reply):
                     return requests.get_answer(reply)
                 replies += 1
             except ClusterError:
