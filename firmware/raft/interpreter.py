@@ -31,7 +31,7 @@ MAY_LEASE = True
 WAKES_LATE = sys.platform == "esp32"
 
 on_stopped_clock: list = []  # a board's functions that reset it; the last one is called
-forgotten = [0]  # modules so far; with those in `sys.modules`, that counts the imports
+forgotten = [0]  # counts unloaded modules; add `len(sys.modules)` to count all imports
 
 if sys.implementation.name == "micropython":
     from asyncio import core as _core

@@ -1,7 +1,7 @@
 """A sleep that another task can end early.
 
-An `asyncio.Event` with `wait_for` would do, but would take a board more than 1 KB of heap, and a
-new task for each wait.
+An `asyncio.Event` with `wait_for` would do, but a board would have to load two more modules, and
+start a new task for each wait.
 """
 
 import asyncio

@@ -92,7 +92,7 @@ class Budget:
     for_tls: TLS_BYTES or 0, by which `heap` is smaller. surveying: SURVEYING or 0.
 
     running: what the node takes besides, once it runs (analysis/running.py). It lowers the reserve,
-    and a radio with Bluetooth's memory lends it. It neither lowers the room nor gets an app
+    and a radio with Bluetooth's memory lends it. It can cost only borrowed room, and gets no app
     refused, so an upgrade keeps every app and every store.
     """
 

@@ -12,7 +12,7 @@ from raft.limits import CHANNEL_BYTES, MAX_CHANNELS, MIN_CHANNELS, SHORT_BYTES, 
 DATAGRAM_BYTES = 600  # to or from a peer: mostly for its tag
 REQUEST_DATAGRAMS = 5  # a client's request and its answer leave as much as so many
 OVERDUE_BYTES = 16384  # of garbage: MicroPython has collected by itself meanwhile
-WRITE_BYTES = 10240  # of garbage that one write leaves at most
+WRITE_BYTES = 10240  # kept free for the garbage of a write that is under way
 TURN_BYTES = 80  # of the event loop
 
 

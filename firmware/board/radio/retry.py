@@ -30,7 +30,7 @@ def after_failure(wifi, pause_ms: int) -> int:
     wifi.events("wifi_down", reason=wifi.reason, retry_ms=pause_ms, **wifi.facts)
     is_proven = wifi.has_joined and pause_ms < PROVEN_MS
     if not (wifi.tx_dbm or is_proven):
-        # Access points also send that reason once to all stations when they reload their settings.
+        # Access points send one AUTH_EXPIRED to each station when they reload, so wait for two.
         _choose_power(wifi, status == AUTH_EXPIRED and wifi.reason == before)
     return pause_ms
 

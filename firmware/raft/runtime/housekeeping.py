@@ -45,7 +45,7 @@ class Housekeeping(Pacing):
                     return  # again at the next tick
 
     def send_heartbeats(self) -> None:
-        """Before they are due, if this node leads. This overwrites the buffer for datagrams."""
+        """Send heartbeats now, if this node leads. This overwrites the buffer for datagrams."""
         if self.core.leading:
             self.core.leading.beat_early()
             self._drive()
