@@ -28,11 +28,11 @@ def is_broken():
 class House(Greenhouse):
     """With a client that writes all the time. acknowledged: when it was answered, in s."""
 
-    def __init__(self, folder, app, **settings):
+    def __init__(self, folder, app, files=None, **settings):
         self.acknowledged = []
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(deployed, "settings_of", lambda name, _: {"name": name, **settings})
-            files = umqtt.files() if "port" in settings else {}
+            files = (files or {}) | (umqtt.files() if "port" in settings else {})
             super().__init__(folder, 3, files, app=app, program=BLOCKING)
         Caller(self.world, self._count)
 

@@ -118,8 +118,10 @@ def webhook(port, posts):
             server.shutdown()
 
 
-@pytest.mark.parametrize("path, posts", [("/hook/", 1), ("/login", 0)])
-def test_a_redirect_is_no_delivery(path, posts):
+@pytest.mark.parametrize(
+    "host, path, posts", [(HOST, "/hook/", 1), (HOST, "/login", 0), ("localhost", "/hook/", 0)]
+)
+def test_a_redirect_is_no_delivery(host, path, posts):
     port, posted = free_port(), []
 
     class Handler(BaseHTTPRequestHandler):
@@ -131,7 +133,7 @@ def test_a_redirect_is_no_delivery(path, posts):
             self.rfile.read(int(self.headers["Content-Length"]))
             posted.append(self.path)
             self.send_response(302 if self.path == "/hook" else 201)
-            self.send_header("Location", f"http://{HOST}:{port}{path}")
+            self.send_header("Location", f"http://{host}:{port}{path}")
             self.end_headers()
 
     app = {"url": f"http://{HOST}:{port}/hook", "json": json, "TIMEOUT_S": PATIENCE_S}

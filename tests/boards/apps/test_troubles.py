@@ -189,6 +189,23 @@ def test_a_task_that_blocks_is_named_and_the_same_call_in_a_thread_harms_nobody(
     assert told.count(("measure", 750)) == 2
 
 
+def test_a_board_with_a_weak_signal_keeps_its_access_point_until_its_run_ends(build):
+    program = """
+        @node.schedule("soak", every_s=3600)
+        async def soak(run):
+            print("the run begins")
+            await run.sleep(150)
+            print("the run ends")
+    """
+    house = build(program, files={"wifi.points": b"-80 -50"})
+
+    house.until(lambda: all(house.events("wifi_down", board) for board in house.boards), 300)
+
+    (lines,) = [lines for lines in map(house.lines, house.boards) if "the run begins" in lines]
+    told = [line for line in lines if "the run" in line or "wifi_down" in line]
+    assert told[:2] == ["the run begins", "the run ends"]
+
+
 def test_the_gateway_lives_through_an_outage_and_a_failover(build, broker):
     house = build("", "mqtt_gateway", broker=HOST, port=broker.port, topic="home")
     house.ask("put", "home/küche #1+", b"21.5")
