@@ -10,6 +10,7 @@ SHIPPED = PACKAGE / "shipped"  # what packaging.py puts into the package
 IS_CHECKOUT = not SHIPPED.is_dir()
 FIRMWARE = (PACKAGE.parent if IS_CHECKOUT else SHIPPED) / "firmware"
 BOARDS = FIRMWARE.parent / "boards"
+MANUAL_FOLDER = FIRMWARE.parent / "host_tools" / "manual"
 
 
 def own(in_checkout: str) -> Path:

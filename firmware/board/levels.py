@@ -1,7 +1,7 @@
 """Keeps the safe levels of guarded outputs in NVS, and puts them out after a reset.
 
 An ESP32 keeps its outputs through a software reset and a reset by the watchdog, and the app may
-never run again. The record's format is in firmware/STORAGE.md. Loaded for the start only.
+never run again. The record's format is in manual/storage.md. Loaded for the start only.
 """
 
 from esp32 import NVS

@@ -1,4 +1,4 @@
-"""One of three nodes, without raftctl: `python three_nodes.py ID`. LIBRARY.md explains it."""
+"""One of three nodes, without raftctl: `python three_nodes.py ID` (manual/library.md)."""
 
 import asyncio
 import sys

@@ -5,7 +5,7 @@ package imports `machine`, `network` or `esp32`; what it needs of a board is han
 
     from raft import Node
 
-gives a program its node (program.py; firmware/PROGRAMS.md).
+gives a program its node (program.py; manual/apps.md).
 """
 
 # Every part needs these. Import them first: deeply nested imports overflow MicroPython's stack.

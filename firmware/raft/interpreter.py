@@ -9,8 +9,8 @@ HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that ta
 has a bound, has a lower one; what is linked for a kind of board without PSRAM takes it for granted.
 WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a task stays awake.
 IS_CPYTHON: for the few places where another way is faster there; a board gets none of them.
-IS_CLIENT: true only in what is linked for a client board (firmware/CLIENTS.md). The linker drops a
-branch only if this is its whole condition.
+IS_CLIENT: true only in what is linked for a client board (manual/client-boards.md). The linker
+drops a branch only if this is its whole condition.
 MAY_LEASE: false in what is linked for a cluster without lease reads; likewise a whole condition.
 JOINS_DATAGRAMS: whether `read_into` may give several datagrams in one piece.
 MAX_EMPTY: empty datagrams in a row that a socket may give without being closed: more than can wait

@@ -7,7 +7,7 @@
     node.on_role(lambda role: led.value(role == "leader"))
     node.run()
 
-PROGRAMS.md has the API, and LIBRARY.md shows it without raftctl. Until `run`, nothing of this
+manual/apps.md has the API, and library.md shows it without raftctl. Until `run`, nothing of this
 touches flash or network.
 """
 
@@ -90,7 +90,7 @@ class Node(Driver):
 
     @classmethod
     def from_addresses(cls, id: int, addresses: dict, key: str, device=None, **options):
-        """The node with that id, in a cluster that runs without raftctl (LIBRARY.md).
+        """The node with that id, in a cluster that runs without raftctl (manual/library.md).
 
         addresses: "HOST:PORT" by id. key: 64 hexadecimal digits. options: more keys of the
         configuration (config.py). Raises ConfigError.
@@ -118,7 +118,7 @@ class Node(Driver):
         return Dict(self, _checked(name) + "/")
 
     def setting(self, name, default, *, min=None, max=None, unit=None, options=None):
-        """Declare the key `settings/NAME` (settings/setting.py, SETTINGS.md). Raises ValueError."""
+        """Declare the key `settings/NAME` (manual/settings.md). Raises ValueError."""
         if self.runner or self.is_served:
             raise RuntimeError("node.setting() must come before node.run()")
         from raft.settings.declared import declare
@@ -159,7 +159,7 @@ class Node(Driver):
     ):  # fmt: skip
         """A decorator: one board runs the coroutine function at those times.
 
-        firmware/SCHEDULES.md describes the arguments. Raises ValueError for a bad one.
+        manual/schedules.md describes the arguments. Raises ValueError for a bad one.
         """
         from raft.jobs.declare import declare
 
@@ -211,7 +211,7 @@ class Node(Driver):
     def machine(self, name, machine):
         """Add a state machine of the program's own, before `run`; how to use it (custom.Machine).
 
-        machine: as firmware/PROGRAMS.md describes them. name: 1 to 16 bytes; the same on all nodes.
+        machine: as manual/apps.md describes them. name: 1 to 16 bytes; the same on all nodes.
         """
         if IS_CLIENT:
             raise _only_on_nodes("machine")
@@ -282,7 +282,7 @@ class Node(Driver):
         return status(self)
 
     def health(self):
-        """Await it: whether the cluster is healthy (dict; see host_tools/HEALTH.md).
+        """Await it: whether the cluster is healthy (dict; see manual/health.md).
 
         It needs no leader. Raises NotCommitted if this board can't tell now.
         """

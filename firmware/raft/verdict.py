@@ -5,7 +5,7 @@ The text of a verdict has no times or counters, so it changes only when the situ
 
 from raft.limits import LAST_INDEX
 
-# The types of problems (host_tools/HEALTH.md), and what each says of its subject
+# The types of problems (manual/health.md), and what each says of its subject
 PHRASES = {
     "no_majority": "has no majority",
     "no_leader": "has no leader",

@@ -2,7 +2,7 @@
 
 VERSION = "0.4.0"
 
-# Of what entries and snapshots may hold (firmware/STORAGE.md). Members announce theirs, and a
+# Of what entries and snapshots may hold (manual/storage.md). Members announce theirs, and a
 # replicated feature is used only once the lowest has reached it (`KeyValue.version`).
 FIRST_STATE, WITH_EXPIRY, WITH_EPOCH = 1, 2, 3
 STATE_VERSION = 4

@@ -1,4 +1,4 @@
-"""What the page can read and change. A reply is a series of rows: see PROTOCOL.md."""
+"""What the page can read and change. A reply is a series of rows: see manual/protocol.md."""
 
 from machine import Pin
 

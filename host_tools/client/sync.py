@@ -68,7 +68,7 @@ class Client(Asking):
 
         ttl_s: delete it after so many seconds of the cluster's time, unless it is written again.
         Raises Refused then if a member runs an earlier version. A setting that an app declares is
-        read by its type, and raises ValueError if it isn't allowed (firmware/SETTINGS.md).
+        read by its type, and raises ValueError if it isn't allowed (manual/settings.md).
         """
         command = operations.put(key, value, ttl_s)
         self._write(key, command, partial(settings.put, self._asks, key, value, ttl_s))
@@ -156,7 +156,7 @@ class Client(Asking):
         """What each of `nodes` (all of them) says of itself; those that don't answer lack."""
         return self._run(operations.statuses(self._asks, nodes))
 
-    # Jobs (firmware/SCHEDULES.md). Each call makes several requests, with `timeout` for each.
+    # Jobs (manual/schedules.md). Each call makes several requests, with `timeout` for each.
     # Refused says why a name is no schedule's, or why a board wouldn't follow a command.
 
     def jobs(self) -> list[Job]:

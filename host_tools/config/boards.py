@@ -1,4 +1,4 @@
-"""The kinds of boards: what `boards/NAME/` says of each (boards/README.md)."""
+"""The kinds of boards: what `boards/NAME/` says of each (manual/boards.md)."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
@@ -143,7 +143,7 @@ class Board:
         )  # fmt: skip
 
     def config(self) -> dict[str, Any]:
-        """The key `board` of a node's `raft-node.json` (host_tools/CONFIGURATION.md)."""
+        """The key `board` of a node's `raft-node.json` (manual/configuration.md)."""
         config: dict[str, Any] = {"watchdog_ms": self.watchdog_ms}
         if self.led is not None:
             config |= {"led": self.led.pin, "led_kind": self.led.kind}

@@ -1,4 +1,4 @@
-"""The JSON files of `raftctl export` and `import`. BACKUP.md describes their forms."""
+"""The JSON files of `raftctl export` and `import`. manual/backup.md describes their forms."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""Which boards serve the owner's page, where, and what they need to know (firmware/PAGE.md)."""
+"""Which boards serve the owner's page, where, and what they need to know (manual/page.md)."""
 
 import hashlib
 import hmac

@@ -1,4 +1,4 @@
-"""The owner's page (firmware/PAGE.md): one file, which boards and `raftctl view` serve alike."""
+"""The owner's page (manual/page.md): one file, which boards and `raftctl view` serve alike."""
 
 import base64
 import gzip

@@ -1,4 +1,4 @@
-"""Test a project's apps on simulated boards, in virtual time (host_tools/DESK.md).
+"""Test a project's apps on simulated boards, in virtual time (manual/desk.md).
 
 with Project("cluster.toml") as project:
     (first,) = project.wait_for(lambda: project.driving(26))

@@ -18,7 +18,7 @@ SHOWN_FRAMES = 8
 
 @dataclass(frozen=True)
 class Finding:
-    """type: such as "traceback" (host_tools/DESK.md). subject: the same if it happens again.
+    """type: such as "traceback" (manual/desk.md). subject: the same if it happens again.
 
     ms: when, in virtual time. detail: a traceback's lines. timeline: what has led to it.
     """

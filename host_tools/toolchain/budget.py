@@ -28,7 +28,7 @@ NAME = 8  # of an app, beside its text: its place among globals or attributes
 # MicroPython adds a table when it has so many names outside its ROM (seen on real firmware).
 TABLES = {620: 5_000, 1270: 10_000}
 PASSING_NAMES = 100  # of the firmware's parts that are loaded for a moment; names are never freed
-IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (boards/MEMORY.md)
+IN_ROMFS = 35_000  # of the node, that stay in flash with ROMFS (manual/memory.md)
 
 # The reserve is for what comes and goes: clients, code that is loaded on demand, and garbage.
 SESSION = 48

@@ -1,4 +1,4 @@
-"""The hardware of a local node that runs an app (host_tools/DESK.md).
+"""The hardware of a local node that runs an app (manual/desk.md).
 
 Two files in the node's folder connect it to the outside. It reads INPUTS, a JSON object of names
 and numbers, and writes PINS, which has its `inputs` and `outputs`.

@@ -1,4 +1,4 @@
-"""The library by itself, as firmware/LIBRARY.md shows it: no raftctl, and no board/."""
+"""The library by itself, as manual/library.md shows it: no raftctl, and no board/."""
 
 import re
 import shutil
@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 from host_tools import micropython
 from host_tools.cli import main
-from host_tools.folders import FIRMWARE
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from tests.support.clusters import give_key
 from tests.support.keys import SECRET
 from tests.support.node_process import PATIENCE_S, Process
@@ -21,7 +21,7 @@ from tests.support.waiting import until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
 
-GUIDE = (FIRMWARE / "LIBRARY.md").read_text(encoding="utf-8")
+GUIDE = (MANUAL_FOLDER / "library.md").read_text(encoding="utf-8")
 SCRIPT = (FIRMWARE / "examples" / "three_nodes.py").read_text(encoding="utf-8")
 HOST = "127.71.0.1"  # no other test binds it, so the guide's ports are free
 MICROPYTHONS = micropython.interpreters()[:1]

@@ -11,14 +11,14 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client
-from host_tools.folders import FIRMWARE
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster, write
 from tests.support.waiting import PATIENCE_S, until
 
 ELECTION_MS = (2000, 4000)  # a busy machine must not cause an election, or end a transfer
-PAGE = FIRMWARE.parent / "host_tools" / "PYTHON.md"
+PAGE = MANUAL_FOLDER / "python.md"
 
 
 class Seen(Exception):

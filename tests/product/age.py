@@ -9,7 +9,7 @@ from host_tools.simulation.flash import Partition
 from raft.config import checked
 from raft.values.blobs import SEQUENCE_MASK
 
-LAST_INDEX = 2**30 - 2**20  # of a command, by firmware/LIMITS.md
+LAST_INDEX = 2**30 - 2**20  # of a command, by manual/limits.md
 KEPT = b"old"  # a long value that no client writes, and that each snapshot has to move
 CHURNED = b"big/churn"
 

@@ -54,7 +54,7 @@ class State:
         return DONE + result
 
     def sizes(self, table):
-        """The bytes that the store counts as used, and as long values (firmware/LIMITS.md)."""
+        """The bytes that the store counts as used, and as long values (manual/limits.md)."""
         used = sum(41 + len(key) + len(value) for key, value in self.values.items())
         used += 3072 * bool(self.deadlines) + sum(81 + len(key) for key in self.deadlines)
         used += 0 if table is None else 41 + len(table)

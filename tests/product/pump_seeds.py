@@ -24,7 +24,7 @@ SINGLE_FAULTS = (*FAULTS, "break_sensor", "break_sensor", "delete_lock", "rename
 SICK_S, STORM_S, STEADY_S = 25, 30, 8
 HEAL_S = 660  # the fourth node restarts after eight minutes if its radio has no memory
 SKEW = 0.05
-# The bounds of firmware/OUTPUTS.md
+# The bounds of manual/outputs.md
 FAILOVER_S = 6  # beside the lock's TTL and the load's rest
 TIMER_MS, RESTART_MS = 120, 3400  # by which an output may outlast `max_on_s`
 

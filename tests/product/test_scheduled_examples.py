@@ -1,12 +1,12 @@
-"""The apps of firmware/SCHEDULES.md, as a user would test them."""
+"""The apps of manual/schedules.md, as a user would test them."""
 
 import re
 
-from host_tools.folders import FIRMWARE
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
 from tests.support import projects
 
-PAGE = (FIRMWARE / "SCHEDULES.md").read_text(encoding="utf-8")
+PAGE = (MANUAL_FOLDER / "schedules.md").read_text(encoding="utf-8")
 DOSE, IRRIGATION, PROGRAMS = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 CLOCK = '[clock]\ntimezone = "Europe/Berlin"\nserver = "192.0.2.1"\n'
 

@@ -3,9 +3,9 @@
 import re
 
 from host_tools.config.model import AUTO, BOTH, CLIENT_PORT, PORT, Cluster, Member
-from host_tools.local.supervisor import PROJECT
+from host_tools.folders import MANUAL_FOLDER
 
-PAGE = PROJECT / "boards" / "GREENHOUSE.md"
+PAGE = MANUAL_FOLDER / "greenhouse.md"
 NAME = "greenhouse"
 
 

@@ -20,7 +20,7 @@ KEPT = ".old"  # behind the name of a file that the board had, and the app's has
 HASH_DIGITS = 16
 PIECE_BYTES = 512
 
-OLD_CONFIG = "config.json"  # where versions before layout 2 have the node's (firmware/STORAGE.md)
+OLD_CONFIG = "config.json"  # where versions before layout 2 have the node's (manual/storage.md)
 OLD_VERSION = "versions/old/"
 OLD_CONFIG_BYTES = 8192
 

@@ -2,7 +2,7 @@
 
 The board first joins again or reopens ESP-NOW, and restarts if that doesn't help. It can't tell a
 deaf radio from peers or a router that are off. So a restart that hasn't helped is repeated only
-after a day, and then weekly. firmware/ESP32.md has the steps.
+after a day, and then weekly. manual/esp32.md has the steps.
 """
 
 from board.supervision.self_restart import rank, restart

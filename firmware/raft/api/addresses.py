@@ -1,4 +1,4 @@
-"""Makes a node's configuration from the arguments of `Node.from_addresses` (LIBRARY.md)."""
+"""Makes a node's configuration from the arguments of `Node.from_addresses` (manual/library.md)."""
 
 from raft.config import ConfigError
 from raft.wire.seal import KEY_BYTES

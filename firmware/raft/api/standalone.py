@@ -1,4 +1,4 @@
-"""Runs an app's node where board/ doesn't (LIBRARY.md). `raftctl deploy` leaves this module out.
+"""Runs an app's node where board/ doesn't (manual/library.md). `raftctl deploy` leaves it out.
 
 The module is the node's default supervisor and guard: see raft/program.py.
 """

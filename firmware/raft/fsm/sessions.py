@@ -104,10 +104,10 @@ def head_of(data):
 class Sessions:
     """Applies committed commands to `machine`, each one once.
 
-    What a state machine must have (`kv.KeyValue` is one; firmware/PROGRAMS.md tells more):
+    What a state machine must have (`kv.KeyValue` is one; manual/apps.md tells more):
     `apply(payload, now) -> bytes` (at most MAX_RESULT; now: `time`) must be deterministic and
     must not raise; `is_valid(payload)` and `room_for(payload)` are asked by the leader before it
-    proposes. `snapshot()` gives an iterator of chunks (bytes, within firmware/LIMITS.md) of the
+    proposes. `snapshot()` gives an iterator of chunks (bytes, within manual/limits.md) of the
     state at the time of the call, whatever is applied until it ends; `reset()` forgets all, and
     then `restore(chunk)` gets these chunks, one by one and in order. `max_bytes`: what all of
     them may have together, with 2 more for each.

@@ -1,4 +1,4 @@
-"""A job: work that one board of the cluster does, under the lock of the same name (LOCKS.md)."""
+"""A job: work that one board of the cluster does, under the lock of its name (manual/locks.md)."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""A job that runs at intervals, at most once each time in the whole cluster (SCHEDULES.md).
+"""A job that runs at intervals, at most once each time in the whole cluster (manual/schedules.md).
 
 The board that holds the job's lock decides when a run is due. It starts the run only after it has
 changed the schedule's record (ledger.py) by compare-and-set. So a record that says "running" when a

@@ -1,1 +1,1 @@
-"""Uses a cluster over the network, without being one of its nodes (firmware/CLIENTS.md)."""
+"""Uses a cluster over the network, without being one of its nodes (manual/client-boards.md)."""

@@ -99,7 +99,7 @@ class Session:
 
 
 class Connection:
-    """config: see host_tools/CONFIGURATION.md.
+    """config: see manual/configuration.md.
 
     leader: the node that is believed to lead, 0 if none. addresses: of the nodes that have
     replied. on_request: None, or called with (datagram, sender) for what is no reply.

@@ -35,7 +35,7 @@ NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, a
 class Wiring:
     """The parts of a node, and the state that they share.
 
-    config: as in `raft-node.json` (host_tools/CONFIGURATION.md). machine: the state machine; by
+    config: as in `raft-node.json` (manual/configuration.md). machine: the state machine; by
     default a key-value store. events: where its event lines go; by default to stdout.
     now: when the clock was last looked at, in ticks. has_ticked: set whenever it has run
     (board/supervision/watchdog.py). facts: dicts of what `stat` events and the status tell beside

@@ -1,1 +1,1 @@
-"""Settings that an app declares (SETTINGS.md)."""
+"""Settings that an app declares (manual/settings.md)."""

@@ -1,4 +1,4 @@
-"""A block device for the log, in a folder of any file system (LIBRARY.md).
+"""A block device for the log, in a folder of any file system (manual/library.md).
 
 Each sector is a file, and whatever lies beyond its end reads as erased. The layout suits littlefs,
 which copies all of a file that follows the place of a write, and pauses for seconds to compact a

@@ -47,7 +47,6 @@ def _index() -> str:
     for part, names in pages.PARTS.items():
         lines += [part, *(f"  {name:16} {pages.sections(name)[0].heading}" for name in names), ""]
     lines.append("`raftctl manual` shows a page by its name, and finds other words.")
-    lines.append("To work on the project itself, start with the pages `architecture` and `tests`.")
     return "\n".join(lines)
 
 

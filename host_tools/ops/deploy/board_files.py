@@ -18,7 +18,7 @@ from host_tools.toolchain.apps.app_folder import APPS, BLOCK_BYTES, DATA_LIST, F
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
 CONFIG = "raft-node.json"
-OLD_CONFIG = "config.json"  # of layout 1 (firmware/STORAGE.md); now that name is the app's
+OLD_CONFIG = "config.json"  # of layout 1 (manual/storage.md); now that name is the app's
 OURS_ALONE = ("raft", "board")  # anything else in these is left over from an older version
 FOLDERS = (*OURS_ALONE, APPS)
 VERSIONS = "versions"  # that came over the network since (firmware/board/versions.py)

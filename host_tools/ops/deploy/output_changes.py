@@ -1,4 +1,4 @@
-"""Decides which changes of guarded outputs are safe to roll out (boards/UPDATES.md)."""
+"""Decides which changes of guarded outputs are safe to roll out (manual/updates.md)."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

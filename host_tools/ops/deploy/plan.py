@@ -88,7 +88,7 @@ def secrets_of(described: Cluster) -> Secrets:
 
 
 def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets) -> dict[str, Any]:
-    """That node's configuration on a board (host_tools/CONFIGURATION.md).
+    """That node's configuration on a board (manual/configuration.md).
 
     secrets: with keys, and with Wi-Fi unless the link is ESP-NOW alone. Raises DeployError.
     """

@@ -1,4 +1,4 @@
-"""Compiles an app as it is written, with all that lies in its folder (firmware/PROGRAMS.md)."""
+"""Compiles an app as it is written, with all that lies in its folder (manual/apps.md)."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

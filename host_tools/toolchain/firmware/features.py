@@ -32,7 +32,7 @@ class Part:
     keywords: str
 
 
-# The API of firmware/PROGRAMS.md. Each part is named by the method of the node that returns it.
+# The API of manual/apps.md. Each part is named by the method of the node that returns it.
 PARTS = {
     "dict": Part(
         "raft.shared", "keys values items local changes on_change", "get set delete cas update",

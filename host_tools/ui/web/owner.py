@@ -1,4 +1,4 @@
-"""Serves the owner's page in `raftctl view`, with the rows of firmware/PROTOCOL.md."""
+"""Serves the owner's page in `raftctl view`, with the rows of manual/protocol.md."""
 
 import dataclasses
 import json

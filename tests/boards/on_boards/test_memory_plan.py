@@ -8,6 +8,7 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.config.model import BOTH, WIFI
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
 from host_tools.toolchain.analysis import running
@@ -140,7 +141,7 @@ def limits_of(is_small):
     ],
 )
 def test_the_manual_has_the_limits_of_the_firmware(row, name):
-    page = (FIRMWARE / "LIMITS.md").read_text("utf-8")
+    page = (MANUAL_FOLDER / "limits.md").read_text("utf-8")
     (line,) = [line for line in page.splitlines() if line.startswith(f"| {row}")]
 
     assert line.split(" | ")[1:3] == [f"{limits_of(small)[name]:,}" for small in (False, True)]

@@ -1,16 +1,16 @@
-"""The core works without the rest of the library, as firmware/RAFT.md shows."""
+"""The core works without the rest of the library, as manual/raft.md shows."""
 
 import importlib
 import re
 import subprocess
 import sys
 
-from host_tools.folders import FIRMWARE
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.local import launcher
 from raft.wire import messages
 from tests.support.node_process import each_interpreter
 
-MANUAL = (FIRMWARE / "RAFT.md").read_text(encoding="utf-8")
+MANUAL = (MANUAL_FOLDER / "raft.md").read_text(encoding="utf-8")
 CONSENSUS = "core election follower leader progress reads reconfig replication rpc state"
 LOADED = {
     "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",

@@ -30,11 +30,11 @@ def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(pa
         assert manual.text(*target.split()), target
 
 
-def test_the_index_lists_every_page_with_guides_before_reference():
+def test_the_index_lists_every_page_in_four_parts():
     index = shown()
 
-    assert re.findall(r"^  (\S+)", index, re.M) == list(manual.MANUAL)
-    assert re.search(r"(?s)^Guides\n.* setup .*\nReference\n.* limits ", index)
+    assert re.findall(r"^  (\S+)", index, re.M) == list(manual.PAGES)
+    assert re.search(r"(?s)^First hour\n.*\nGuides\n.*\nReference\n.*\nContributors\n", index)
 
 
 def test_a_section_is_shown_with_its_subsections_and_no_more():
@@ -57,7 +57,7 @@ def test_each_result_of_a_search_is_a_command_that_shows_the_words():
 def test_pages_for_contributors_are_found_only_if_the_manual_has_nothing():
     pages = set(re.findall(r"^raftctl manual (\S+)", shown("heap"), re.M))
 
-    assert "memory" in pages and pages <= manual.MANUAL.keys()
+    assert "memory" in pages and pages.isdisjoint(manual.INTERNALS)
     assert "raftctl manual architecture " in shown("wait_io_event")
 
 

@@ -1,4 +1,4 @@
-"""The systemd unit of host_tools/COMPUTERS.md."""
+"""The systemd unit of manual/computers.md."""
 
 import re
 import shutil
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import Client
-from host_tools.local.supervisor import PROJECT
+from host_tools.folders import MANUAL_FOLDER
 from tests.support.clusters import free_cluster
 
 PATIENCE_S = 60.0
@@ -18,7 +18,7 @@ PATIENCE_S = 60.0
 @pytest.fixture
 def unit(tmp_path: Path) -> str:
     """With this installation, and folders of the test."""
-    page = (PROJECT / "host_tools" / "COMPUTERS.md").read_text(encoding="utf-8")
+    page = (MANUAL_FOLDER / "computers.md").read_text(encoding="utf-8")
     (text,) = re.findall(r"```ini\n(.*?)```", page, re.S)
     text = text.replace("/opt/raft/bin", str(Path(sys.executable).parent))
     return re.sub("/etc/raft|/var/lib/raft", str(tmp_path), text)

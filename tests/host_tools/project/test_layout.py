@@ -1,4 +1,4 @@
-"""The layout of the firmware's files (host_tools/ARCHITECTURE.md)."""
+"""The layout of the firmware's files (manual/architecture.md)."""
 
 import re
 from collections import Counter

@@ -16,7 +16,7 @@ TARGETS = "|".join(re.findall(r"^([a-z-]+):.*##", (PACKAGE.parent / "Makefile").
 def texts():
     """The strings of the host tool that aren't docstrings, and the help of each command."""
     for file in sorted(
-        {*PACKAGE.rglob("*.py")} - {PACKAGE / "manual.py", PACKAGE / "packaging.py"}
+        {*PACKAGE.rglob("*.py")} - {PACKAGE / "manual" / "__init__.py", PACKAGE / "packaging.py"}
     ):
         nodes = list(ast.walk(ast.parse(file.read_text("utf-8"))))
         docstrings = {id(node.value) for node in nodes if isinstance(node, ast.Expr)}
@@ -30,7 +30,7 @@ def texts():
 def test_they_name_only_commands_and_pages_that_such_a_user_has():
     everything = "\n".join(texts())
 
-    assert re.findall(rf".*(?:(?:`|^ +)make (?:{TARGETS})\b|[A-Z]\.md\b).*", everything, re.M) == []
+    assert re.findall(rf".*(?:(?:`|^ +)make (?:{TARGETS})\b|\w\.md\b).*", everything, re.M) == []
     assert set(re.findall(r"`raftctl ([a-z]+)", everything)) <= set(COMMANDS)
     assert (
         {"apps", "boards"}

@@ -14,7 +14,7 @@ from host_tools.raftlib import FIRMWARE
 
 PROJECT = FIRMWARE.parent
 PAGES = [PROJECT / "README.md", *PROJECT.glob("[!.]*/**/*.md")]
-PICTURES = {"demo.svg": "host_tools/README.md", "monitor.svg": "boards/SETUP.md"}
+PICTURES = {"demo.svg": "raftctl", "monitor.svg": "setup"}
 MAX_BYTES = 60_000
 LINK = re.compile(r"\]\(([^)\s]+)|\b(?:href|src|srcset)=\"([^\"]+)\"")
 URL = re.compile(r"url\(([^)]*)\)|\bhref=\"([^\"]*)\"|@import (\S+)")
@@ -49,21 +49,24 @@ def test_what_a_page_links_to_is_there(page: Path) -> None:
 @pytest.mark.parametrize("picture", PICTURES)
 def test_a_page_shows_a_picture_that_is_small_and_needs_no_other_file(picture: str) -> None:
     file = PROJECT / "host_tools" / "screenshots" / picture
-    page = PROJECT / PICTURES[picture]
+    page = PROJECT / manual.PAGES[PICTURES[picture]]
     assert file in [(page.parent / link).resolve() for link in found(LINK, page)]
     assert file.stat().st_size < MAX_BYTES
     ElementTree.parse(file)  # or it isn't shown
     assert [url for url in found(URL, file) if not url.startswith("#")] == []
 
 
-def test_every_page_is_in_raftctl_manual_and_a_users_page_in_the_index() -> None:
+def test_every_page_is_in_raftctl_manual_and_in_the_index() -> None:
     folders = "boards", "firmware", "host_tools", "tests"
     pages = {page for folder in folders for page in (PROJECT / folder).rglob("*.md")}
-    assert pages | {PROJECT / "README.md"} == {PROJECT / path for path in manual.PAGES.values()}
+    signposts = {PROJECT / folder / "README.md" for folder in folders}
+    known = {PROJECT / path for path in manual.PAGES.values()}
+    assert pages | {PROJECT / "README.md"} == known | signposts
 
-    index = next(part.source for part in manual.sections("readme") if part.heading == "Manual")
-    for name in manual.PAGES.keys() - manual.TESTS.keys() - {"readme"}:
-        assert f"({manual.PAGES[name]})" in index
+    index = {part.heading: part.source for part in manual.sections("index")}
+    for part, names in manual.PARTS.items():
+        listed = re.findall(r"^\| \[(.+?)\]", index[part], re.M)
+        assert listed == [name for name in names if name != "index"]
 
 
 def check(rest: str) -> None:

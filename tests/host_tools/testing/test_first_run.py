@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.device.event_words import TROUBLES
 from host_tools.device.log_parser import parse
-from host_tools.folders import BOARDS
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
 from tests.support import projects
 
@@ -65,7 +65,7 @@ def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result)
 
 @pytest.mark.parametrize("seed", range(1, 7))
 def test_the_starter_runs_without_trouble_and_fails_over_as_the_guide_says(tmp_path, seed):
-    guide = " ".join((BOARDS / "SETUP.md").read_text("utf-8").split())
+    guide = " ".join((MANUAL_FOLDER / "setup.md").read_text("utf-8").split())
     (promised_s,) = re.findall(r"within (\d+) seconds another", guide)
     CliRunner().invoke(main, ["init", "--desk", "--starter", "--cluster", f"{tmp_path}/c.toml"])
     with Project(tmp_path / "c.toml", seed) as project:

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from host_tools.client import NotCommitted, Refused
-from host_tools.folders import FIRMWARE
+from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import jobs
 from host_tools.testing import Project
 from host_tools.testing.schedule import Options, Run
@@ -42,7 +42,9 @@ async def button():
 
 
 def duplex():
-    (app,) = re.findall(r"```python\n(.*?)```", (FIRMWARE / "LOCKS.md").read_text("utf-8"), re.S)
+    (app,) = re.findall(
+        r"```python\n(.*?)```", (MANUAL_FOLDER / "locks.md").read_text("utf-8"), re.S
+    )
     assert len(app.splitlines()) <= 20
     return app.replace("node.run()", "")
 

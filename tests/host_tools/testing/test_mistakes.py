@@ -6,7 +6,7 @@ from textwrap import dedent, indent
 
 import pytest
 
-from host_tools.folders import FIRMWARE
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.testing import Project, jobs, report, seeds
 from host_tools.testing.schedule import Options, Run
 from host_tools.testing.summary import Summary
@@ -87,7 +87,7 @@ def test_a_typo_that_an_except_hides_gets_a_warning(tmp_path):
 
 @pytest.mark.parametrize("catches", [True, False])
 def test_the_manuals_heartbeat_survives_an_outage(tmp_path, catches):
-    page = (FIRMWARE / "PROGRAMS.md").read_text("utf-8")
+    page = (MANUAL_FOLDER / "apps.md").read_text("utf-8")
     app = re.search(r"who is alive:\n(.*?)\n\n(?=\S)", page, re.DOTALL)[1]
     app = app if catches else app.replace("except ClusterError", "except KeyError")
     with Project(projects.make(tmp_path, app)) as project:

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from host_tools.cli.group import main
 from host_tools.config import cluster
-from host_tools.folders import FIRMWARE, PACKAGE
+from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from tests.boards import deployed
 from tests.support import projects
 from tests.support.projects import NAIVE_PUMP
@@ -162,7 +162,7 @@ def test_bad_input_is_refused(words, message):
 
 
 def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_path):
-    page = (PACKAGE / "DESK.md").read_text("utf-8")
+    page = (MANUAL_FOLDER / "desk.md").read_text("utf-8")
     *tests, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     raftctl("init", "--desk", "--starter")
     (tmp_path / "desk").mkdir()

@@ -1,4 +1,4 @@
-"""What the owner expects of the health verdict, in both directions (host_tools/HEALTH.md)."""
+"""What the owner expects of the health verdict, in both directions (manual/health.md)."""
 
 from tests.product.generated.apps import PROOF_S
 

@@ -1,0 +1,128 @@
+"""The pages of the manual, which the installed package carries too (packaging.py)."""
+
+import posixpath
+import re
+from dataclasses import dataclass
+
+from host_tools.folders import FIRMWARE
+
+# The pages by their names, in the order of index.md
+FIRST_HOUR = "readme", "install", "windows", "first-app", "setup", "wiring"
+GUIDES = (
+    "greenhouse", "memory", "home-assistant", "computers", "library", "health", "updates",
+    "members", "replacing", "backup", "security", "keys", "upgrading", "troubleshooting",
+)  # fmt: skip
+REFERENCE = (
+    "apps", "settings", "schedules", "locks", "outputs", "page", "client-boards", "links", "desk",
+    "view", "raftctl", "scripts", "python", "configuration", "boards", "flashing", "events",
+    "limits", "index",
+)  # fmt: skip
+DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"
+INTERNALS = (
+    "architecture", "firmware", "linker", "tests", "cluster-tests", "product-tests",
+    "election-tests", "lab-tests", "model-checking", "mutants", "specification",
+)  # fmt: skip
+PARTS = {
+    "First hour": FIRST_HOUR,
+    "Guides": GUIDES,
+    "Reference": REFERENCE,
+    "Contributors": DESIGN + INTERNALS,
+}
+READMES = {"readme": "README.md", "tests": "tests/README.md"}
+# Name -> path in the repository
+PAGES = {
+    name: READMES.get(name, f"host_tools/manual/{name}.md")
+    for names in PARTS.values()
+    for name in names
+}
+
+LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)\s]+)\)")
+# A fenced block is matched too, so that a comment in it isn't taken for a heading.
+HEADING = re.compile(r"^```(?s:.*?)^```|^(#+) (.+)$", re.MULTILINE)
+EXCERPT_MARGIN = 30  # characters on each side of a match
+
+
+@dataclass(frozen=True)
+class Section:
+    """A heading, and the Markdown from there to the next one. level: 1 for the page's title."""
+
+    page: str
+    level: int
+    heading: str
+    source: str
+
+    @property
+    def command(self) -> str:
+        return _command(self.page, anchor(self.heading) if self.level > 1 else "")
+
+
+def anchor(heading: str) -> str:
+    """The name of a section in a link, as GitHub derives it."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+
+
+def sections(page: str) -> list[Section]:
+    source = (FIRMWARE.parent / PAGES[page]).read_text(encoding="utf-8")
+    headings = [match for match in HEADING.finditer(source) if match[1]]
+    ends = [match.start() for match in headings[1:]] + [len(source)]
+    return [
+        Section(page, len(match[1]), match[2], source[match.start() : end])
+        for match, end in zip(headings, ends, strict=True)
+    ]
+
+
+def text(page: str, heading: str = "") -> str:
+    """The Markdown of a page, or of a section with its subsections; empty if there is none.
+
+    Pictures are left out, and each link becomes the command that shows its target.
+    """
+    chosen: list[Section] = []
+    for section in sections(page) if page in PAGES else []:
+        if heading and chosen and section.level <= chosen[0].level:
+            break
+        if chosen or not heading or anchor(section.heading) == anchor(heading):
+            chosen.append(section)
+    source = "".join(section.source for section in chosen)
+    return LINK.sub(lambda link: _spelled_out(page, *link.groups()), source)
+
+
+def search(words: list[str]) -> list[tuple[Section, str]]:
+    """The sections that contain all words, each with an excerpt. Matching headings come first.
+
+    A word also matches longer words that start with it: "lock" finds "locks", but not "clock".
+    The pages on internals count only if the others have nothing.
+    """
+    patterns = [re.compile(rf"(?<![a-z]){re.escape(word)}", re.IGNORECASE) for word in words]
+    hits = []
+    for section in (section for page in PAGES for section in sections(page)):
+        body = LINK.sub(r"\2", section.source.partition("\n")[2])
+        plain = " ".join(re.sub(r"[`*]|\|(:?--+:?)?", "", f"{section.heading}: {body}").split())
+        matches = [match for pattern in patterns if (match := pattern.search(plain))]
+        if matches and len(matches) == len(patterns):
+            hits.append((section, _excerpt(matches[0])))
+    hits = [hit for hit in hits if hit[0].page not in INTERNALS] or hits
+    return sorted(hits, key=lambda hit: sum(not p.search(hit[0].heading) for p in patterns))
+
+
+def _excerpt(match: re.Match[str]) -> str:
+    plain = match.string
+    start = plain.rfind(" ", 0, max(0, match.start() - EXCERPT_MARGIN)) + 1
+    end = plain.find(" ", max(match.end(), start + 2 * EXCERPT_MARGIN))
+    return "... " * (start > 0) + (plain[start:] if end < 0 else f"{plain[start:end]} ...")
+
+
+def _spelled_out(page: str, is_picture: str, words: str, target: str) -> str:
+    if is_picture:
+        return ""
+    if ":" in target:
+        return f"{words} ({target})"
+    path, _, section = target.partition("#")
+    path = posixpath.normpath(posixpath.join(PAGES[page], "..", path)) if path else PAGES[page]
+    other = next((name for name in PAGES if PAGES[name] == path), None)
+    if other:
+        return f"{words} (`{_command(other, section)}`)"
+    return f"{words} (`{path}` in the repository)"
+
+
+def _command(page: str, section: str) -> str:
+    return f"raftctl manual {page} {section}".rstrip()
