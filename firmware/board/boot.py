@@ -12,7 +12,15 @@ import machine
 from board.supervision.crash import restart
 from board.supervision.safe_mode import begin_life
 from board.versions import BACK, NEW
-from raft.interpreter import IS_CLIENT, LEAST_GARBAGE, WAKES_LATE, collect_early, unload
+from raft.interpreter import (
+    IS_CLIENT,
+    LEAST_GARBAGE,
+    MAY_SET_CLOCK,
+    USES_TLS,
+    WAKES_LATE,
+    collect_early,
+    unload,
+)
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -22,8 +30,6 @@ if IS_CLIENT:
 # takes a third more for a moment.
 PARTS = ("raft.node",)
 CLIENT_PARTS = ("raft.remote.driver",)
-USES_TLS = False  # the linker knows better: a client board without PSRAM whose app uses TLS
-MAY_SET_CLOCK = True  # likewise, by the key `cpu_mhz` of the configuration's `board`
 CONFIG_FILES = "raft-node.json", "config.json"  # as in raft/config.py
 
 
@@ -121,9 +127,8 @@ def radio(folder):
         ssid, password, node = network["ssid"], network["password"], settings["id"]
     except (KeyError, TypeError):
         return None
-    if MAY_SET_CLOCK:  # no `and` here: the linker only drops a plain `if`
-        if "cpu_mhz" in settings.get("board", {}):
-            machine.freq(settings["board"]["cpu_mhz"] * 1000000)
+    if MAY_SET_CLOCK and "cpu_mhz" in settings.get("board", {}):
+        machine.freq(settings["board"]["cpu_mhz"] * 1000000)
     from board.radio.wifi import Wifi
 
     events = Events(node, writer(settings))
@@ -155,9 +160,7 @@ def load_node():
     for part in CLIENT_PARTS if IS_CLIENT else PARTS:
         __import__(part)
         gc.collect()
-    if IS_CLIENT:
-        pass
-    else:
+    if not IS_CLIENT:
         # Before the app: its import stays on the C stack with a stale pointer, and a module that is
         # later loaded at that address is never collected. This is the largest that is unloaded.
         from raft.storage.recovery import identify  # noqa: F401

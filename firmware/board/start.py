@@ -19,7 +19,11 @@ from board.supervision.crash import restart
 from board.supervision.tasks import Tasks
 from board.supervision.watched import watch_own_tasks
 from raft.interpreter import (
+    APP_CREATES_TASKS,
     IS_CLIENT,
+    MAY_JOIN,
+    MAY_USE_CLOCK,
+    MAY_USE_ESPNOW,
     WAKES_LATE,
     collect_early,
     free_heap,
@@ -32,11 +36,6 @@ from raft.server.events import Events
 if IS_CLIENT:
     from board.sleep import deep_sleep, follow_again
 
-APP_CREATES_TASKS = True  # the linker knows better (host_tools/toolchain/firmware/features.py)
-# Likewise, by the keys `espnow` and `offline` of the configuration's `board`
-MAY_USE_ESPNOW = True
-MAY_JOIN = True
-MAY_USE_CLOCK = True  # and by the app
 REPLAYED_ENTRIES = 1700  # at most, after a start: a ring that is due has as many of 64 bytes
 BACKLOG = 100  # entries, which a board applies in a fifth of a second
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
@@ -183,9 +182,8 @@ class Board:
         # What a board hasn't got, it doesn't load.
         wifi = self._wifi
         led = console = link = health = None
-        if MAY_JOIN:  # no `and` here: the linker only drops a plain `if`
-            if wifi:
-                tasks.start("wifi", wifi.run)
+        if MAY_JOIN and wifi:
+            tasks.start("wifi", wifi.run)
         if board:
             from board.serial.console import Console
 
@@ -204,13 +202,12 @@ class Board:
             from board.opening import open_node
 
             open_node(node, tasks)  # while the radio joins
-        if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
-            if "espnow" in board:
-                from board.radio.setup import second_link
+        if MAY_USE_ESPNOW and "espnow" in board:
+            from board.radio.setup import second_link
 
-                link = second_link(node, settings, wifi)
-                parts.append(link)
-                unload("board.radio", "setup")
+            link = second_link(node, settings, wifi)
+            parts.append(link)
+            unload("board.radio", "setup")
         if wifi:
             health = Health(tasks, node, wifi, link)
             parts.append(health)
@@ -248,9 +245,8 @@ class Board:
             self._lives.checkpoint = save_commits(node)
             node.facts.append(wifi.facts)
             wifi.on_address = node.greeter.look
-        if MAY_USE_CLOCK:
-            if has_app and node.time_of_day:
-                keep_time(node.time_of_day, tasks)
+        if MAY_USE_CLOCK and has_app and node.time_of_day:
+            keep_time(node.time_of_day, tasks)
         if has_app:
             node.begin(tasks)
         settings.clear()
@@ -261,9 +257,7 @@ class Board:
 
     def _update(self, order):
         if len(order) > 5 and order[5] >= FIRST_LOG_ORDER:
-            if IS_CLIENT:
-                pass
-            elif self._tasks.node and not self._tasks.log:
+            if not IS_CLIENT and self._tasks.node and not self._tasks.log:
                 self._tasks.node.send_heartbeats()  # because the import takes long
             from board import logs
 
@@ -353,9 +347,7 @@ def forget_start(objects):  # noqa: F811
     global forget_start, is_halted, prepared, recall_failure
 
     unload("board", "levels")
-    if IS_CLIENT:
-        pass  # it has loaded none of this
-    else:
+    if not IS_CLIENT:
         from raft.node import Node
         from raft.runtime import wiring
 

@@ -26,6 +26,8 @@ from raft.fsm.sessions import (
 )
 from raft.interpreter import (
     IS_CLIENT,
+    MAY_DECLARE,
+    MAY_USE_ESPNOW,
     SMALL_HEAP,
     draw,
     forget,
@@ -45,8 +47,6 @@ LISTEN_MS = 5  # between two polls for a leader, a turn, a session or the reply 
 RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
 OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
-MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
-MAY_DECLARE = True  # the linker knows whether the app declares settings
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: is a majority connected?"
 FULL = "the store is full: delete some keys"
@@ -296,9 +296,8 @@ class Client:
         """As other clients do. Leaders of earlier versions want that. Raises NotCommitted."""
         if ticks_diff(ticks_ms(), began) >= self.timeout_ms:
             raise requests.outage("no leader has opened a session in time")
-        if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
-            if self.node.core.leader in getattr(self.node.endpoint, "indirect", ()):
-                return  # the leader's client port is out of reach: the caller tries `_open` again
+        if MAY_USE_ESPNOW and self.node.core.leader in getattr(self.node.endpoint, "indirect", ()):
+            return  # the leader's client port is out of reach: the caller tries `_open` again
         gc.collect()
         # Among nodes of this version the next `_open` will do, so the code may only load with ease.
         if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if self.node.is_mixed else 2):

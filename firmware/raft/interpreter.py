@@ -9,9 +9,6 @@ HAS_PSRAM: whether there is a heap of megabytes. SMALL_HEAP: if not, all that ta
 has a bound, has a lower one; what is linked for a kind of board without PSRAM takes it for granted.
 WAKES_LATE: whether who waits for a socket is woken by ticks of 10 ms, unless a task stays awake.
 IS_CPYTHON: for the few places where another way is faster there; a board gets none of them.
-IS_CLIENT: true only in what is linked for a client board (manual/client-boards.md). The linker
-drops a branch only if this is its whole condition.
-MAY_LEASE: false in what is linked for a cluster without lease reads; likewise a whole condition.
 JOINS_DATAGRAMS: whether `read_into` may give several datagrams in one piece.
 MAX_EMPTY: empty datagrams in a row that a socket may give without being closed: more than can wait
 in one.
@@ -26,9 +23,19 @@ import time
 GROWN_BYTES = 112000  # on an ESP32; the linker substitutes what was measured on another chip
 SPARED_BYTES = 10240  # at the end of a small heap, which garbage is kept out of
 LEAST_GARBAGE = 4096  # bytes between two collections, however little room there is
-IS_CLIENT = False
-MAY_LEASE = True
 WAKES_LATE = sys.platform == "esp32"
+
+# The linker replaces these flags by what it knows of a board and its app, and drops the code that
+# can't run then (host_tools/toolchain/firmware/linked_firmware.py).
+IS_CLIENT = False  # the board holds no log (manual/client-boards.md)
+USES_TLS = False  # it is a client board without PSRAM, and its app uses TLS
+MAY_JOIN = True  # it has a Wi-Fi network
+MAY_USE_ESPNOW = True  # it has ESP-NOW as a link
+MAY_SET_CLOCK = True  # its configuration sets the processor's frequency
+MAY_LEASE = True  # the cluster has lease reads
+MAY_DECLARE = True  # the app declares settings
+MAY_USE_CLOCK = True  # the app uses the time of day
+APP_CREATES_TASKS = True  # the app calls asyncio to start tasks
 
 on_stopped_clock: list = []  # a board's functions that reset it; the last one is called
 forgotten = [0]  # counts unloaded modules; add `len(sys.modules)` to count all imports

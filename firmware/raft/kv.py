@@ -203,9 +203,7 @@ class KeyValue:
     def get(self, head):
         """The value of the key with that head, or None."""
         record = self.record(head)
-        if IS_CLIENT:
-            pass  # it has no blobs
-        elif type(record) is bytearray:
+        if not IS_CLIENT and type(record) is bytearray:
             record = self.blobs.load(record)
         return record and bytes(record[len(head) :])
 

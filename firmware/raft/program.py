@@ -11,7 +11,16 @@ manual/apps.md has the API, and library.md shows it without raftctl. Until `run`
 touches flash or network.
 """
 
-from raft.interpreter import IS_CLIENT, forget, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import (
+    IS_CLIENT,
+    MAY_DECLARE,
+    MAY_USE_CLOCK,
+    forget,
+    sleep_ms,
+    ticks_diff,
+    ticks_ms,
+    unload,
+)
 from raft.wire.messages import MAX_NUMBER
 
 if IS_CLIENT:
@@ -23,8 +32,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
-MAY_USE_CLOCK = True  # the linker knows whether the app does
-MAY_DECLARE = True  # and whether it declares settings
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
 # A leader hands over after so many failures of leader-only tasks in a row, then ever more seldom.

@@ -10,9 +10,8 @@ import json
 
 from raft import requests
 from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
-from raft.interpreter import IS_CLIENT
+from raft.interpreter import IS_CLIENT, MAY_DECLARE
 
-MAY_DECLARE = True  # the linker knows whether the app declares settings
 JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
 
 

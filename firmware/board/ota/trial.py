@@ -91,9 +91,7 @@ class Trial:
         self.node.about.pop("trial")
         if self.node.about.pop("last_failure", None):  # of the version before
             os.remove(FAILURE_FILE)
-        if IS_CLIENT:
-            pass
-        else:
+        if not IS_CLIENT:
             self.node.review_in = 1  # now it may announce all that this version can do
             self.node.published = 0
             self.node.seal.begin()

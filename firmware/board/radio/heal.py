@@ -6,7 +6,7 @@ after a day, and then weekly. manual/esp32.md has the steps.
 """
 
 from board.supervision.self_restart import rank, restart
-from raft.interpreter import IS_CLIENT, forget
+from raft.interpreter import IS_CLIENT, MAY_USE_ESPNOW, forget
 from raft.limits import RADIO_BYTES
 
 # Minutes until a restart, by the number of restarts in a row that haven't helped
@@ -16,7 +16,6 @@ FAULTY_MINUTES = 2, 8, 30, 120, 1440
 ONLINE_MINUTES, SOUND_MINUTES = 1, 60
 TURN_MINUTES = 2  # between the restarts of two boards; a leader takes one of them to hand over
 REJOIN_MINUTES = 64  # at most, between two joins of a board without a leader
-MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 
 
 def heal(health, offline_minutes: int, faulty_minutes: int) -> None:

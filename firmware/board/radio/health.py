@@ -7,13 +7,12 @@ import gc
 
 import esp32
 
-from raft.interpreter import IS_CLIENT, SMALL_HEAP, WAKES_LATE, free_heap
+from raft.interpreter import IS_CLIENT, MAY_USE_ESPNOW, SMALL_HEAP, WAKES_LATE, free_heap
 from raft.limits import HEAL_BYTES, RADIO_BYTES
 
 INTERNAL_DATA = 0x804  # MALLOC_CAP_INTERNAL | MALLOC_CAP_8BIT: the radio can't do with PSRAM alone
 GROWTH_BYTES = 4096  # a heap that exceeds its plan by less is only rounded differently
 CHECKS_PER_MINUTE = 6
-MAY_USE_ESPNOW = True  # the linker knows better: see board/start.py
 
 
 class Health:
@@ -43,18 +42,15 @@ class Health:
         self._measure()
         is_offline = self.is_alone or not wifi.is_up or wifi.ip == "0.0.0.0"
         is_faulty = self.tasks.lives.facts["idf_free"] < RADIO_BYTES
-        if MAY_USE_ESPNOW:  # no `and` here: the linker only drops a plain `if`
-            if self.link:
-                is_offline = is_offline or self.link.lacks_udp()
-                self.link.radio.pending()  # which clears `jams` if a frame has left
-                is_faulty = is_faulty or self.link.radio.jams > 1
+        if MAY_USE_ESPNOW and self.link:
+            is_offline = is_offline or self.link.lacks_udp()
+            self.link.radio.pending()  # which clears `jams` if a frame has left
+            is_faulty = is_faulty or self.link.radio.jams > 1
         offline = self._offline_checks = self._offline_checks + 1 if is_offline else 0
         faulty = self._faulty_checks = self._faulty_checks + 1 if is_faulty else 0
         checks = max(offline, faulty)
         if checks and checks % CHECKS_PER_MINUTE == 0:
-            if IS_CLIENT:
-                pass
-            elif WAKES_LATE:  # on a board
+            if not IS_CLIENT and WAKES_LATE:  # on a board
                 self.node.make_room(HEAL_BYTES)
             from board.radio.heal import heal
 
@@ -72,9 +68,7 @@ class Health:
             expected = len(node.others())
         self.is_alone = expected and self.wifi.is_up and received == self._received
         self._received = received
-        if IS_CLIENT:
-            pass
-        elif self.is_alone and not was_alone:
+        if not IS_CLIENT and self.is_alone and not was_alone:
             node.events("alone", heard=0, of=expected, **self.wifi.facts)
             self.check_memory()
 

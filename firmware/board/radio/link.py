@@ -10,14 +10,13 @@ from binascii import crc32
 
 from board.radio.espnow import EVERYBODY, EspNow
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import sleep_ms, ticks_diff, unload
+from raft.interpreter import MAY_JOIN, sleep_ms, ticks_diff, unload
 from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
 from raft.wire.messages import CHANNEL, HELLO, heads_of
 from raft.wire.udp import Endpoint
 
 NOWHERE = "espnow", 0  # the address of a peer that has no IP address yet
-MAY_JOIN = True  # the linker knows better: see board/start.py
 DOUBT_STEPS = 16  # longer than an election
 START_STEPS = 64  # more after a start, when the heap has least room
 MAX_UNICASTS = 2  # to a peer that doesn't answer; then broadcasts, and UDP too

@@ -4,8 +4,7 @@ from esp32 import NVS
 
 from board.radio.link import Link
 from board.record import CHANNEL_KEY, NAMESPACE
-
-MAY_JOIN = True  # the linker knows better: see board/start.py
+from raft.interpreter import MAY_JOIN
 
 
 def second_link(node, settings, wifi):

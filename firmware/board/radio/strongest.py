@@ -27,9 +27,7 @@ def look_around(wifi) -> int:
         return node.id % 10 * TURN_MS
     if _is_working(node):  # without its link it would lose the lock, and cut the run
         return OUTPUT_ON_MS
-    if IS_CLIENT:
-        pass
-    elif node.core.leading and node.core.members.quorum > 1:
+    if not IS_CLIENT and node.core.leading and node.core.members.quorum > 1:
         return _hand_over(node.core)
     wifi.scan_pause_ms = min(4 * wifi.scan_pause_ms, MAX_PAUSE_MS)
     gc.collect()

@@ -84,9 +84,8 @@ class Leading(Reconfiguring):
             self._must_send = True
             if self.successor:
                 self._hand_over()
-            if MAY_LEASE:
-                if self._gives_leases:
-                    self._renew_lease()
+            if MAY_LEASE and self._gives_leases:
+                self._renew_lease()
         elif self._held_news and self._since(self._moved_at) >= NEWS_MS:
             self._release_news()
         if self._others:
@@ -152,9 +151,8 @@ class Leading(Reconfiguring):
         """See `Core.age_ms`: by the lease, or the last check of the quorum."""
         if self.core.commit < self.own_term_from:
             return MAX_NUMBER
-        if MAY_LEASE:
-            if self.has_lease():
-                return 0
+        if MAY_LEASE and self.has_lease():
+            return 0
         if not self._voters:
             return 0
         return self._since(self._checked_at) + self._checked_ms

@@ -42,9 +42,8 @@ class Reads:
     def read(self, token, asking=0):
         """As `Core.read`; asking: the node whose question it is, by the number `token`."""
         core = self.core
-        if MAY_LEASE:
-            if self.has_lease():
-                return self._answer_read(token, core.commit, asking)
+        if MAY_LEASE and self.has_lease():
+            return self._answer_read(token, core.commit, asking)
         if asking:
             if [token, asking] in [[read[0], read[3]] for read in self._reads]:
                 return  # a copy of a question that is being answered

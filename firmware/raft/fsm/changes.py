@@ -59,9 +59,7 @@ class Changes:
     def read(self, change: tuple):
         """(index, key, value or None if it was removed); None if the change is lost."""
         index, record = change
-        if IS_CLIENT:
-            pass  # it has no blobs
-        elif type(record) is bytearray:
+        if not IS_CLIENT and type(record) is bytearray:
             if self.is_lost(change):
                 return None
             record = self.blobs.load(record)

@@ -1,13 +1,11 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
-from raft.interpreter import forget
+from raft.interpreter import MAY_USE_CLOCK, forget
 from raft.jobs.job import job_of
 from raft.jobs.ledger import PREFIX
 from raft.jobs.run import Run
 from raft.jobs.schedule import Schedule, interval
 from raft.kv import MAX_KEY
-
-MAY_USE_CLOCK = True  # the linker knows what the app names
 
 
 def declare(

@@ -6,7 +6,7 @@ from raft import interpreter, requests
 from raft.consensus.state import FOLLOWER
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import MAY_DECLARE, sleep_ms, ticks_diff, ticks_ms, unload
 from raft.kv import DELETE
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
 from raft.requests import ClusterError
@@ -14,7 +14,6 @@ from raft.server.events import Events
 from raft.server.job_fields import job_fields
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
-MAY_DECLARE = True  # the linker knows whether the app declares settings
 CACHE_MS = 10000
 TICK_MS = 250
 REPORT_TICKS = 8  # between two `stat` events

@@ -4,13 +4,13 @@ import json
 import struct
 
 from raft import interpreter
+from raft.interpreter import MAY_DECLARE
 from raft.members import DEAD, LEARNER, STANDBY
 from raft.server.job_fields import job_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
-MAY_DECLARE = True  # the linker knows whether the app declares settings
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
@@ -41,9 +41,8 @@ def status(node):
 def parts(node) -> list:
     """The same as a list of dicts."""
     found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
-    if MAY_DECLARE:
-        if getattr(node, "declared", None):
-            found.append(node.declared.status_fields())
+    if MAY_DECLARE and getattr(node, "declared", None):
+        found.append(node.declared.status_fields())
     return found + [node.about, _jobs(node)] + node.facts
 
 

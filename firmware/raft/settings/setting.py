@@ -48,9 +48,8 @@ class Setting:
 
     async def get(self):
         """As `value`, but the latest one."""
-        if IS_CLIENT:
-            if self._node.sleeps:
-                await self._node.declared.publish_once()
+        if IS_CLIENT and self._node.sleeps:
+            await self._node.declared.publish_once()
         answer = await self._node.client().query(requests.get_query(self.store_key()))
         return self._checked(requests.get_answer(answer))
 

@@ -141,9 +141,8 @@ class Log:
         `max_bytes`: none or more if the log ends, else at least one."""
         if index > self.last:
             return ()
-        if HAS_PSRAM:  # on its own, so that the linker drops it
-            if self.is_narrow and entry_bytes:
-                max_bytes, entry_bytes = min(max_bytes, SMALL_ENTRIES_BYTES), ENTRY_RAM_BYTES
+        if HAS_PSRAM and self.is_narrow and entry_bytes:
+            max_bytes, entry_bytes = min(max_bytes, SMALL_ENTRIES_BYTES), ENTRY_RAM_BYTES
         if index >= self._first:
             return _fitting(self._entries, index - self._first, max_bytes, entry_bytes)
         entries = self.store.live(index, max_bytes)

@@ -103,18 +103,54 @@ class _Stripper(Transformer):
             pass
         return node
 
+    def visit_UnaryOp(self, node: ast.UnaryOp) -> ast.AST:
+        self.generic_visit(node)
+        if isinstance(node.op, ast.Not) and isinstance(node.operand, ast.Constant):
+            return constant(not node.operand.value)
+        return node
+
+    def visit_BoolOp(self, node: ast.BoolOp) -> ast.AST:
+        """Drop the operands that are never evaluated, and constants that are never the result."""
+        self.generic_visit(node)
+        operands = []
+        for operand in node.values:
+            decides = _truth(operand) == isinstance(node.op, ast.Or)
+            if decides or operand is node.values[-1] or not isinstance(operand, ast.Constant):
+                operands.append(operand)
+            if decides:
+                break
+        node.values = operands
+        return node if len(operands) > 1 else operands[0]
+
     def visit_If(self, node: ast.If) -> ast.AST | list[ast.stmt]:
-        node.test = self.visit(node.test)
-        if isinstance(node.test, ast.Constant):
-            taken = node.body if node.test.value else node.orelse
-            return [new for old in taken for new in _listed(self.visit(old))]
-        return self.generic_visit(node)
+        self.generic_visit(node)
+        truth = _truth(node.test)
+        if truth is None:
+            return node
+        # In `check() and False`, the call still has to be made.
+        effects = [] if isinstance(node.test, ast.Constant) else [ast.Expr(node.test)]
+        taken = node.body if truth else node.orelse
+        return [*effects, *(inner for inner in taken if not isinstance(inner, ast.Pass))]
 
     def visit_IfExp(self, node: ast.IfExp) -> ast.AST:
         self.generic_visit(node)
         if isinstance(node.test, ast.Constant):
             return node.body if node.test.value else node.orelse
         return node
+
+
+def _truth(node: ast.expr) -> bool | None:
+    """Whether the expression is true; None if only the running program knows."""
+    if isinstance(node, ast.Constant):
+        return bool(node.value)
+    if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
+        truth = _truth(node.operand)
+        return None if truth is None else not truth
+    if isinstance(node, ast.BoolOp):
+        deciding = isinstance(node.op, ast.Or)
+        if deciding in map(_truth, node.values):
+            return deciding
+    return None
 
 
 def _reachable(body: list[ast.stmt]) -> list[ast.stmt]:
@@ -124,9 +160,3 @@ def _reachable(body: list[ast.stmt]) -> list[ast.stmt]:
     if not ends or any(isinstance(inner, ast.Yield | ast.YieldFrom) for inner in rest):
         return body
     return body[: ends[0]]
-
-
-def _listed(visited: ast.AST | list[ast.stmt] | None) -> list[ast.stmt]:
-    if visited is None:
-        return []
-    return visited if isinstance(visited, list) else [visited]  # type: ignore[list-item]
