@@ -12,8 +12,9 @@ from host_tools.raftlib import CLIENT
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
+from host_tools.toolchain.firmware.namesakes import NAMESAKES
 from host_tools.toolchain.linker.origins import Origin, definitions
-from host_tools.toolchain.linker.program import BESIDE
+from host_tools.toolchain.linker.references import OUTSIDE
 from host_tools.toolchain.mpy import peephole, qstr_order
 from host_tools.toolchain.mpy.bytecode import SHORT, Module, apart
 from host_tools.toolchain.mpy.compiler import compiled, names_of
@@ -26,35 +27,27 @@ PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.jobs.turns"
-OUTPUTS = (
-    "board.app.guard", "board.app.making", "board.app.outputs", LIMITED, PROOF, "board.app.renamed",
-)  # fmt: skip
 TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
 SHARING, READINGS = "raft.jobs.sharing", "raft.jobs.readings"
-RESUME, TIMEKEEPER = "raft.jobs.resume", "raft.jobs.timekeeper"
+RESUME = "raft.jobs.resume"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 
-NODES = "nodes"  # of a program's node: all that the configuration tells of the others
 # What main.py, node.py by its name, and raftctl ask for
 CLIENT_ROOTS = (f"{START}:main", "board.versions:enter", "board.versions:now")
 ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:text")
-# Only a program ever asks anything of objects of these.
+# The modules that implement the API of apps
 FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.api.feed", "raft.api.release", "raft.jobs.locking", "raft.jobs.job", "raft.jobs.backoff",
-    "raft.jobs.declare", "raft.jobs.schedule", "raft.jobs.run", RESUME, TURNS,
-    "raft.jobs.bookkeeper", "raft.jobs.history", "raft.jobs.control", SHARING,
-    "raft.jobs.replay", "raft.jobs.replan", READINGS, "raft.jobs.sntp_query",
-    TIME_OF_DAY, DAILY, SNTP, "raft.jobs.timetable", "raft.jobs.spelling", TIMEKEEPER,
-    "raft.settings.declared", "raft.settings.setting", "raft.settings.entry", "raft.settings.form",
-    "raft.settings.rules",
+    "raft.api.feed", "raft.api.release",
+    *(
+        f"raft.{package}.{file.stem}"
+        for package in ("jobs", "settings")
+        for file in FIRMWARE.glob(f"raft/{package}/[a-z]*.py")
+    ),
 )  # fmt: skip
-NODE_BASES = [f"raft.runtime.{file.stem}" for file in FIRMWARE.glob("raft/runtime/[a-z]*.py")]
-# These use an app's node too.
-HOSTS = (PROGRAM, NODE, *NODE_BASES, DRIVER, START, "board.app.hosted")
 # Apps catch the errors of these, and people read them: they keep their texts.
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
@@ -177,21 +170,9 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
 def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     """The sources of the firmware's pieces. Raises LinkError."""
     used = features or Features()
-    circle = (*FOR_PROGRAMS, *OUTPUTS, BESIDE)
-    circles: dict[str, tuple[str, ...]]
-    circles = dict.fromkeys(FOR_PROGRAMS, circle) | {PROGRAM: (*circle, *HOSTS)}
-    circles[TIME_OF_DAY] = circles[TIMEKEEPER] = (*circle, PROGRAM, "board.storage.kept_time")
-    if "client" not in used.attributes:  # then only the other parts ask by it
-        circles["raft.client"] = FOR_PROGRAMS
-    for name in PARTS.keys() - {"client"} | {NODES, "serve"}:
-        circles[f"{PROGRAM}:{name}"] = (BESIDE,)
-    circles["raft.lock:left_ms"] = circles["raft.lock:disarm"] = (BESIDE,)
-    for name in "get", "set", "name":
-        circles[f"raft.settings.setting:{name}"] = (BESIDE,)
-    readers = "raft.server.job_fields", "board.radio.strongest", "board.supervision.blocked"
-    circles["raft.jobs.job"] = (*circle, *readers)
-    circles["raft.settings.declared:status_fields"] = ("raft.server.status", DRIVER)
-    circles[f"{PROGRAM}:takings"] = circle
+    namesakes = dict(NAMESAKES)
+    if "client" not in used.attributes:  # The app has no client then, whatever methods it names.
+        namesakes["raft.client:Client.*"] = (OUTSIDE,)
     imports = {module: names for module, names in used.imports if module != "raft"}
     if features:
         imports[PROGRAM] = (*imports.get(PROGRAM, ()), "Node")
@@ -209,7 +190,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     roots = CLIENT_ROOTS if CLIENT in board else ROOTS
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(
-        [FIRMWARE], heads(features, board), roots, Public(), circles, readable, EXPORTS, known,
+        [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
         seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START,
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}

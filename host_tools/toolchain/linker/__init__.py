@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from host_tools.toolchain.linker import emit, origins, verify
+from host_tools.toolchain.linker import emit, lost_members, origins, verify
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import (
@@ -34,6 +34,7 @@ from host_tools.toolchain.linker.passes import (
 from host_tools.toolchain.linker.passes.externals import Outside, export
 from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes, without_keywords
 from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.references import Namesakes
 
 __all__ = ["LinkError", "Linked", "Outside", "firmware_names", "link"]
 
@@ -71,7 +72,7 @@ def link(
     heads: Mapping[str, Sequence[str]],
     roots: Collection[str],
     public: Container[str] = (),
-    circles: Mapping[str, Container[str]] | None = None,
+    namesakes: Namesakes | None = None,
     told: Container[str] = (),
     exports: Mapping[tuple[str, str], str] | None = None,
     known: Mapping[str, object] = MICROPYTHON,
@@ -84,8 +85,8 @@ def link(
     """Link the program whose modules lie in these folders.
 
     heads, exports, known, joining: see `program.Program`. roots: globals ("module:name") that
-    others ask for; public: those that keep their names where they are needed. circles: see
-    `dead_code.drop`. told: modules whose errors keep their texts. names: in the firmware's ROM.
+    others ask for; public: those that keep their names where they are needed. namesakes: see
+    references.py. told: modules whose errors keep their texts. names: in the firmware's ROM.
     seldom: modules, and methods ("Class.name"), whose calls may take a piece of heap.
     outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
     Raises LinkError.
@@ -96,14 +97,17 @@ def link(
     asked = outside.attributes
     error_codes.keep(program, told)
     constants.inline(program)
-    dead_code.drop(program, roots, circles, asked)
-    flatten.merge(program, roots)
     rom = firmware_names() if names is None else frozenset(names)
+    namesakes = namesakes or {}
+    lost_members.check_namesakes(program, namesakes)
+    dead_code.drop(program, roots, namesakes, asked)
+    flatten.merge(program, roots)
     kept = kept_attributes(program, public) | asked
     private_names.tell_apart(program, kept)
     devirtualize.tell_apart(program, kept, rom | asked)
     owners = shared_names.owners(program, rom | asked)
     staying = rom | roots | kept
+    methods = lost_members.methods(program)
     tail_calls.shorten(program, staying, only_wrappers=True)
     inline_expr.shorten(program, staying)
     # Twice: inlining frees places in the pieces' tables, and gives functions other callers.
@@ -111,7 +115,8 @@ def link(
         relocate.relocate(program, staying, at_start)
         inline.inline(program, staying, seldom)
     comprehensions.unroll(program)
-    dead_code.drop(program, roots, circles, asked)
+    dead_code.drop(program, roots, {}, asked)  # Inlining has renamed the namesakes' receivers.
+    lost_members.check_methods(program, methods)
     errors, raised = error_codes.take_out(program)
     slots.share(program)
     tail_calls.shorten(program, staying)

@@ -11,8 +11,6 @@ from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.scopes import Binder, Imports
 from host_tools.toolchain.linker.traversal import walk
 
-BESIDE = ""  # in place of a module's name: all those that aren't linked
-
 
 @dataclass
 class Module:
@@ -71,10 +69,6 @@ class Program:
         self.modules = {name: self._bound(name) for piece in self.pieces for name in piece.modules}
         trees = [module.tree for module in self.modules.values()]
         nodes = [node for tree in trees for node in walk(tree) if isinstance(node, ast.Nonlocal)]
-        self.moved = {
-            name: {name} for name in self.modules
-        }  # module -> whose functions stand there
-        self.moved[BESIDE] = {BESIDE}
         self.shared = {name for node in nodes for name in node.names}  # local variables
 
     def is_ours(self, module: str) -> bool:
@@ -182,10 +176,6 @@ class Program:
         tree = self._tree(name)
         binder.bind(tree)
         return Module(name, tree, binder)
-
-    def move(self, module: str, other: str) -> None:
-        """What was in the one stands in the other now."""
-        self.moved[other] |= self.moved[module]
 
     def statements(self, piece: Piece) -> list[ast.stmt]:
         return [node for module in piece.modules for node in self.modules[module].tree.body]

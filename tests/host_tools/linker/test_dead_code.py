@@ -33,9 +33,8 @@ def test_a_method_stays_if_one_that_is_asked_for_later_asks_for_it(tmp_path: Pat
     for name, text in (("asked", ASKED), ("asking", ASKING), ("main", MAIN)):
         (tmp_path / f"{name}.py").write_text(text)
 
-    # given that only `asking` has objects of `asked`
-    circles = {"asked": ("asking",)}
-    linked = linker.link([tmp_path], {"main": ["main"]}, (), circles=circles)
+    namesakes = {"asked:Asked.query": ("made",)}
+    linked = linker.link([tmp_path], {"main": ["main"]}, (), namesakes=namesakes)
 
     text = linked.sources["main"]
     assert "nobody" not in text

@@ -605,7 +605,7 @@ def test_a_method_that_is_asked_for_by_a_function_from_elsewhere(same) -> None:
                 print("end")
         run(["a"])
         """
-    same("a b end", how={"circles": {"things": ("things",)}}, things=things, main=main)
+    same("a b end", things=things, main=main)
 
 
 @pytest.mark.slow

@@ -3,9 +3,16 @@
 import ast
 import builtins
 from collections import defaultdict
-from collections.abc import Collection, Container, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator
 
-from host_tools.toolchain.linker.program import BESIDE, Program
+from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.references import (
+    ASSIGNED,
+    OUTSIDE,
+    Namesakes,
+    Reference,
+    References,
+)
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
@@ -16,28 +23,22 @@ Method = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 def drop(
-    program: Program,
-    roots: Iterable[str],
-    circles: Mapping[str, Container[str]] | None = None,
-    asked: Iterable[str] = (),
+    program: Program, roots: Iterable[str], namesakes: Namesakes, asked: Iterable[str]
 ) -> None:
     """Keep what is reached from `roots` ("module:name") and from what modules do when loaded.
 
-    asked: attributes that modules which aren't linked ask objects for; `circles` have them as
-    program.BESIDE.
-
-    circles: of a module, those that ever get objects of its classes; and of "module:method" or
-    "module:attribute", those that ask for it. All, unless it is told.
+    A method stays if any remaining code may refer to it (references.py). asked: the attributes
+    that are used by code which isn't linked.
     """
-    reached = _Reached(program, circles or {})
+    reached = _Reached(program, namesakes)
     for root in roots:
         reached.ask_for(root)
     for name in asked:
-        reached.ask_objects_for(name, BESIDE)
+        reached.ask_objects_for(name, Reference((OUTSIDE,)))
     for module in program.modules.values():
         for statement in module.tree.body:
             if _acts(statement):
-                reached.take(statement, module.name)
+                reached.take(statement)
     for module in program.modules.values():
         module.tree.body = [s for s in module.tree.body if id(s) in reached.statements]
         for node in walk(module.tree):
@@ -46,115 +47,94 @@ def drop(
                     s for s in node.body if not isinstance(s, Method) or id(s) in reached.methods
                 ]
                 node.body = body or [ast.Pass()]
-            elif isinstance(node, Method):
-                body = [s for s in node.body if not reached.is_for_nobody(s, module.name)]
-                node.body = body or [ast.Pass()]
+                for method in node.body:
+                    if isinstance(method, Method):
+                        body = [s for s in method.body if not reached.is_unread(s, node.name)]
+                        method.body = body or [ast.Pass()]
 
 
 class _Reached:
     """statements, methods: the id of each that is needed."""
 
-    def __init__(self, program: Program, circles: Mapping[str, Container[str]]) -> None:
+    def __init__(self, program: Program, namesakes: Namesakes) -> None:
         self.statements: set[int] = set()
         self.methods: set[int] = set()
         self._program = program
-        self._circles = circles
+        self._references = References(program, namesakes)
         self._texts = texts(program)
-        self._definitions: dict[str, list[tuple[ast.stmt, str]]] = defaultdict(list)
+        self._definitions: dict[str, list[ast.stmt]] = defaultdict(list)
         for module in program.modules.values():
             for statement in module.tree.body:
                 for name in _defined(statement):
-                    self._definitions[name].append((statement, module.name))
-        self._named: dict[str, set[str]] = defaultdict(set)  # attribute -> modules that name it
+                    self._definitions[name].append(statement)
+        self._named: dict[str, set[Reference]] = defaultdict(set)
         self._waiting: dict[str, list[tuple[Method, str]]] = defaultdict(list)  # by their names
 
     def ask_for(self, symbol: str) -> None:
-        for found in self._definitions.get(self._program.symbol(symbol), ()):
-            self.take(*found)
+        for statement in self._definitions.get(self._program.symbol(symbol), ()):
+            self.take(statement)
 
-    def take(self, statement: ast.stmt, module: str) -> None:
+    def take(self, statement: ast.stmt) -> None:
         """It is needed: and so is all that it asks for."""
         if id(statement) in self.statements:
             return
         self.statements.add(id(statement))
-        self._look_through(statement, module)
+        self._look_through(statement)
 
-    def _look_through(self, node: ast.AST, module: str) -> None:
+    def _look_through(self, node: ast.AST) -> None:
         if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and ":" in node.id:
             self.ask_for(node.id)
         elif isinstance(node, ast.Name) and node.id.startswith("."):
-            self.ask_objects_for(node.id[1:], module)
+            self.ask_objects_for(node.id[1:], self._references.of(node))
         elif isinstance(node, ast.alias) and ":" in node.name:
             self.ask_for(node.name)
         elif isinstance(node, ast.Attribute):
-            self.ask_objects_for(node.attr, module)
+            self.ask_objects_for(node.attr, self._references.of(node))
         elif isinstance(node, ast.Global):
             for name in node.names:
                 self.ask_for(name)
         elif isinstance(node, ast.Call):
             for name in asked_by_text(node, self._texts):
-                self.ask_objects_for(name, module)
-        inherited = self._inherited(node) if isinstance(node, ast.ClassDef) else set()
+                self.ask_objects_for(name, Reference())
         for child in ast.iter_child_nodes(node):
             if isinstance(node, ast.ClassDef) and isinstance(child, Method):
-                self._add_method(child, module, inherited)
+                for part in (*child.decorator_list, *child.args.defaults):
+                    self._look_through(part)
+                self._take_or_keep(child, node.name)
             else:
-                self._look_through(child, module)
+                self._look_through(child)
 
-    def _add_method(self, method: Method, module: str, inherited: set[str]) -> None:
-        for part in (*method.decorator_list, *method.args.defaults):
-            self._look_through(part, module)
-        name = method.name[1:]
-        if name.startswith("__") or name in inherited and f"{module}:{name}" not in self._circles:
-            self._take_method(method, module)
-        else:
-            self._take_or_keep(method, module)
-
-    def _take_or_keep(self, method: Method, module: str) -> None:
+    def _take_or_keep(self, method: Method, owner: str) -> None:
         """Take a method if anybody asks for it; else it waits for that."""
         name = method.name[1:]
-        if any(self._asks(other, module, name) for other in self._named[name]):
-            self._take_method(method, module)
+        if name.startswith("__") or self._is_used(owner, name, bool(method.decorator_list)):
+            self.methods.add(id(method))
+            for part in (*method.body, *filter(None, method.args.kw_defaults)):
+                self._look_through(part)
         else:
-            self._waiting[name].append((method, module))
+            self._waiting[name].append((method, owner))
 
-    def _inherited(self, node: ast.ClassDef) -> set[str]:
-        """The methods that its bases have: who calls them doesn't know of its own."""
-        names: set[str] = set()
-        for base in node.bases:
-            found = isinstance(base, ast.Name) and self._definitions.get(
-                self._program.symbol(base.id)
-            )
-            if found and isinstance(found[0], ast.ClassDef):
-                names |= self._inherited(found[0])
-                names |= {s.name[1:] for s in found[0].body if isinstance(s, Method)}
-        return names
+    def _is_used(self, owner: str, name: str, may_be_setter: bool = False) -> bool:
+        return any(
+            self._references.may_mean(reference, owner, name)
+            for reference in self._named[name]
+            if may_be_setter or ASSIGNED not in reference.receivers
+        )
 
-    def _take_method(self, method: Method, module: str) -> None:
-        self.methods.add(id(method))
-        for part in (*method.body, *filter(None, method.args.kw_defaults)):
-            self._look_through(part, module)
+    def is_unread(self, node: ast.stmt, owner: str) -> bool:
+        """Whether it only assigns an attribute that stays if it is read, and nothing reads it."""
+        match node:
+            case ast.Assign([ast.Attribute(attr=name)], value):
+                if self._references.is_declared(ASSIGNED, owner, name):
+                    return not self._is_used(owner, name) and not any(map(_is_call, walk(value)))
+        return False
 
-    def _asks(self, module: str, other: str, method: str) -> bool:
-        """Whether the one may ask objects of the other's classes for that."""
-        circle = self._circles.get(f"{other}:{method}", self._circles.get(other))
-        return circle is None or any(own in circle for own in self._program.moved[module])
-
-    def is_for_nobody(self, node: ast.stmt, module: str) -> bool:
-        """Whether it gives an object an attribute of which `circles` tell that nobody asks."""
-        if not isinstance(node, ast.Assign) or not isinstance(node.targets[0], ast.Attribute):
-            return False
-        name = node.targets[0].attr
-        if f"{module}:{name}" not in self._circles or any(map(_is_call, walk(node.value))):
-            return False
-        return not any(self._asks(other, module, name) for other in self._named[name])
-
-    def ask_objects_for(self, name: str, module: str) -> None:
-        if module in self._named[name]:
+    def ask_objects_for(self, name: str, reference: Reference) -> None:
+        if reference in self._named[name]:
             return
-        self._named[name].add(module)
-        for method, own in self._waiting.pop(name, []):
-            self._take_or_keep(method, own)  # one that was taken may ask for the next one
+        self._named[name].add(reference)
+        for method, owner in self._waiting.pop(name, []):
+            self._take_or_keep(method, owner)  # one that was taken may ask for the next one
         for used_as_object in self._program.objects:
             self.ask_for(f"{used_as_object}:{name}")
 

@@ -23,7 +23,7 @@ def merge(program: Program, roots: Container[str]) -> None:
 def _merge_one(program: Program, roots: Container[str]) -> bool:
     classes = {node.name: (module, node) for module, node in _classes(program)}
     named = Counter(_named(program))
-    for module, node in classes.values():
+    for _, node in classes.values():
         base = node.bases[0] if len(node.bases) == 1 else None
         name = program.symbol(base.id) if isinstance(base, ast.Name) else ""
         if name not in classes or named[name] > 1 or name in roots:
@@ -32,7 +32,6 @@ def _merge_one(program: Program, roots: Container[str]) -> bool:
         node.bases = layer.bases
         _take_over(node, layer)
         program.modules[below].tree.body.remove(layer)
-        program.move(below, module)
         return True
     return False
 

@@ -113,7 +113,6 @@ class _Inliner:
             if found and replace(function, body, at, found[1], self._is_seldom(function)):
                 moved = self._ready.pop(found[0])  # and once more: there may be another call
                 moved.forget()
-                self._program.move(moved.module, self._module)
             else:
                 for inner in bodies(body[at]):
                     self._go_through(function, inner, is_last and isinstance(body[at], ast.If))

@@ -35,8 +35,6 @@ def shorten(program: Program, kept: Container[str]) -> None:
         for module in program.modules.values():
             putter = _Putter(program, inner)
             putter.visit(module.tree)
-            for name in putter.moved:
-                program.move(inner[name].module, module.name)
         for candidate in inner.values():
             candidate.forget()
 
@@ -103,7 +101,6 @@ class _Putter(Transformer):
     def __init__(self, program: Program, found: dict[str, Candidate]) -> None:
         self._program = program
         self._found = found
-        self.moved: set[str] = set()
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         self.generic_visit(node)
@@ -111,7 +108,6 @@ class _Putter(Transformer):
         candidate = self._found.get(name)
         if candidate is None:
             return node
-        self.moved.add(name)
         returned = candidate.function.body[0]
         assert isinstance(returned, ast.Return) and returned.value
         return _put(returned.value, given(candidate, node) or [])

@@ -68,7 +68,7 @@ def _possible(program: Program, base: ast.expr, classes: Collection[str]) -> Col
     return () if name.startswith(":") or hasattr(builtins, name) else classes
 
 
-def _members(node: ast.ClassDef) -> Iterator[ast.AST]:
+def members(node: ast.ClassDef) -> Iterator[ast.AST]:
     """What in a class names something that it has itself."""
     for statement in node.body:
         own = _first_argument(statement)
@@ -97,7 +97,7 @@ def _first_argument(statement: ast.stmt) -> str:
     return "" if is_static else statement.args.args[0].arg
 
 
-def _name(node: ast.AST) -> str:
+def name_of(node: ast.AST) -> str:
     if isinstance(node, Function | ast.ClassDef):
         return node.name[1:]
     if isinstance(node, ast.Name):
@@ -108,7 +108,7 @@ def _name(node: ast.AST) -> str:
 
 def named(node: ast.ClassDef) -> Iterator[str]:
     """The attributes that it names as its own, each time that it does."""
-    return map(_name, _members(node))
+    return map(name_of, members(node))
 
 
 def _all(tree: ast.AST) -> Iterator[str]:
@@ -125,8 +125,8 @@ def _all(tree: ast.AST) -> Iterator[str]:
 
 def rename(node: ast.ClassDef, new: dict[str, str]) -> None:
     """Give what a class names as its own these names."""
-    for member in list(_members(node)):
-        name = new.get(_name(member))
+    for member in list(members(node)):
+        name = new.get(name_of(member))
         if name is None:
             continue
         if isinstance(member, Function | ast.ClassDef):

@@ -70,7 +70,6 @@ def _copy(program: Program, found: Candidate, caller: str, name: str) -> None:
     function, tree = copy.deepcopy(found.function), program.modules[caller].tree
     function.name = name
     tree.body.insert(0, function)
-    program.move(found.module, caller)
     for call in set(found.calls).intersection(walk(tree)):
         if found.is_method:
             assert isinstance(call.func, ast.Attribute)
