@@ -6,7 +6,7 @@ try:
     version = versions.enter()
     del versions
     from board.start import main
-except ImportError:
+except (ImportError, OSError):
     print("The node isn't on this board, or not all of it: `raftctl deploy` brings it.")
     raise
 

@@ -236,7 +236,7 @@ class Board:
         if self._lives.is_updating:
             from board.ota.update import Update
 
-            parts.append(Update(tasks, True))
+            parts.append(Update(tasks))
         if self._watchdog:
             self._watchdog.step()  # from now on it bites soon, whatever the program does
         if IS_CLIENT:

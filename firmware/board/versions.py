@@ -17,6 +17,7 @@ ROOT = "/" if sys.platform == "esp32" else ""
 FOLDER = "versions"
 FOLDERS = "versions/a/", "versions/b/"
 NOW = ROOT + "versions/now"
+ARCHIVE = "/.raft"  # where board/archive.py mounts the code
 FAILURE = "failure"  # in the folder of a version: what it has failed with
 
 # How it is with the version that runs. BACK: the one that came last has failed.
@@ -67,6 +68,10 @@ def enter():
         sys.path[:0] = [folder[:-1], folder + "lib"]
     for module in ("board.levels", "board.versions", "board"):  # the package is another one there
         sys.modules.pop(module, None)
+    try:
+        os.umount(ARCHIVE)  # type: ignore[attr-defined, unused-ignore]
+    except (AttributeError, OSError):
+        pass  # code in ROMFS, or on a computer, has no archive
     return folder, state, other, mark
 
 

@@ -60,6 +60,5 @@ REVIEW_BYTES = 9000  # for server/capacity.py with publisher.py, or board/radio/
 HEAL_BYTES = 7000  # for board/radio/heal.py
 SPARE_BYTES = 7000  # that channels beyond MIN_CHANNELS never take
 CHANNEL_BYTES = 144  # for each of those
-UPDATE_BYTES = 18000  # for an update over the network; else the board restarts without its app
 
 RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing

@@ -105,12 +105,14 @@ class Connection:
 
     async def send_file(self, path: str) -> None:
         """The file holds a whole reply. The pauses keep lwIP from queueing all of it at once."""
-        with open(path, "rb") as file:
-            data = file.read(CHUNK_BYTES)
-            while data:
-                await self.send(data)
+        chunk = bytearray(CHUNK_BYTES)
+        file = open(path, "rb")  # noqa: SIM115  a file in the archive has only these two methods
+        try:
+            while size := file.readinto(chunk):
+                await self.send(chunk[:size])
                 await sleep_ms(POLL_MS // 2)
-                data = file.read(CHUNK_BYTES)
+        finally:
+            file.close()
 
     async def finish(self) -> None:
         """Wait for the peer to close. The side that closes first keeps state for two minutes."""

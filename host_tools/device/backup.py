@@ -52,7 +52,7 @@ def is_new_boot():
         return False
 """
 PARTS = ("raft", "board", "apps")
-PART_ENDS = (".mpy", ".new")
+PART_ENDS = (".mpy", ".new", "/modules.bin")
 AT_ROOT = ("main.py.new", "raft-node.json.new", "raft-app.txt", "raft-app.txt.new")
 
 

@@ -28,10 +28,9 @@ READ_S = 0.1
 
 # On the board: raises what is wrong with a node's files. A client board has no such check.
 CHECK = """
-import os
 try:
-    os.stat("raft/driver.mpy")
-except OSError:
+    import raft.driver
+except ImportError:
     from raft.config import load
     load()
 """

@@ -19,7 +19,7 @@ from host_tools.raftlib import CLIENT, LEARNER, OUT, admin, draw, messages
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
 DONE = b"+"
 ANSWER_S = 10.0  # for a board that erases flash, on a bad network
-BEGIN_S = 60.0  # for one that has to make room first, and starts anew for that
+BEGIN_S = 60.0  # for a board to restart without its app
 
 
 class UpdateError(Exception):

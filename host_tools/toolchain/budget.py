@@ -21,6 +21,7 @@ HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/
 FUNCTION = 32  # beside its code
 REST = 20_200  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
+ARCHIVE = 1_450  # for the open archive and the code that reads it (firmware/board/archive.py)
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
 MODULE = 100  # of an app, beside its file and its functions
@@ -257,6 +258,7 @@ def estimate(
     """
     is_node = CLIENT not in board
     node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
+    node += ("romfs" not in board) * ARCHIVE
     known = set[str | int](linker.firmware_names())
     has_thread = False
     for data in firmware:

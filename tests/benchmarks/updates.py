@@ -7,6 +7,7 @@ from host_tools.ops import ota
 from host_tools.ops.deploy import network, plan
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.raftlib import FIRMWARE
+from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 from tests.boards import callers, deployed
 from tests.boards.deployed import settings_of
@@ -59,7 +60,9 @@ def _update(house: Greenhouse, name: str) -> dict[str, float]:
         del files[MAIN]
         began = clock.now
         with ota.Updater(reached.described) as asks:
-            transfer = Transfer(asks, 1, files)
+            transfer = Transfer(
+                asks, 1, files, archive.members(deployed.build(house.described, 1).files)
+            )
             transfer.facts()
             transfer.bring(lambda share: None)
             heap.append(board.memory.lives)

@@ -9,7 +9,7 @@ from tests.product.replicas import runner_of
 OF_THE_HEAP = (
     "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "OPENING_BYTES", "REVIEW_BYTES",
     "KEEP_STATUS_BYTES",
-    "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "UPDATE_BYTES", "RADIO_BYTES",
+    "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "RADIO_BYTES",
 )  # fmt: skip
 OF_THE_STORE = "STATE_KB", "SMALL_STATE_KB"  # defaults of the capacity, which replicas.py checks
 ENTRY_BYTES = 64  # in RAM, beside its data

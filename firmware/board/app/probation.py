@@ -94,7 +94,7 @@ class Probation:
         async def guarded(*args):
             # The leader before may just have hung in the same task: let it come back first.
             while not self.is_trying and (
-                self._left_s or self._is_updating() or is_leader_only and self._led_s < RECOVERY_S
+                self._left_s or is_leader_only and self._led_s < RECOVERY_S
             ):
                 await sleep_ms(LOOK_MS)
             if not self.is_trying:
@@ -123,13 +123,10 @@ class Probation:
                 self._has_handed_over = True  # once: the others may be no better off
                 self._hand_over(node)
         elif self.is_app_out:
-            if not self._is_updating() and not (self._led_s and self._hand_over(node)):
+            if not (self._led_s and self._hand_over(node)):
                 self._restart()
         elif self._well_s >= WELL_S or self._seconds >= EXPIRY_S:
             self._forgive()
-
-    def _is_updating(self) -> bool:
-        return any([part.NAME == "update" for part in self._tasks.parts])
 
     def _show(self) -> None:
         facts = self._tasks.lives.facts

@@ -1,31 +1,59 @@
-"""Decides whether update.py is loaded for an order of raftctl, or the board restarts first."""
+"""Frees a board of its duties before it takes raftctl's orders (update.py).
 
-import gc
-import sys
+Writing files can stall a board for seconds. So a leader first transfers its leadership, and the
+board restarts without its app, which gives its locks back and frees the heap for the update.
+"""
+
+import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
 
 import machine
 
+from board import versions
 from board.supervision.halt import OUT_OF_TURN, restart
 from board.supervision.safe_mode import UPDATING
-from raft.interpreter import free_heap, unload
-from raft.limits import UPDATE_BYTES
+from raft.interpreter import IS_CLIENT, forget
+from raft.refusals import Refused
+
+BEGIN, WHY = b"\0", b"\x08"
+REASON_BYTES = 512
 
 
-def answer(tasks, order):
-    """The answer to an order; None if it is to get none.
+def answer(tasks, order) -> "bytes | None":
+    """The reply to an order. With None the board doesn't reply, and the host repeats the order."""
+    what, is_updating = order[5:6], tasks.lives.is_updating
+    if what != WHY and (is_updating or what == BEGIN):
+        if _transfers_leadership(tasks.node):
+            return None
+        if not is_updating:
+            restart(tasks, machine.reset, UPDATING)
+            return None
+        from board.ota.update import take
 
-    Where a large app, or many keys, leave no heap for an update, the board restarts without the app
-    first, and the host repeats its order. So it does while it runs a task that has reset it before.
-    """
-    if "board.ota.update" not in sys.modules:
-        # Not for a copy of the order that has ended the life before: this one is on trial.
-        if order[5:6] != b"\0":  # BEGIN
-            return OUT_OF_TURN
-        unload("raft.server", "status")  # which the host has just asked for
-        gc.collect()
-        is_at_risk = any([part.NAME == "probation" and part.is_trying for part in tasks.parts])
-        if is_at_risk or tasks.is_stopped or free_heap() < UPDATE_BYTES:
-            return restart(tasks, machine.reset, UPDATING)
-    from board.ota.update import take
+        return take(tasks, order)
+    forget("board.ota", "orders")
+    forget("board.supervision", "halt")
+    forget("board", "versions")
+    # Any other order is a late copy, such as of the one that has started this version's trial.
+    return _failure() if what == WHY else OUT_OF_TURN
 
-    return take(tasks, order)
+
+def _transfers_leadership(node) -> bool:
+    """Whether the node leads, and has now started a transfer."""
+    if IS_CLIENT:
+        return False
+    if not node.core.leading:
+        return False
+    try:
+        node.core.transfer()
+    except Refused:
+        return False  # no other voter is able to take over
+    return True
+
+
+def _failure() -> bytes:
+    try:
+        with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as file:
+            file.seek(max(0, file.seek(0, 2) - REASON_BYTES))
+            return b"+" + file.read()
+    except (OSError, MemoryError) as e:
+        return b"-" + repr(e).encode()

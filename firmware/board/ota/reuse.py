@@ -61,7 +61,7 @@ def _compared(there: str, is_shared: bool):
     """(a byte for each file of the new list: 1 if it is there; whether no other file is there)
 
     By the list of what the folder holds: to open a file takes hundreds of reads of the flash. An
-    app may have changed its data files, so only modules count as being there.
+    app may have changed its data files, so only code counts as being there.
     """
     has_firmware = _exists(there + "board")
     is_tidy = _exists(there + WHOLE_LIST)
@@ -72,8 +72,9 @@ def _compared(there: str, is_shared: bool):
             while old and old[HASH_DIGITS + 1 : -1] < path.encode():
                 is_tidy = False  # the new version doesn't have that file
                 old = file.readline()
-            is_same = old == ("%s\t%s\n" % (digest, path)).encode() and path.endswith(".mpy")
-            kept.append(1 if is_same and (has_firmware or not _is_firmware(path)) else 0)
+            is_same = old == ("%s\t%s\n" % (digest, path)).encode()
+            is_code = has_firmware if _is_firmware(path) else path.endswith(".mpy")
+            kept.append(1 if is_same and is_code else 0)
             if old[HASH_DIGITS + 1 : -1] == path.encode():
                 old = file.readline()
     return kept, is_tidy and not old and not (is_shared and has_firmware)

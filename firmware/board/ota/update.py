@@ -1,4 +1,4 @@
-"""Takes in a new version of all that was deployed, while the node goes on. Loaded for that time.
+"""Takes in a new version of all that was deployed, while the node goes on without its app.
 
 An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster's owner:
 
@@ -8,15 +8,18 @@ An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster'
     SUM      2, path     SHA-256 of that file of the version that runs; nothing if there is none
     FILE     3, path     begin with that file of the new version
     DATA     4, bytes    append them
-    COPY     5           append what comes next in the same file of the version that runs
+    COPY     5, path     append what comes next in that file of the version that runs; without a
+                         path, in the same file. At the file's end it appends nothing
     CHECK    6           end the file: SHA-256 of what lies in the flash
-    SWITCH   7, mark     all files are there: start anew, with them (board/versions.py)
-    WHY      8           what the version that came last has failed with: text, its end
+    SWITCH   7, mark     all files are there: start anew, with them (board/versions.py). Without a
+                         mark it abandons the update, and restarts the board with its app
+    WHY      8           what the version that came last has failed with: text, its end. This order
+                         needs no BEGIN, and no turn (orders.py)
     REUSE    9           keep or copy the files that the new version's list names (reuse.py). Is
                          answered with "." while that goes on, then with "=" and a byte for each
                          file: 1 if it has to be sent
 
-SUM and COPY are for versions of raftctl that don't know REUSE.
+With an absolute path, SUM and COPY read a module in the archive that runs (board/archive.py).
 
 BEGIN has any number, each order after it the next one. One that comes again gets the same answer,
 and one that comes early or late is refused, so several may be in flight. An answer begins with
@@ -32,13 +35,16 @@ import struct
 import sys
 from hashlib import sha256
 
+import machine
+
 from board import versions
 from board.ota.reuse import FOLDER_TYPE, create, fill, seal
 from board.supervision.halt import OUT_OF_TURN, restart
-from raft.interpreter import NAME, free_heap, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import NAME, free_heap, sleep_ms, ticks_diff, ticks_ms
 
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
 DONE, FAILED = b"+", b"-"
+LAYOUT = 3  # of the files (manual/storage.md)
 HEAD_BYTES = 6
 PIECE_BYTES = 512  # that are read at a time
 BURST_MS = 20  # of REUSE, before the node has its turn
@@ -57,17 +63,13 @@ def take(tasks, order):
 
 
 class Update:
-    """tasks: the board's tasks.Tasks; it is one of their parts until it is over.
-
-    is_alone: the program is left out for it, and is to run again when nobody goes on.
-    """
+    """tasks: the board's tasks.Tasks; it is one of their parts until the board restarts."""
 
     NAME = "update"
     EVERY = 2  # steps: a quarter of a second
 
-    def __init__(self, tasks, is_alone=False):
+    def __init__(self, tasks):
         self._tasks = tasks
-        self._is_alone = is_alone
         self._heard = ticks_ms()  # the latest order
         self._reusing = None  # the task of REUSE
         self._reused = b"."  # its answer, or the error that it has ended with
@@ -84,20 +86,9 @@ class Update:
         self._there = versions.ROOT + self._folders[1]
 
     def step(self):
-        """End it when that is due."""
-        is_idle = ticks_diff(ticks_ms(), self._heard) > IDLE_MS
-        if self._is_over or self._is_alone and is_idle:
-            import machine
-
-            return restart(self._tasks, machine.reset)
-        if is_idle:
-            self._stop_reusing()
-            self._close()
-            self._tasks.parts.remove(self)
-            unload("board", "versions")
-            unload("board.supervision", "halt")
-            for name in ("orders", "reuse", "update"):
-                unload("board.ota", name)
+        """Restart with the app when the update is over, or the host has gone away."""
+        if self._is_over or ticks_diff(ticks_ms(), self._heard) > IDLE_MS:
+            restart(self._tasks, machine.reset)
 
     def take(self, order):
         number, what = struct.unpack_from("<IB", order, 1)
@@ -110,7 +101,7 @@ class Update:
         self._number = number
         try:
             self._answer = DONE + self._do(what, order[HEAD_BYTES:])
-        except (OSError, MemoryError) as e:
+        except (OSError, MemoryError, ImportError) as e:
             self._answer = FAILED + repr(e).encode()
         return self._answer
 
@@ -118,12 +109,9 @@ class Update:
         if what == DATA:
             self._file.write(data)
         elif what == COPY:
-            self._source = self._source or io.open(self._here + self._path, "rb")  # noqa: SIM115
-            size = self._source.readinto(self._piece)
-            self._file.write(memoryview(self._piece)[:size])
-            return b"+" if size else b""
+            return self._copy(str(data, "utf-8") or self._path)
         elif what == SUM:
-            return self._sum(self._here + str(data, "utf-8"))
+            return self._sum(self._running(str(data, "utf-8")))
         elif what == FILE:
             self._open(str(data, "utf-8"))
         elif what == CHECK:
@@ -132,12 +120,11 @@ class Update:
         elif what == CLEAR:
             return b"+" if cleared(self._there) else b""
         elif what == SWITCH:
-            if self._reusing:
-                seal(self._there)
-            versions.note(self._folders[1], versions.NEW, self._folders[0], str(data, "utf-8"))
+            if data:
+                if self._reusing:
+                    seal(self._there)
+                versions.note(self._folders[1], versions.NEW, self._folders[0], str(data, "utf-8"))
             self._is_over = True
-        elif what == WHY:
-            return self._failure()
         elif what == REUSE:
             self._reusing = self._reusing or asyncio.create_task(self._reuse())
             if isinstance(self._reused, Exception):
@@ -173,6 +160,7 @@ class Update:
         gc.collect()
         return {
             "reuses": True,
+            "layout": LAYOUT,
             "heap": free_heap(),
             "interpreter": NAME,
             "mpy": sys.implementation._mpy & 0xFF,
@@ -181,10 +169,18 @@ class Update:
             "rom": "/rom" in sys.path,  # there code lies that can't be replaced by files
         }
 
-    def _failure(self):
-        with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as f:
-            f.seek(max(0, f.seek(0, 2) - PIECE_BYTES))
-            return f.read()
+    def _running(self, path: str) -> str:
+        return path if path[:1] == "/" else self._here + path
+
+    def _copy(self, path: str) -> bytes:
+        self._source = self._source or io.open(self._running(path), "rb")  # noqa: SIM115
+        size = self._source.readinto(self._piece)
+        self._file.write(memoryview(self._piece)[:size])
+        if size:
+            return b"+"
+        self._source.close()
+        self._source = None
+        return b""
 
     def _open(self, path):
         self._close()
@@ -202,7 +198,7 @@ class Update:
         found = sha256()
         try:
             file = io.open(path, "rb")  # noqa: SIM115
-        except OSError:
+        except (OSError, ImportError):  # the archive raises the latter
             return b""
         size = file.readinto(self._piece)
         while size:

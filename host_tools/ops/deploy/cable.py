@@ -10,7 +10,7 @@ from host_tools.device.flashing import Report
 from host_tools.device.repl import Repl
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy import boot_check
-from host_tools.ops.deploy.board_files import CONFIG, OURS_ALONE, synchronise
+from host_tools.ops.deploy.board_files import CONFIG, synchronise
 from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError
 from host_tools.ops.deploy.plan import (
     built,
@@ -22,7 +22,7 @@ from host_tools.ops.deploy.plan import (
     too_large,
 )
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import symbols
+from host_tools.toolchain import archive, symbols
 from host_tools.toolchain.apps import libraries
 
 OLDEST = (1, 22)  # MicroPython
@@ -103,6 +103,7 @@ def _bring(
     """What was written, and what was removed."""
     firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
     deployed, wanted = contents(config, facts.version, firmware_mark, folder)
+    wanted = {**built(config, folder).files, CONFIG: wanted[CONFIG]}
     wanted = _placed(wanted, facts.rom, "small_heap" in config["board"])
     report("comparing files", None)
     done = synchronise(repl, wanted, report)
@@ -111,11 +112,11 @@ def _bring(
 
 
 def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[str, bytes]:
-    """What goes onto a board with so many bytes for ROMFS: with room there, the library in one.
+    """What goes onto a board with so many bytes for ROMFS: the library there, or in an archive.
 
     Raises DeployError if the memory plan counts on that ROMFS, and the library doesn't fit.
     """
-    library = {path: data for path, data in made.items() if path.split("/")[0] in OURS_ALONE}
+    library = {path: data for path, data in made.items() if archive.is_library(path)}
     image = romfs.image(library)
     if len(image) > rom >= romfs.BYTES and is_small:
         raise DeployError(
@@ -123,7 +124,7 @@ def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[
             f"{rom:,}: use less of the API, or give the kind a larger partition `{romfs.LABEL}`"
         )
     if len(image) > rom:
-        return dict(made)
+        return archive.packed(made)
     return {ROM: image} | {path: data for path, data in made.items() if path not in library}
 
 

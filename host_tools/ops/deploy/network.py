@@ -2,7 +2,7 @@
 
 # mypy: allow-untyped-calls
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,8 @@ from host_tools.device.log_parser import Item
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
 from host_tools.ops.deploy.transfer import Transfer, room_for
-from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, Reached, UpdateError, Updater
+from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, BrokenOff, Reached, UpdateError, Updater
+from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
 LOOK_S = 3.0  # for its status
@@ -63,17 +64,26 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
 
 def _why(asks: Updater, node: int) -> str:
     asks.timeout = ANSWER_S
-    asks.order(node, BEGIN)
-    return text(asks.order(node, WHY)).strip() or NO_REASON
+    try:
+        reason = asks.order(node, WHY)
+    except BrokenOff:  # firmware before layout 3 takes this order only during an update
+        asks.order(node, BEGIN)
+        reason = asks.order(node, WHY)
+    return text(reason).strip() or NO_REASON
 
 
 def deploy(
-    reached: Reached, config: Mapping[str, Any], report: Report, folder: Path, force: bool = False
+    reached: Reached,
+    config: Mapping[str, Any],
+    report: Report,
+    folder: Path,
+    force: bool,
+    await_gap: Callable[[Report], object],
 ) -> Deployed:
     """Let the node run with that `raft-node.json` and its files; whole, or as it was.
 
     folder: where cluster.toml is, for the board's symbols. force: deploy an app that seems too
-    large. Raises DeployError.
+    large. await_gap: returns when the board may restart (runs.py). Raises DeployError.
     """
     node = config["id"]
     if not reached.deployed:
@@ -93,8 +103,19 @@ def deploy(
     del files[MAIN]  # it finds the version that runs, and stays
     try:
         with Updater(reached.described) as asks:
-            transfer = Transfer(asks, node, files)
-            sent = _bring(transfer, node, files, report)
+            members = archive.members(plan.built(config, folder).files)
+            transfer = Transfer(asks, node, files, members)
+
+            def report_wait(step: str, share: float | None) -> None:
+                report(step, share)
+                transfer.keep_open()
+
+            try:
+                sent = _bring(transfer, node, files, report)
+                await_gap(report_wait)  # firmware before layout 3 keeps its jobs until the switch
+            except (DeployError, UpdateError):
+                transfer.abandon()
+                raise
             switched = transfer.switch(mark)
         report("trying the new version", None)
         status = await_trial(reached.places, node, mark, switched)

@@ -23,7 +23,7 @@ from host_tools.ops import board_setup, page
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import budget, building, symbols
+from host_tools.toolchain import archive, budget, building, symbols
 from host_tools.toolchain.analysis import tls
 from host_tools.toolchain.analysis.outputs import Output
 from host_tools.toolchain.apps import libraries
@@ -39,7 +39,7 @@ _compiling = Lock()  # for all boards at a time ask for the same files
 
 def files(config: Mapping[str, Any], project: Path | None = None) -> Mapping[str, bytes]:
     """All that goes onto a board with that configuration, by its path there. Raises DeployError."""
-    return built(config, project).files
+    return archive.packed(built(config, project).files)
 
 
 def built(config: Mapping[str, Any], project: Path | None = None) -> Built:
@@ -73,7 +73,7 @@ def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool
 
 def _app_hash(config: Mapping[str, Any], project: Path) -> str:
     """Unlike `mark`, this covers only code and the app's settings, not the list of nodes."""
-    code = {path: sha256(data) for path, data in files(config, project).items()}
+    code = {path: sha256(data) for path, data in built(config, project).files.items()}
     app = config.get("app") and {k: v for k, v in config["app"].items() if k != page.SETTING}
     return sha256(json.dumps([app, code], sort_keys=True).encode())[:8]
 

@@ -4,6 +4,7 @@
    (survey.py). Refuse one that would have too little room.
 2. Bring up the boards on which no node runs, all at the same time.
 3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
+   Each restarts between two runs of its schedules (runs.py).
 4. Bring up the client boards, and watch the app's jobs (job_check.py).
 
 A board on USB is deployed to by cable, any other over the network.
@@ -41,6 +42,7 @@ from host_tools.ops.deploy import (
     output_changes,
     output_survey,
     plan,
+    runs,
 )
 from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
@@ -156,6 +158,7 @@ class Rollout:
                 job.reached = client_boards.reach(self._cluster, job.member.id)
             self._survey(job)
             if not job.was_up:
+                self._await_gap(job, self._reporter(job))
                 self._install(job)
                 self._deploy(job, is_led=False)
 
@@ -248,6 +251,8 @@ class Rollout:
         """Deploy to a running node, and wait until it has a leader again."""
         node = job.member.id
         majority.release(node, self._reporter(job))
+        if self._await_gap(job, self._reporter(job)):
+            majority.release(node, self._reporter(job))  # the cluster may have changed meanwhile
         if not job.reached:  # over the network it goes on if the deployment fails
             majority.down.add(node)
         self._install(job)
@@ -255,6 +260,12 @@ class Rollout:
         majority.down.discard(node)
         if job.has_vote:
             majority.seen.add(node)
+
+    def _await_gap(self, job: Job, report: flashing.Report) -> bool:
+        is_running = job.reached or job.asked and job.asked.is_running
+        if self._at_once or not is_running:
+            return False
+        return runs.await_gap(self._cluster, job.member.id, report)
 
     def _install(self, job: Job) -> None:
         if self._firmwares is not None:
@@ -270,7 +281,8 @@ class Rollout:
             return job.config
 
         if job.reached:
-            done = network.deploy(job.reached, job.config, report, folder, self._force)
+            await_gap = partial(self._await_gap, job)
+            done = network.deploy(job.reached, job.config, report, folder, self._force, await_gap)
         else:
             done = cable.deploy(
                 job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,

@@ -10,6 +10,7 @@ from typing import Any
 
 from host_tools.ops.ota import (
     BEGIN,
+    BEGIN_S,
     CHECK,
     CLEAR,
     COPY,
@@ -22,12 +23,16 @@ from host_tools.ops.ota import (
     UpdateError,
     Updater,
 )
+from host_tools.toolchain import archive
+from host_tools.toolchain.apps.app_folder import APPS
 
 LIST, HASH_DIGITS = "raft-list.new", 32  # as in firmware/board/ota/reuse.py
 # In a datagram. A heap that is nearly full, or fragmented, has free blocks only for small ones.
 DATA_BYTES, SMALL_DATA_BYTES, MIN_DATA_BYTES = 1024, 512, 128
+COPY_BYTES = 512  # that a board copies for each order
 ROOMY_HEAP_BYTES = 20_000
 BLOCK_BYTES = 4096  # of a board's file system, of which files have some less
+RESTART_PAUSE_S = 0.5
 REUSE_PAUSE_S = 0.1
 REUSE_S = 300.0  # for a board to copy the largest version
 
@@ -35,15 +40,19 @@ REUSE_S = 300.0  # for a board to copy the largest version
 class Transfer:
     """Brings `files` (by their paths) to a node, which goes on meanwhile.
 
-    sent: the paths of those that had to travel. bytes: of these.
+    members: of the archive among them. sent: the paths of the files that the board lacked.
+    bytes: of their contents, as far as these had to travel.
     """
 
-    def __init__(self, asks: Updater, node: int, files: Mapping[str, bytes]) -> None:
+    def __init__(
+        self, asks: Updater, node: int, files: Mapping[str, bytes], members: Mapping[str, bytes]
+    ) -> None:
         self.sent: list[str] = []
         self.bytes = 0
         self._asks = asks
         self._node = node
         self._files = files
+        self._members = members
         self._facts: dict[str, Any] = {}
         self._data_bytes = DATA_BYTES
 
@@ -73,7 +82,9 @@ class Transfer:
                 self._data_bytes //= 2
                 if self._data_bytes < MIN_DATA_BYTES:
                     raise
-                self._asks.orders(self._node, [(BEGIN, b"")])  # `order` would wait BEGIN_S
+                if not (self._asks.statuses([self._node]) or self._asks.busy_nodes):
+                    raise  # BEGIN would wait much longer
+                self.facts()
 
     def _bring(self, progress: Callable[[float], None]) -> None:
         paths = self._missing() if "reuses" in self._facts else sorted(self._files)
@@ -82,17 +93,19 @@ class Transfer:
             progress(done / max(1, total))
             data = self._files[path]
             if "reuses" in self._facts or not self._copy(path, data):
-                self._send(path, data)
+                pieces = self._patch(data) if path == archive.PATH else self._pieces(data)
+                self._write(path, data, pieces)
                 if path not in self.sent:
                     self.sent.append(path)
-                self.bytes += len(data)
+                self.bytes += sum(len(piece) for what, piece in pieces if what == DATA)
             done += len(data)
 
     def _missing(self) -> list[str]:
         """Let the board reuse what it has; the paths of the other files."""
         paths = sorted(self._files)
         lines = [f"{_hash(self._files[path]).hex()[:HASH_DIGITS]}\t{path}\n" for path in paths]
-        self._send(LIST, "".join(lines).encode())
+        listed = "".join(lines).encode()
+        self._write(LIST, listed, self._pieces(listed))
         end = self._asks.now() + REUSE_S
         while not (answer := self._order(REUSE)).startswith(b"="):
             if self._asks.now() > end:
@@ -104,12 +117,24 @@ class Transfer:
         """Whether a board that doesn't know REUSE has that file, and has copied it."""
         if self._order(SUM, path.encode()) != _hash(data):
             return False
-        self._write(path, data, [(COPY, b"")] * len(range(0, len(data), SMALL_DATA_BYTES)))
+        self._write(path, data, _copies(b"", data))
         return True
 
-    def _send(self, path: str, data: bytes) -> None:
+    def _patch(self, data: bytes) -> list[tuple[int, bytes]]:
+        """The orders that write the archive. The board copies the members that it already runs."""
+        pieces: list[tuple[int, bytes]] = []
+        done = start = 0
+        for name, member in self._members.items() if "layout" in self._facts else ():
+            path = (archive.MOUNT + name).encode()
+            if self._order(SUM, path) == _hash(member):
+                pieces += self._pieces(data[done:start]) + _copies(path, member)
+                done = start + len(member)
+            start += len(member)
+        return pieces + self._pieces(data[done:])
+
+    def _pieces(self, data: bytes) -> list[tuple[int, bytes]]:
         size = self._data_bytes
-        self._write(path, data, [(DATA, data[at : at + size]) for at in range(0, len(data), size)])
+        return [(DATA, data[at : at + size]) for at in range(0, len(data), size)]
 
     def _write(self, path: str, data: bytes, pieces: list[tuple[int, bytes]]) -> None:
         orders = [(FILE, path.encode()), *pieces, (CHECK, b"")]
@@ -126,8 +151,35 @@ class Transfer:
             self._order(SWITCH, mark.encode())
         return told_at
 
+    def keep_open(self) -> None:
+        """Give an order without effect, since a board drops an update after a minute of silence."""
+        self._order(SUM, LIST.encode())
+
+    def abandon(self) -> None:
+        """Let the board run its app again, and wait for that, so that the next can leave its jobs.
+
+        A board that doesn't hear this, or has an earlier layout, does so itself after a minute.
+        """
+        if "layout" in self._facts:
+            with suppress(UpdateError):
+                # After a failure the board may expect another number, and only BEGIN can have any.
+                self._asks.orders(self._node, [(BEGIN, b"")])
+                self._await_restart(self.switch(""))
+
+    def _await_restart(self, since: float) -> None:
+        while self._asks.now() < since + BEGIN_S:
+            self._asks.pause(RESTART_PAUSE_S)
+            status = self._asks.statuses([self._node]).get(self._node)
+            if status and status["uptime_ms"] < 1000 * (self._asks.now() - since):
+                return
+
     def _order(self, what: int, data: bytes = b"") -> bytes:
         return self._asks.order(self._node, what, data)
+
+
+def _copies(path: bytes, data: bytes) -> list[tuple[int, bytes]]:
+    """The orders that copy a file with those contents. The last one finds its end."""
+    return [(COPY, path)] * (len(range(0, len(data), COPY_BYTES)) + 1)
 
 
 def _hash(data: bytes) -> bytes:
@@ -139,6 +191,6 @@ def room_for(files: Mapping[str, bytes]) -> int:
     folders = {path.rpartition("/")[0] for path in files}
     sizes = [len(data) for data in files.values()]
     # The board copies an app's data files to where that reads them.
-    sizes += [len(files[path]) for path in files if "/" in path and not path.endswith(".mpy")]
+    sizes += [len(files[p]) for p in files if p.startswith(APPS) and not p.endswith(".mpy")]
     blocks = sum(size // (BLOCK_BYTES - 8) + 1 for size in sizes)
     return (blocks + 2 * len(folders) + 3) * BLOCK_BYTES

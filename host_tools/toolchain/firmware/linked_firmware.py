@@ -225,9 +225,6 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
         files[_file(name)], functions[own] = told_apart(
             own, flat(source), linked.origins[name], linked.positional
         )
-    # Files are deployed in this order, and littlefs finds the newest in a folder with the fewest
-    # reads. That shortens the import that a status may need by a third.
-    files = dict(sorted(files.items(), key=lambda file: file[0] == _file("raft.server.status")))
     used = features or Features()
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()

@@ -30,9 +30,14 @@ from board.ota import reuse, update  # noqa: E402
 BLOCK_BYTES, BLOCKS = 4096, 64
 ERASED = b"\xff" * BLOCK_BYTES
 NO_ANSWER = -5  # EIO
-SAME = "raft/node.mpy"
-OLD = {SAME: b"n" * 9000, "board/start.mpy": b"1", "apps/a.mpy": b"a" * 700, "config.json": b"old"}
-NEW = {SAME: OLD[SAME], "board/start.mpy": b"2", "apps/b.mpy": b"b" * 5000, "config.json": b"new"}
+SAME = "board/modules.bin"
+OLD = {
+    SAME: b"n" * 9000,
+    "raft/__init__.mpy": b"1",
+    "apps/a.mpy": b"a" * 700,
+    "config.json": b"old",
+}
+NEW = {SAME: OLD[SAME], "raft/__init__.mpy": b"2", "apps/b.mpy": b"b" * 5000, "config.json": b"new"}
 # In the new version's folder: what is left of an earlier one
 LEFT = {"apps/b.mpy": b"b" * 4999, "apps/b.py": b"stale", "gone/c.mpy": b"c"}
 

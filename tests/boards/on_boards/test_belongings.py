@@ -129,6 +129,7 @@ def test_a_node_of_any_version_is_no_strange_board_nor_is_a_new_one(tmp_path: Pa
         {"main.py": old, "config.json": config, **notes},
         {"config.json": config, **notes},  # it was kept from starting
         {"apps/lock.mpy": "", "raft/core.mpy": "", "raft/node.mpy.new": ""},  # cut off
+        {"board/__init__.mpy": "", "board/modules.bin": ""},
     ]
     theirs: list[dict[str, str]] = [
         notes,

@@ -19,6 +19,7 @@ from host_tools.config.partitions import RAFT, VFS
 from host_tools.device import ports
 from host_tools.local.supervisor import PROJECT
 from host_tools.ops.deploy import plan
+from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 from tests.boards.board import MAC, PROMPT, flashed
 from tests.boards.bridge import bridged
@@ -65,19 +66,19 @@ def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: OneBoard) -> Non
 
 
 def test_what_is_deployed_does_not_tell_where_it_was_made() -> None:
-    for path, data in plan.files(CONFIG).items():
+    for path, data in {**plan.built(CONFIG).files, **plan.files(CONFIG)}.items():
         assert str(PROJECT).encode() not in data
         assert path == MAIN or Path(path).stem.encode() + b".py" not in data
 
 
 def test_what_differs_on_the_board_is_replaced_and_nothing_else(deployed: OneBoard) -> None:
     # given a board that somebody has changed by hand
-    changed = ["raft/node.mpy", "raft/node.py", "raft/old.mpy", "notes.txt", "apps/own.py"]
+    changed = [archive.PATH, "raft/node.py", "raft/old.mpy", "notes.txt", "apps/own.py"]
     deployed.told("exec", f"for path in {changed}: open(path, 'w').close()")
 
     done = deployed.done("deploy", "--force")
 
-    assert sorted(done["written"]) == ["main.py", "raft/node.mpy"]
+    assert sorted(done["written"]) == [archive.PATH, "main.py"]
     assert sorted(done["removed"]) == ["raft/node.py", "raft/old.mpy"]
     assert deployed.done("deploy", "--force")["written"] == []
     assert "notes.txt" in deployed.told("fs", "ls") and "own.py" in deployed.told(
@@ -176,7 +177,7 @@ def test_a_board_that_goes_away_in_the_middle_starts_no_half_node(desk: OneBoard
     flash = desk.board.flash.path
 
     def pull() -> None:
-        desk.board.until(lambda: b"node.mpy" in flash.read_bytes())
+        desk.board.until(lambda: b"modules.bin" in flash.read_bytes())
         desk.board.unplug()
 
     hand = threading.Thread(target=pull)
@@ -188,7 +189,7 @@ def test_a_board_that_goes_away_in_the_middle_starts_no_half_node(desk: OneBoard
     desk.board.plug_in()
     desk.board.until(lambda: desk.board.text.endswith(PROMPT))
     assert not desk.board.events("boot")
-    assert "raft/node.mpy" in desk.done("deploy")["written"]
+    assert archive.PATH in desk.done("deploy")["written"]
 
 
 def test_a_board_whose_port_is_in_use_is_reached_by_the_network(deployed: OneBoard) -> None:

@@ -10,6 +10,7 @@ from host_tools.device import partition_table, romfs
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy import cable, plan
 from host_tools.raftlib import FIRMWARE
+from host_tools.toolchain import archive
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
 from tests.boards.images import firmware
@@ -142,4 +143,5 @@ def test_a_library_too_large_for_the_romfs_that_its_plan_counts_on_is_refused():
 
     with pytest.raises(cable.DeployError, match=r"takes 131,\d+ bytes, .* has 131,072"):
         cable._placed(made, romfs.BYTES)
-    assert cable._placed(made, 0) == cable._placed(made, romfs.BYTES, is_small=False) == made
+    assert cable._placed(made, 0) == archive.packed(made)
+    assert cable._placed(made, romfs.BYTES, is_small=False) == archive.packed(made)

@@ -19,6 +19,7 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
+from host_tools.toolchain import archive
 from host_tools.toolchain.mpy.compiler import compiled
 from tests.boards import callers, deployed
 from tests.boards.deployed import KIND, SECRETS
@@ -118,7 +119,23 @@ def test_a_board_that_restarts_while_files_are_sent_gets_the_rest(built):
     (job,) = house.deploy()
 
     assert job.problem == "" and house.versions() != before
-    assert board.log.read_text().count(" start ") == 3
+    assert board.log.read_text().count(" updating") == 2
+
+
+def test_only_the_modules_that_differ_are_sent(built, monkeypatch):
+    house = built(1)
+    made, switch, sent = deployed.build(house.described, 1), Transfer.switch, []
+    monkeypatch.setattr(
+        Transfer, "switch", lambda self, mark: sent.append(self.bytes) or switch(self, mark)
+    )
+
+    for size in 100, 1024, 700:  # so both folders get an archive, and the first one another
+        changed = replace(made, files={**made.files, "board/added.mpy": bytes(size)})
+        monkeypatch.setattr(plan, "built", lambda *args, changed=changed: changed)
+        (job,) = house.deploy()
+        assert job.written == (archive.PATH, "raft-node.json"), job.problem
+
+    assert max(sent) < 6000
 
 
 @pytest.mark.parametrize(("longest", "arrives"), [(300, True), (150, False)])
@@ -175,7 +192,7 @@ def test_a_board_goes_back_from_a_password_that_is_wrong(built: Built) -> None:
 
 
 def test_a_full_file_system_is_told_before_anything_is_sent(built: Built) -> None:
-    many = (load(KIND).partition(VFS).size - 440_000) // (5 * 4096)
+    many = (load(KIND).partition(VFS).size - 300_000) // (5 * 4096)
     house = built(more={f"{i}.wav": bytes(SONG_BYTES) for i in range(many)})
     assert any(len(house.statuses()) == 3 for _ in range(30))  # so many files slow the start down
     before = house.versions()

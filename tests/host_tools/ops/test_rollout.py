@@ -13,7 +13,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import cable, order, plan
+from host_tools.ops.deploy import cable, order, plan, runs
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
@@ -90,6 +90,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "members", lambda path: boards.told)
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
+        monkeypatch.setattr(runs, "await_gap", lambda described, board, report: False)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})

@@ -24,5 +24,5 @@ def test_each_module_that_is_unloaded_exists():
         named += [(package, name) for name in re.findall(r"\w+", names)]
     files = [FIRMWARE / package.replace(".", "/") / f"{name}.py" for package, name in named]
 
-    assert ("board.ota", "reuse") in named
+    assert ("board.ota", "orders") in named
     assert [file for file in files if not file.exists()] == []

@@ -1,0 +1,51 @@
+"""Delays a board's restart until it is between two runs of its schedules, so that none is cut."""
+
+from collections.abc import Callable
+from contextlib import suppress
+
+from host_tools.client import Client, ClusterError, schedules
+from host_tools.client.schedules import RUNNING, Job
+from host_tools.config.cluster import Cluster
+from host_tools.config.tomlfile import FileError
+from host_tools.ops import quorum
+from host_tools.ops.ota import Updater
+
+MAX_WAIT_S = 120.0  # a longer run is interrupted, since the deployment may be meant to correct it
+SOON_S = 10  # a run that is due so soon could start before the board has stopped
+POLL_S = 0.5
+
+
+def await_gap(described: Cluster, board: int, report: Callable[[str, None], None]) -> bool:
+    """Returns whether it has waited, which it doesn't if the board or the cluster is silent.
+
+    report: is called before each pause.
+    """
+    place = described.around(board) if board in described.clients else described
+    has_waited = False
+    with (
+        suppress(ClusterError, FileError, OSError),
+        Updater(place, quorum.ASK_S) as asks,
+        Client(described.path, quorum.ASK_S) as client,
+    ):
+        end = asks.now() + MAX_WAIT_S
+        jobs = _held_by(board, asks, client)
+        ended_before = {(job.name, job.runs) for job in jobs if job.result != RUNNING}
+        while asks.now() < end and any(_is_in_the_way(job, ended_before) for job in jobs):
+            has_waited = True
+            report("waiting for a scheduled run to end", None)
+            asks.pause(POLL_S)
+            jobs = _held_by(board, asks, client)
+    return has_waited
+
+
+def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
+    statuses = asks.statuses([board])
+    held = [job for job in schedules.jobs(statuses, {}) if job.holder and job.is_schedule]
+    keys = [schedules.key_of(job.name) for job in held]
+    return schedules.jobs(statuses, {key: client.get(key) or b"" for key in keys})
+
+
+def _is_in_the_way(job: Job, ended_before: set[tuple[str, int]]) -> bool:
+    """If a run has just ended, there is no longer gap to wait for, however soon the next is due."""
+    is_soon = job.next_in_s is not None and job.next_in_s < SOON_S and not job.skips_next
+    return job.result == RUNNING or is_soon and (job.name, job.runs) in ended_before

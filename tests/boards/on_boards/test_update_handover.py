@@ -1,0 +1,95 @@
+"""Updates over the network under a running schedule: no run is cut, and no job is left undone."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from host_tools.client import Client
+from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.ota import BEGIN, UpdateError, Updater
+from tests.boards import callers
+from tests.boards.greenhouse import Greenhouse
+
+pytestmark = pytest.mark.slow
+
+PUMP = '''"""Is on most of the time, and can't be resumed: "app": {"name": "pump"}."""
+from raft import Node
+
+node = Node.from_config()
+pump = node.output(26, lock="water")
+
+@node.schedule("water", every_s=30)
+async def water(run):
+    pump.on()
+    await run.sleep(22)
+
+node.run()
+'''
+
+
+@pytest.fixture
+def house(tmp_path: Path) -> Iterator[Greenhouse]:
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "pump.py").write_text(PUMP)
+    made = Greenhouse(tmp_path, 3, {}, app="pump")
+    try:
+        while not any(job.runs for job in jobs_of(made)):
+            pass
+        yield made
+    finally:
+        made.end()
+
+
+def jobs_of(house: Greenhouse) -> list[Any]:
+    found: list[Any] = []
+
+    def read() -> None:
+        with Client(house.described.path, 30) as client:
+            found.extend(client.jobs())
+
+    house.do(read)
+    return found
+
+
+def test_five_updates_cut_no_run(house: Greenhouse) -> None:
+    for number in range(5):
+        house.change(session_s=1000 + number)
+        assert [job.problem for job in house.deploy()] == [""] * 3, house.said()
+
+    (water,) = jobs_of(house)
+    assert water.runs > 10 and (water.cut, water.missed) == (0, 0)
+    assert [status["restarts"] for status in house.statuses().values()] == [0] * 3
+
+
+def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: Greenhouse) -> None:
+    node = jobs_of(house)[0].holder
+
+    def begin() -> None:
+        with Client(house.described.path) as client, Updater(house.described) as asks:
+            client.transfer(node)
+            asks.order(node, BEGIN)
+            assert not client.get("water").partition(b" ")[2].startswith(b"%d-" % node)
+            client.transfer(node)  # as a higher priority would
+            asks.order(node, BEGIN)
+            status = asks.statuses([node])[node]
+            assert status["role"] == "follower" and "jobs" not in status
+            while "jobs" not in asks.statuses([node]).get(node, {}):
+                callers.sleep(5000)
+
+    house.do(begin)
+
+
+def test_a_failed_transfer_gives_each_board_its_app_back(
+    house: Greenhouse, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(*arguments: object) -> None:
+        raise UpdateError("worn out")
+
+    monkeypatch.setattr(Transfer, "bring", fail)
+    house.change(session_s=1000)
+
+    assert [job.problem for job in house.deploy()] == ["worn out"] * 3
+
+    assert ["jobs" in status for status in house.statuses().values()] == [True] * 3
