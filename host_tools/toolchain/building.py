@@ -31,7 +31,7 @@ from host_tools.toolchain.apps.app_folder import APPS
 from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.firmware import cache, features, page_server
+from host_tools.toolchain.firmware import cache, features, page_server, shared_links
 from host_tools.toolchain.firmware.features import Features
 from host_tools.toolchain.firmware.linked_firmware import Firmware
 from host_tools.toolchain.mpy.bytecode import Module
@@ -167,14 +167,29 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
         app = page_server.added_to(app)
     computes_names = features.computes_names(app.usage)
     used = features.of(app.usage, app.firmware, everything=computes_names)
-    built = _with_firmware(app, used, board)
-    has_room = built.budget.room_kb > budget.LEAST_ROOM_KB + 1 or built.budget.chosen_kb
-    if "small_heap" in board and (built.budget.is_tight or not has_room):
-        built = _squeezed(built, app, board)
+    if "small_heap" in board:
+        built = _for_small_heap(app, used, board)
+    else:
+        built = _with_firmware(app, shared_links.with_whole_api(used), board)
     has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     found = conflicts.find(app.sources, built.shared)
     return replace(built, conflicts=found, has_expiry=has_expiry)
+
+
+def _for_small_heap(app: App, used: Features, board: frozenset[str]) -> Built:
+    """Use the link that similar apps share, unless the app may need the heap that it adds."""
+    built = _with_firmware(app, shared_links.with_small_members(used), board)
+    at_best = replace(built.budget, node=built.budget.node - shared_links.MAX_ADDED_BYTES)
+    is_complete = built.shared == sharing.needed(app.usage, bool(app.missing), board)
+    if is_complete and built.budget.room_kb == at_best.room_kb and not _is_cramped(built.budget):
+        return built
+    built = _with_firmware(app, used, board)
+    return _squeezed(built, app, board) if _is_cramped(built.budget) else built
+
+
+def _is_cramped(plan: Budget) -> bool:
+    return plan.is_tight or not (plan.room_kb > budget.LEAST_ROOM_KB + 1 or plan.chosen_kb)
 
 
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:

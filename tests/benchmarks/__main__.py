@@ -15,6 +15,7 @@ from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
 from tests.benchmarks import (
     desk,
+    edits,
     flash,
     fleet,
     garbage,
@@ -64,6 +65,8 @@ TARGETS = {
     "rolling.failed": 0,
     "rolling.pause_ms.kill": 600,
     "rolling.pause_ms.transfer": 100,
+    "edits.esp32_generic.p90_cpu_s": 3,
+    "edits.esp32_psram.p90_cpu_s": 3,
     "fleet.commit_ratio": 1.5,
     "view.server_cores": 0.2,
     "view.run_mb_per_10_minutes": 5,
@@ -130,6 +133,7 @@ BENCHMARKS: dict[str, Callable[[], dict[str, float]]] = {
     "seals": seals.measure,
     "flood": flood.measure,
     "updates": updates.measure,
+    "edits": edits.measure,
     "view": view.measure,
 }
 ALIASES = {"pysyncobj": "comparison"}

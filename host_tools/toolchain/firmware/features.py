@@ -6,7 +6,7 @@ not analysed deeply: an attribute counts as used if the app asks any object for 
 
 import ast
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import cache
 
@@ -161,7 +161,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     if goes_inside:
         reserved = named | usage.own | usage.functions | usage.defined
         attributes |= reserved & _firmware_attributes()
-    keywords |= usage.texts & _arguments(imported, goes_inside)
+    keywords |= usage.texts & arguments(imported, goes_inside)
 
     asking = {name for part in parts for name in PARTS[part].asking.split()}
     asks = bool(asking & usage.awaited or {*LOCKING, "client", "setting"} & set(parts) or has_clock)
@@ -241,7 +241,7 @@ def _is_error(name: str) -> bool:
     return name in ("ClusterError", "NotCommitted", "Unknown", "Gone", "LockLost", "GiveWay")
 
 
-def _arguments(imported: Mapping[str, set[str]], goes_inside: bool) -> set[str]:
+def arguments(imported: Mapping[str, Collection[str]], goes_inside: bool) -> set[str]:
     """The names of the arguments of the functions that are imported, or of all."""
     modules = [module.split(".") for module in imported if module not in PROJECT]
     if goes_inside:
@@ -254,6 +254,11 @@ def _arguments(imported: Mapping[str, set[str]], goes_inside: bool) -> set[str]:
         if goes_inside or getattr(node, "name", "") in imported[f"{package}.{module}"]
     ]
     return {arg.arg for node in functions for arg in ast.walk(node) if isinstance(arg, ast.arg)}
+
+
+def public_attributes() -> set[str]:
+    """All that an app can name of the node and its parts without going inside."""
+    return (_api() | _of_node()) - INSIDE
 
 
 def _api() -> set[str]:

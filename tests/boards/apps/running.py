@@ -52,9 +52,10 @@ def plain(apps):
 
 
 @contextmanager
-def board(apps, heap=HEAP):
+def board(apps, heap=HEAP, kind=deployed.KIND):
     """A deployed virtual board that is a cluster of its own, switched on."""
-    described = deployed.cluster(apps.parent, 1, {"name": "mine", **tomllib.loads(SETTINGS)})
+    app = {"name": "mine", **tomllib.loads(SETTINGS)}
+    described = deployed.cluster(apps.parent, 1, app, kind_name=kind)
     made = Board(World(1), 1, deployed.flash(described, 1), heap)
     made.log.write_bytes(b"")  # of an earlier board in that folder
     made.power_on()
@@ -74,8 +75,8 @@ def until_printed(board, text):
     return said[said.index("[raft]") :]
 
 
-def on_board(apps):
-    with board(apps) as running:
+def on_board(apps, heap=HEAP, kind=deployed.KIND):
+    with board(apps, heap, kind) as running:
         return printed(until_printed(running, f"\n{END}\n"))
 
 

@@ -8,6 +8,7 @@ from host_tools.local.launcher import CPYTHON, MICROPYTHON
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE
 from tests.boards.apps.running import NODE
+from tests.boards.board import PSRAM_HEAP
 
 pytestmark = pytest.mark.slow
 
@@ -34,6 +35,15 @@ def test_the_linked_api_is_that_of_the_sources(tmp_path, name):
     assert running.on_board(apps) == wanted
     assert running.on_desk(apps, MICROPYTHON) == wanted
     assert running.on_desk(apps, CPYTHON) == wanted
+
+
+@pytest.mark.parametrize("name", API)
+def test_the_link_for_psram_has_the_whole_api(tmp_path, name):
+    program, lines = API[name]
+    wanted = [line.strip() for line in lines.split("\n") if line.strip()]
+    apps = running.write(tmp_path, program, before=NODE)
+
+    assert running.on_board(apps, PSRAM_HEAP, "esp32_psram") == wanted
 
 
 FAILING = """

@@ -78,7 +78,7 @@ class Names:
         are_globals = {numbers[name] for name in of_modules & numbers.keys()}
         for number in sorted(set(numbers.values())):
             may_borrow = borrowed and number >= ARGUMENTS and number not in are_globals
-            new[number] = borrowed.pop() if may_borrow else next(free)
+            new[number] = borrowed.pop() if may_borrow else next(filter(may_name_attribute, free))
         self.attributes |= {name: new[number] for name, number in numbers.items()}
         # Attributes, arguments and globals are looked for in different places: what isn't read in
         # the body of a class may be called like an attribute.
@@ -206,6 +206,11 @@ class _Found:
 
     def all(self) -> set[str]:
         return self.variables() | set(self.attributes) | self.keywords | self._texts
+
+
+def may_name_attribute(name: str) -> bool:
+    """Whether an attribute may be renamed to that. Apps hardly ever assign such attributes."""
+    return name.isupper() or name in BUILTINS or name.startswith("_")
 
 
 def kept_attributes(program: Program, public: Container[str]) -> set[str]:
