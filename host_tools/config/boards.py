@@ -17,6 +17,9 @@ from host_tools.virtual.hardware.specs import Spec
 SMALL_HEAP_KB = 512  # below it a board has no PSRAM (firmware/raft/interpreter.py)
 PSRAM_BYTES = SMALL_HEAP_KB * 1024
 USUAL_HEAP_BYTES = interpreter.GROWN_BYTES  # of an ESP32 without PSRAM, if its radio is to work
+# The heap of other chips without PSRAM. It starts with 64 KB where an ESP32's has 56
+# (MICROPY_GC_INITIAL_HEAP_SIZE in ports/esp32/mpconfigport.h), and doubles once (manual/esp32.md).
+CHIP_HEAP_BYTES = {"esp32s3": 128_000, "esp32c3": 128_000, "esp32c6": 128_000}
 HEAP_KEY = "heap_"  # in a board's configuration, followed by the bytes of a larger heap
 ROOM_KEY = "room_"  # likewise, followed by the KB that cluster.toml gives keys and values
 # Types of PSRAM
@@ -76,7 +79,8 @@ class Board:
     were seen to work on such a board.
     partitions: in the order of their offsets. The times are advice for `cluster.toml`.
     state_kb: its capacity for keys and values, if it has PSRAM. measured_bytes: the heap of one
-    board without PSRAM (device/heaps.py). tx_power_dbm: None leaves it to the firmware.
+    board without PSRAM (device/heaps.py); that of its chip until it is measured.
+    tx_power_dbm: None leaves it to the firmware.
     by_name: it is used only when it is named, since its chip doesn't tell it from a generic kind.
     has_romfs: one board's MicroPython runs the node's code from flash (device/romfs.py).
     keep_bluetooth: `up` doesn't release Bluetooth's memory. is_released: whether one board has that
@@ -153,7 +157,7 @@ class Board:
             config["txpower"] = self.tx_power_dbm
         if not self.has_psram:
             config["small_heap"] = True
-        if self.measured_bytes != USUAL_HEAP_BYTES:
+        if not self.has_psram and self.measured_bytes != USUAL_HEAP_BYTES:
             # In the key, because the firmware is linked and cached by the keys alone
             config[f"{HEAP_KEY}{self.measured_bytes}"] = True
         if self.has_romfs:
@@ -257,6 +261,7 @@ def load(name: str, folder: Path | None = None, project: Path | None = None) -> 
         watchdog_ms=timing.number("watchdog_ms", 1000, 120_000),
         partitions=read_partitions(table, flash_bytes, state_kb),
         state_kb=state_kb,
+        measured_bytes=CHIP_HEAP_BYTES.get(chip, USUAL_HEAP_BYTES),
         tx_power_dbm=board_settings.tx_power(root),
         by_name=root.flag("by_name"),
         keep_bluetooth=root.flag("keep_bluetooth"),

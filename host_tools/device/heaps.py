@@ -85,23 +85,31 @@ def reach(heap: int, largest: int, free: int) -> int:
 
 
 def save(described: Cluster, member: Member, measured: Measured) -> None:
-    """Raises OSError."""
+    """Raises OSError, BoardFileError."""
     file = _file(described, member)
-    if measured == Measured():
+    if measured == _assumed(described, member):
         file.unlink(missing_ok=True)
     else:
         file.parent.mkdir(exist_ok=True)
         file.write_text(json.dumps(asdict(measured)), encoding="utf-8")
 
 
-def load(described: Cluster, member: Member) -> Measured:
-    """The last measurement of that board; an ESP32's heap if there is none, or a damaged one."""
+def load(described: Cluster, member: Member, kind: Board | None = None) -> Measured:
+    """The last measurement of that board; its chip's heap if there is none, or a damaged one.
+
+    kind: replaces the member's own. Raises BoardFileError.
+    """
     with suppress(OSError, ValueError, TypeError):
         found = Measured(**json.loads(_file(described, member).read_text(encoding="utf-8")))
         is_size = isinstance(found.bytes, int) and found.bytes >= USUAL_HEAP_BYTES
         if is_size and found.variant in ("", *boards.VARIANTS.values()):
             return found
-    return Measured()
+    return _assumed(described, member, kind)
+
+
+def _assumed(described: Cluster, member: Member, kind: Board | None = None) -> Measured:
+    kind = kind or boards.load(member.board, project=described.folder)
+    return Measured(kind.measured_bytes)
 
 
 def kind_of(described: Cluster, member: Member, kind: Board | None = None) -> Board:
@@ -111,7 +119,7 @@ def kind_of(described: Cluster, member: Member, kind: Board | None = None) -> Bo
     `is_released` is set keeps that: it is the form which the board is about to get.
     """
     kind = kind or boards.load(member.board, project=described.folder)
-    measured = load(described, member)
+    measured = load(described, member, kind)
     if kind.has_psram:
         return kind
     if not measured.has_psram:

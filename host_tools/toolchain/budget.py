@@ -17,7 +17,7 @@ from host_tools.toolchain.firmware.features import COUNTING_PARTS
 from host_tools.toolchain.mpy.bytecode import Module
 
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
-HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; other chips are measured (device/heaps.py)
+HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; others have boards.CHIP_HEAP_BYTES
 FUNCTION = 32  # beside its code
 REST = 20_200  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
@@ -165,6 +165,9 @@ class Budget:
         lacking = max(0, self.wanted - self.free)
         if lacking > self.usual_loan:
             lacking = max(self.usual_loan, lacking - YIELDED)
+        elif self.heap > HEAP and not self.gain:
+            # Such a chip gives its larger heap to keys and values, so it borrows for `running`.
+            lacking = min(self.usual_loan, max(0, self.wanted + self.running - self.free))
         return min(lacking - lacking % 1024, self.max_loan)
 
     @property

@@ -179,7 +179,7 @@ class Board:
         self.load_s = 0.0
         self.trouble: tuple[str, str] | None = None
         self.heap = HEAP
-        self.first_heap = 0
+        self.first_heap = 0 if chip == "esp32" else 64_000
         self.machine = ""
         self.address = ADDRESSES[0]
         self.output = bytearray()

@@ -38,7 +38,7 @@ def own_folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
 
 @contextmanager
 def desk_with(
-    folder: Path, kind: str, heap: str = HEAP, machine: str = "", table: str = "", first: int = 0
+    folder: Path, kind: str, heap: str = HEAP, machine: str = "", table: str = ""
 ) -> Iterator[OneBoard]:
     """A board at its prompt. kind: as cluster.toml says. table: the kind that it was flashed as."""
     one_board.described(folder)
@@ -46,7 +46,7 @@ def desk_with(
     file.write_text(file.read_text().replace(one_board.KIND.name, kind))
     flashed_as = boards.load(table or kind)
     board = flashed(folder / PORT, flashed_as.chip, partitions=flashed_as.partitions)
-    board.heap, board.machine, board.first_heap = heap, machine, first
+    board.heap, board.machine = heap, machine
     with board:
         board.until_printed(PROMPT)
         yield OneBoard(folder, board)
@@ -174,10 +174,11 @@ def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
     free = building.build("mine", running.BOARD, tmp_path).budget.free
     constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(free // 500))
     running.write(tmp_path, constants, before=running.NODE, after="node.run()\n")
-    with desk_with(tmp_path, "esp32c3_generic", first=64_000) as desk:
+    with desk_with(tmp_path, "esp32c3_generic") as desk:
         file = tmp_path / "cluster.toml"
         file.write_text(file.read_text() + '\n[app]\nname = "mine"\n')
-        assert "bytes of memory are missing" in desk.run("deploy", "--check").stderr
+        assert building.build("mine", running.BOARD, tmp_path).budget.missing
+        assert "bytes of memory are missing" not in desk.run("deploy", "--check").stderr
 
         done = desk.done("deploy")
 
@@ -192,7 +193,7 @@ def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
 
 def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
     monkeypatch.setenv("BOARD_FIRST_HEAP", "64000")
-    monkeypatch.setattr(heaps, "load", lambda described, member: Measured(128_000))
+    monkeypatch.setattr(heaps, "load", lambda *_: Measured(128_000))
     house = Greenhouse(tmp_path, 3, {})
     try:
         house.do(lambda: fill_up(house.described.path))

@@ -9,6 +9,7 @@ from host_tools.config import boards
 from host_tools.config.boards import ANY_PSRAM, OCTAL, QUAD
 from host_tools.device import flashing, heaps
 from host_tools.device.heaps import Measured
+from host_tools.toolchain.budget import USUAL_LOAN, Budget
 from tests.boards import deployed
 
 
@@ -42,6 +43,26 @@ def test_a_measurement_changes_the_kind_of_that_board_alone(tmp_path: Path) -> N
 
     heaps.save(described, described.nodes[1], Measured())
     assert heaps.kind_of(described, described.nodes[1]) == third
+
+
+@pytest.mark.parametrize("kind", ["esp32s3_generic", "xiao_c3", "esp32c6_generic"])
+def test_a_board_has_its_chips_heap_until_it_is_measured(tmp_path: Path, kind: str) -> None:
+    described = deployed.cluster(tmp_path, 3, {}, kind_name=kind)
+    heaps.save(described, described.nodes[2], Measured(112_000))
+    heaps.save(described, described.nodes[3], Measured(256_000))
+
+    kinds = [heaps.kind_of(described, member) for member in described.nodes.values()]
+
+    assert [boards.heap_bytes(kind.config()) for kind in kinds] == [128_000, 112_000, 256_000]
+
+
+def test_a_larger_chip_borrows_for_a_running_node_and_keeps_its_capacity() -> None:
+    idle = Budget(103_000, {}, heap=128_000)
+
+    running = replace(idle, running=11_000)
+
+    assert idle.loan < running.loan <= USUAL_LOAN
+    assert running.room_kb == idle.room_kb and not running.is_short
 
 
 @pytest.mark.parametrize(
