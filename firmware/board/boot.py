@@ -19,8 +19,8 @@ from raft.interpreter import (
     USES_TLS,
     WAKES_LATE,
     collect_early,
-    unload,
 )
+from raft.loader import BEFORE_NODE, end_stage
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -56,7 +56,7 @@ def made(make_board, folder, state, mark):
             from board.memory.tls_heap import grow
 
             lives.anchor = grow()  # type: ignore[attr-defined]
-            unload("board.memory", "tls_heap")
+        end_stage(BEFORE_NODE)
         load_node()
         settings = configuration(folder, lives.trial)
         if settings is None:
@@ -91,8 +91,6 @@ def configuration(folder, trial):
 
         enter(e, Events(0), {})  # another start would find the same
         return None
-    finally:
-        unload("raft", "config")  # some KB of heap
 
 
 def unchecked(folder):
@@ -142,7 +140,6 @@ def radio(folder):
         from board.memory.heap_loan import size_heap
 
         wifi.anchor = size_heap(settings, wifi)  # type: ignore[attr-defined]
-        unload("board.memory", "heap_loan")
     return wifi
 
 

@@ -17,7 +17,7 @@ import gc
 import struct
 
 from board.record import FAILURE_FILE
-from raft.interpreter import draw, forget, free_heap, ticks_diff, ticks_ms
+from raft.interpreter import draw, free_heap, ticks_diff, ticks_ms
 from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
 
 LINES, FAILURE = 10, 11
@@ -32,9 +32,7 @@ _print = print
 
 def answer(tasks, order: bytes):
     """tasks: the board's tasks.Tasks."""
-    if len(order) != 10 or not follow(tasks):
-        return BUSY
-    return tasks.log.answer(order[5], struct.unpack_from("<I", order, 6)[0])
+    return tasks.log.answer(order) if follow(tasks) else BUSY
 
 
 def follow(tasks) -> bool:
@@ -43,7 +41,6 @@ def follow(tasks) -> bool:
         gc.collect()
         free = free_heap()
         if free is not None and free < SHORT_BYTES + LOG_BYTES:
-            forget("board", "logs")
             return False
         tasks.log = Log(tasks)
     return True
@@ -80,7 +77,6 @@ class Log:
         tasks.log = tasks.node.evict = None
         tasks.parts.remove(self)
         self._lines.clear()
-        forget("board", "logs")
 
     def _take_event(self, line: str) -> None:
         self._write(line)
@@ -121,9 +117,11 @@ class Log:
             self._bytes -= len(self._lines.pop(0)) + AROUND_BYTES
             self._first += 1
 
-    def answer(self, what: int, position: int):
-        if self.has_reader and 0 <= ticks_diff(ticks_ms(), self._asked) < GAP_MS:
+    def answer(self, order: bytes):
+        is_early = self.has_reader and 0 <= ticks_diff(ticks_ms(), self._asked) < GAP_MS
+        if is_early or len(order) != 10:
             return BUSY
+        what, position = struct.unpack_from("<BI", order, 5)
         self.has_reader, self._asked = True, ticks_ms()
         return _failure(position) if what == FAILURE else self._lines_from(position)
 

@@ -29,8 +29,8 @@ from raft.interpreter import (
     free_heap,
     on_stopped_clock,
     sleep_ms,
-    unload,
 )
+from raft.loader import BEFORE_APP, BEFORE_RUN, end_stage, unload_idle
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -162,6 +162,7 @@ class Board:
             await self._tasks.stop()
 
     async def _open(self, node, has_app):
+        unload_idle()  # the code that has checked the app's declarations
         settings, events, tasks = self.config, self._events, self._tasks
         board, counts = self._around, self._lives.facts
         node.events = events
@@ -207,7 +208,6 @@ class Board:
 
             link = second_link(node, settings, wifi)
             parts.append(link)
-            unload("board.radio", "setup")
         if wifi:
             health = Health(tasks, node, wifi, link)
             parts.append(health)
@@ -257,8 +257,8 @@ class Board:
 
     def _update(self, order):
         if len(order) > 5 and order[5] >= FIRST_LOG_ORDER:
-            if not IS_CLIENT and self._tasks.node and not self._tasks.log:
-                self._tasks.node.send_heartbeats()  # because the import takes long
+            if self._tasks.log:
+                return self._tasks.log.answer(order)
             from board import logs
 
             return logs.answer(self._tasks, order)
@@ -276,7 +276,6 @@ def is_halted(board, events):
     is_held = asyncio.run(halt.is_held(board["button"]))
     if is_held:
         halt.enter("button", events, board)
-    unload("board.supervision", "halt")
     return is_held
 
 
@@ -289,7 +288,7 @@ def prepared(board, folder, settings, events, tasks):
     share(settings, events, tasks)
     if APP_CREATES_TASKS:
         watch_own_tasks(board, tasks)
-    unload("board.app", "launch")
+    end_stage(BEFORE_APP)
     gc.collect()
     from raft.program import Node
 
@@ -303,7 +302,6 @@ def keep_time(clock, tasks) -> None:
     from board.storage.kept_time import restore
 
     restore(clock, tasks.lives.cause not in (None, "crash"))
-    unload("board.storage", "kept_time")
 
     def save() -> None:
         from board.storage import kept_time
@@ -334,7 +332,7 @@ def main(folder="", state=0, other="", mark=""):
 
     board = made(Board, folder, state, mark)
     del made  # or this frame would keep its code
-    unload("board", "boot")
+    end_stage(BEFORE_APP)
     if board:
         board.live(folder)
 
@@ -346,18 +344,14 @@ def forget_start(objects):  # noqa: F811
     """
     global forget_start, is_halted, prepared, recall_failure
 
-    unload("board", "levels")
+    end_stage(BEFORE_RUN)
     if not IS_CLIENT:
         from raft.node import Node
         from raft.runtime import wiring
 
         wiring.forget_start(Node)
-        unload("board", "opening")
-        unload("board.storage", "identity")
-        unload("board.storage", "flash")
-        unload("raft.storage", "recovery")
     is_halted = prepared = recall_failure = None  # type: ignore[assignment]
-    Board._open = None  # type: ignore[assignment,method-assign]
+    Board._open = Board.make_output = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None
     forget_start = None  # type: ignore[assignment]

@@ -11,14 +11,12 @@ Keys are bytes of at most 64, values of at most 1,024 bytes; what is longer rais
 """
 
 import asyncio
-import gc
 
 from raft import requests
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import (
     HEADER_BYTES,
     NO_EFFECT,
-    RETRIES_S,
     STAMP_BYTES,
     command,
     entry,
@@ -27,16 +25,11 @@ from raft.fsm.sessions import (
 from raft.interpreter import (
     IS_CLIENT,
     MAY_DECLARE,
-    MAY_USE_ESPNOW,
-    SMALL_HEAP,
-    draw,
-    forget,
-    free_heap,
+    MAY_USE_ESPNOW,  # noqa: F401 - released here
     sleep_ms,
     ticks_diff,
     ticks_ms,
 )
-from raft.limits import OPENING_BYTES
 from raft.refusals import Refused
 from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
 from raft.values.records import BROKEN
@@ -263,47 +256,9 @@ class Client:
         """The next command of a session that lives, as its log entry has it."""
         sessions = self.node.sessions
         while not sessions.is_alive(self.session, ticks_diff(began, self.used)):
-            if not await self._open(began):
-                await self._ask_for_session(began)
+            from raft.api.session import renew
+
+            await renew(self, began, min(OPENING_MS, self.timeout_ms // 3))
         self.number += 1  # never used again: a copy may still be on its way
         self.in_doubt = True
-        return entry(0, command(self.session, self.number, payload))
-
-    async def _open(self, began):
-        """Submit the wish for a session as any command; whether that has opened one in time."""
-        node, sessions = self.node, self.node.sessions
-        life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
-        wanted = command(0, draw(1, messages.MAX_NUMBER), b"")
-        sessions.wanted[wanted] = passed_ms = due_ms = 0
-        begun, limit_ms = ticks_ms(), min(OPENING_MS, self.timeout_ms // 3)  # time is left to ask
-        try:
-            while passed_ms < limit_ms and not sessions.wanted[wanted]:
-                if passed_ms >= due_ms:
-                    node.do(node.core.submit, entry(0, wanted, life_s))
-                    due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
-                await sleep_ms(LISTEN_MS)
-                passed_ms = ticks_diff(ticks_ms(), begun)
-        finally:
-            opened = sessions.wanted.pop(wanted)
-        if opened:
-            self.used = began
-            # A late copy of what is in doubt could have its effect behind another session's.
-            if not (self.in_doubt and sessions.is_alive(self.session)):
-                self.session, self.number = opened, 0
-        return opened
-
-    async def _ask_for_session(self, began):
-        """As other clients do. Leaders of earlier versions want that. Raises NotCommitted."""
-        if ticks_diff(ticks_ms(), began) >= self.timeout_ms:
-            raise requests.outage("no leader has opened a session in time")
-        if MAY_USE_ESPNOW and self.node.core.leader in getattr(self.node.endpoint, "indirect", ()):
-            return  # the leader's client port is out of reach: the caller tries `_open` again
-        gc.collect()
-        # Among nodes of this version the next `_open` will do, so the code may only load with ease.
-        if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if self.node.is_mixed else 2):
-            return await sleep_ms(MAX_RESEND_MS)
-        self.node.do(__import__, "raft.api.opening")  # as the node's step, not the app's
-        from raft.api.opening import open_session
-
-        forget("raft.api", "opening")
-        await open_session(self, began)
+        return entry(0, command(self.session, self.number, b"")) + payload

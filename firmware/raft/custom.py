@@ -1,7 +1,5 @@
 """A state machine of a program's own, beside the key-value store."""
 
-from raft.interpreter import forget
-
 
 class Machine:
     """What it is asked, here and at the leader. Commands and queries are bytes of at most 1,100."""
@@ -27,7 +25,6 @@ class Machine:
             # that does says so to clients alone.
             from raft.api.opening import check
 
-            forget("raft.api", "opening")
             await self._node.client().opened()
             await check(self._node, command, wait)
             self._is_known = True

@@ -15,11 +15,9 @@ from raft.interpreter import (
     IS_CLIENT,
     MAY_DECLARE,
     MAY_USE_CLOCK,
-    forget,
     sleep_ms,
     ticks_diff,
     ticks_ms,
-    unload,
 )
 from raft.wire.messages import MAX_NUMBER
 
@@ -170,7 +168,6 @@ class Node(Driver):
         """
         from raft.jobs.declare import declare
 
-        forget("raft.jobs", "declare")
         lock = _checked(lock or name)
         return declare(self, _checked(name), lock, at, days, every_s, resume, rotate, late_s, ttl_s)
 
@@ -399,7 +396,6 @@ class Node(Driver):
                 from raft.server.handover import hand_over
 
                 hand_over(self, _name(function))
-                unload("raft.server", "handover")
             raise
 
 

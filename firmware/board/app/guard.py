@@ -14,7 +14,7 @@ import machine
 
 from board.app.outputs import Output
 from board.supervision.watchdog import START_MS, Watchdog
-from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.locking import RENEWALS, Taking
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
@@ -122,7 +122,6 @@ class Guard:
             self._timer.init(period=TIMER_MS, callback=self._on_timer)
             # No more outputs are made, and the board's own watchdog is replaced: free that code.
             Guard.add_proof = Output.__init__ = None
-            unload("board.app", "making")
             Watchdog.step = Watchdog.__init__ = None
         self.enforce()
 

@@ -8,7 +8,7 @@ from board.record import BLAMED, MARK_BYTES, RUNNING, STRIKES, WHOLE, WHY
 from board.supervision import safe_mode
 from board.supervision.blame import LEAVE_OUT_AT
 from board.supervision.safe_mode import RETRY
-from raft.interpreter import IS_CLIENT, forget, free_heap, sleep_ms, unload
+from raft.interpreter import IS_CLIENT, free_heap, sleep_ms
 
 FIRST_PAUSE_S = 60
 MAX_PAUSE_S = 300
@@ -147,9 +147,7 @@ class Probation:
             return False
         from raft.server.handover import hand_over
 
-        has_begun = hand_over(node, self._name)
-        unload("raft.server", "handover")
-        return has_begun
+        return hand_over(node, self._name)
 
     def _restart(self) -> None:
         """An app makes its own node, so it can't be started beside one that runs."""
@@ -168,9 +166,6 @@ class Probation:
         tasks.parts.remove(self)
         tasks.probation = tasks.scale = None
         self._events("forgiven", task=self._name)
-        forget("board.supervision", "blame")
-        for module in ("scale", "probation"):
-            forget("board.app", module)
 
 
 def _decoded(name: bytes) -> str:

@@ -11,7 +11,8 @@ import machine
 from board import versions
 from board.supervision.halt import OUT_OF_TURN, restart
 from board.supervision.safe_mode import UPDATING
-from raft.interpreter import IS_CLIENT, forget
+from raft.interpreter import IS_CLIENT
+from raft.loader import keep
 from raft.refusals import Refused
 
 BEGIN, WHY = b"\0", b"\x08"
@@ -29,19 +30,15 @@ def answer(tasks, order) -> "bytes | None":
             return None
         from board.ota.update import take
 
+        keep(__name__)
         return take(tasks, order)
-    forget("board.ota", "orders")
-    forget("board.supervision", "halt")
-    forget("board", "versions")
     # Any other order is a late copy, such as of the one that has started this version's trial.
     return _failure() if what == WHY else OUT_OF_TURN
 
 
 def _transfers_leadership(node) -> bool:
     """Whether the node leads, and has now started a transfer."""
-    if IS_CLIENT:
-        return False
-    if not node.core.leading:
+    if IS_CLIENT or not node.core.leading:
         return False
     try:
         node.core.transfer()

@@ -10,7 +10,7 @@ import sys
 
 from board.record import FAILURE_FILE, HAS_APP
 from board.supervision import safe_mode
-from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms, unload
+from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
 
 WELL_S = 20
 MOST_S = 120  # for all of that: the network and the other nodes may take their time
@@ -100,10 +100,6 @@ class Trial:
         self._lives.record[HAS_APP] = self.has_app
         self._lives.note_running(b"")
         self.tasks.parts.remove(self)
-        unload("board", "versions")
-        unload("raft.server", "status")  # which the host's polls keep loaded
         from board.serial.introduction import memory
 
         self.node.about["start_heap"] = memory(self.node)
-        unload("board.serial", "introduction")
-        unload("board.ota", "trial")

@@ -6,7 +6,7 @@ after a day, and then weekly. manual/esp32.md has the steps.
 """
 
 from board.supervision.self_restart import rank, restart
-from raft.interpreter import IS_CLIENT, MAY_USE_ESPNOW, forget
+from raft.interpreter import IS_CLIENT, MAY_USE_ESPNOW
 from raft.limits import RADIO_BYTES
 
 # Minutes until a restart, by the number of restarts in a row that haven't helped
@@ -20,8 +20,6 @@ REJOIN_MINUTES = 64  # at most, between two joins of a board without a leader
 
 def heal(health, offline_minutes: int, faulty_minutes: int) -> None:
     """health: the board's health.Health. The minutes say how long each trouble has lasted."""
-    forget("board.radio", "heal")
-    forget("board.supervision", "self_restart")
     if max(offline_minutes, faulty_minutes) == 1:
         health.well_minutes = health.node.events.uptime() // 60000 - 1  # before this trouble
     if faulty_minutes:

@@ -10,7 +10,7 @@ from binascii import crc32
 
 from board.radio.espnow import EVERYBODY, EspNow
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import MAY_JOIN, sleep_ms, ticks_diff, unload
+from raft.interpreter import MAY_JOIN, sleep_ms, ticks_diff
 from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
 from raft.wire.messages import CHANNEL, HELLO, heads_of
@@ -171,8 +171,6 @@ class Link(Endpoint):
                 self.roaming = None
                 self.home = joined
                 self._doubts = 0
-                unload("board.radio", "roaming")
-                unload("board.radio", "channels")
         elif joined:
             self._wifi.facts["channel"] = joined
             is_well = joined == self.home and core.leader and core.leader not in self.indirect

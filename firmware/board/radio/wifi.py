@@ -5,7 +5,7 @@ How an ESP32 behaves: MicroPython's ports/esp32/network_wlan.c.
 
 import network
 
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 
 POLL_MS = 250
 STABLE_MS = 1000  # it counts as up only after it has stayed up that long
@@ -113,14 +113,12 @@ class Wifi:
 
                             patience = look_around(self)
                             del look_around
-                            unload("board.radio", "strongest")
                     await sleep_ms(POLL_MS)
                 self.is_up = False
             from board.radio.retry import after_failure
 
             pause = after_failure(self, pause)
             del after_failure  # or this frame would keep its code
-            unload("board.radio", "retry")
 
     async def _is_stable(self, before):
         """Whether the attempt ends with a link that stays. before: a status that is no failure."""

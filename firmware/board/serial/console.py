@@ -16,7 +16,7 @@ import gc
 import select
 import sys
 
-from raft.interpreter import IS_CLIENT, unload
+from raft.interpreter import IS_CLIENT
 
 ENTER = b"\r\n"
 LINKS = b"l"
@@ -64,7 +64,6 @@ class Console:
         from board.serial.introduction import introduce  # less than a KB of heap, for a moment
 
         introduce(self.node, self._events, self._deployed, self._wifi, self._counts)
-        unload("board.serial", "introduction")
 
     async def _measure_links(self):
         if IS_CLIENT:
@@ -72,5 +71,3 @@ class Console:
         from board.serial.links import measure  # some KB of heap, for a moment
 
         await measure(self.node, self._events)
-        del measure
-        unload("board.serial", "links")

@@ -7,6 +7,7 @@ import machine
 
 from raft.interpreter import IS_CLIENT, free_heap
 from raft.interpreter import NAME as INTERPRETER
+from raft.loader import keep, unload_idle
 
 
 def introduce(node, events, deployed, wifi, counts):
@@ -36,6 +37,8 @@ def introduce(node, events, deployed, wifi, counts):
 
 def memory(node):
     """(free bytes of heap, bytes that more keys and values may still take of them)"""
+    keep("raft.server.status", False)  # the polls of a deployment would keep it loaded
+    unload_idle()
     gc.collect()  # what is garbage isn't in use
     if IS_CLIENT:
         return free_heap() or 0, 0

@@ -8,7 +8,7 @@ heartbeat and its answer would take, the time in which the other node does somet
 
 import asyncio
 
-from raft.interpreter import forget, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import WRITE
 from raft.wire.udp import Endpoint
@@ -18,8 +18,6 @@ EVERY_MS = 50  # to the same node; as often as a leader's heartbeats
 MOST_MS = 2000  # for all of it; what hasn't come by then is lost
 LOOK_MS = 20
 REPLY_BYTES = 64  # more than there are in an answer
-
-forget("raft.wire", "client_codec")  # unloaded with this module
 
 
 async def measure(node, events):

@@ -4,7 +4,6 @@ A leader answers nobody until it has applied its log, which takes a board second
 time only.
 """
 
-from raft.interpreter import forget
 from raft.refusals import Refused
 
 
@@ -28,7 +27,6 @@ class Replay:
         if core.log.last - self._node.applied <= self._backlog:
             core.delay_ms = 0
             self._parts.remove(self)
-            forget("board.storage", "replay")
         elif core.leading and core.commit >= core.leading.own_term_from:  # so a follower answers
             self._hand_over(core)
 

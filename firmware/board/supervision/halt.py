@@ -20,8 +20,6 @@ LONG_MS = 3600 * 1000
 FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
 OUT_OF_TURN = b"-out of turn"  # the answer to an order of raftctl (ota/update.py)
 
-_restarting = None  # the task of `restart`
-
 
 def end_well(how=WELL):
     """From now on no node runs in this life, and its end is no failure."""
@@ -55,13 +53,12 @@ def interrupted(tasks, events, has_watchdog) -> None:
 
 def restart(tasks, reset, how: int = WELL) -> None:
     """End the jobs, and then call `reset`. Returns meanwhile, unless there are none."""
-    global _restarting
-    if _restarting:
+    if tasks.restarting:
         return
     _note_end(tasks, how)
     if tasks.node and not tasks.is_stopped:
         try:
-            _restarting = asyncio.create_task(_stop_and_reset(tasks, reset))
+            tasks.restarting = asyncio.create_task(_stop_and_reset(tasks, reset))
             return
         except (MemoryError, RuntimeError):  # the latter in CPython, if no event loop runs
             pass

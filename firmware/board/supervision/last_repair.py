@@ -1,7 +1,5 @@
 """Repairs a long record by its CRC after all, if no leader comes with a copy. Loaded for that."""
 
-from raft.interpreter import forget
-
 
 class LastRepair:
     """A part of the board's beat (tasks.py). rewrite: see raft/storage/repair.py."""
@@ -18,7 +16,6 @@ class LastRepair:
     def step(self) -> None:
         if not self._is_as_found():
             self._tasks.parts.remove(self)
-            forget("board.supervision", "last_repair")
         elif not self._node.core.leader:
             from board.supervision.self_restart import restart
 

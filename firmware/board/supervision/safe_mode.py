@@ -15,7 +15,7 @@ import time
 import machine
 
 from board.record import HAS_APP, RECORD_BYTES, RUNNING, SELF_RESTART, WHY
-from raft.interpreter import free_heap, ticks_diff, ticks_ms, unload
+from raft.interpreter import free_heap, ticks_diff, ticks_ms
 from raft.limits import SHORT_BYTES
 from raft.refusals import StoreError
 
@@ -98,7 +98,6 @@ class Lives:
             from board.supervision.blame import add_strike
 
             add_strike(record, end)
-            unload("board.supervision", "blame")
         record[HAS_APP] = 0
         struct.pack_into(
             _FORMAT, record, 0, _MAGIC, self.crashes, 0, end, last, 0, restarts, failures

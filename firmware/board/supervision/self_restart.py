@@ -8,7 +8,7 @@ import machine
 
 from board.record import SELF_RESTART
 from board.supervision.safe_mode import RETRY
-from raft.interpreter import IS_CLIENT, unload
+from raft.interpreter import IS_CLIENT
 
 MAX_COUNT = 255
 
@@ -52,6 +52,4 @@ def _hands_over(node, cause: str) -> bool:
         return False
     from raft.server.handover import hand_over
 
-    has_begun = hand_over(node, cause)
-    unload("raft.server", "handover")
-    return has_begun
+    return hand_over(node, cause)

@@ -18,9 +18,10 @@ class Tasks(Runner):
     Each has `step()`, called every `EVERY` steps of STEP_MS, and a NAME.
     probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     log: None unless somebody reads what the board prints (logs.py).
+    restarting: None, or the task that ends the jobs and resets the board (halt.py).
     """
 
-    probation = scale = log = None
+    probation = scale = log = restarting = None
     _untold = 0
 
     def __init__(self, events, lives):

@@ -7,7 +7,7 @@ long as that takes (client.py).
 import struct
 
 from raft.fsm.sessions import OPEN, command
-from raft.interpreter import forget, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.requests import NotCommitted, outage
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BAD, OK, STALE, STATE_FULL, WRITE
@@ -17,8 +17,6 @@ LISTEN_MS = 5  # between two looks for an answer
 RESEND_MS = 50  # to a leader that doesn't answer; twice as long each time
 MAX_RESEND_MS = 400
 NO_SESSION = (1 << 32) - 1  # no log gets so far
-
-forget("raft.wire", "client_codec")
 
 
 async def open_session(client, began):

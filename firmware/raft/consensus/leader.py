@@ -20,7 +20,7 @@ from raft.consensus.rpc import (
     NOOP,
     TRUST,
 )
-from raft.interpreter import MAY_LEASE, forget
+from raft.interpreter import MAY_LEASE
 from raft.refusals import Busy, HandingOver, Refused, TooLong
 
 
@@ -117,9 +117,8 @@ class Leading(Reconfiguring):
         self._checked_ms = since
         settled, self._settled = self._settled, core.commit
         has_duties = members.others or members.has_priorities or core.remove_dead_ms
-        if not has_duties and core.node in members.voters:
-            forget("raft.consensus", "upkeep")
-        elif not self.successor and not self.changes():
+        has_duties = has_duties or core.node not in members.voters
+        if has_duties and not self.successor and not self.changes():
             from raft.consensus.upkeep import look_after_members
 
             try:

@@ -6,7 +6,7 @@ Sections and figures as in core.py.
 from raft.consensus.progress import Progress
 from raft.consensus.replication import Sending
 from raft.consensus.rpc import TRANSFER
-from raft.interpreter import MAY_LEASE, SMALL_HEAP, unload
+from raft.interpreter import MAY_LEASE
 from raft.refusals import Busy, Refused
 
 STEADY = 10  # checks of the quorum: as long a better leader must have been heard before it leads
@@ -59,11 +59,7 @@ class Reconfiguring(Sending):
         """
         from raft.consensus.conf_change import change
 
-        try:
-            return change(self, data)
-        finally:
-            if SMALL_HEAP:
-                unload("raft.consensus", "conf_change")
+        return change(self, data)
 
     def _best(self, settled):
         """The voter that should lead if this node didn't; 0 if none is fit."""

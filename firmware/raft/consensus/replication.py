@@ -56,10 +56,6 @@ class Sending(Reads):
             self.round += 1
             self._confirm_reads()
 
-    def beat_early(self) -> None:
-        """Let the next round reach all voters, even if it has nothing new for them."""
-        self._must_send = True
-
     def _stands_for_heartbeat(self):
         """Whether this round has asked all voters for an answer, and none of them lacks anything.
 

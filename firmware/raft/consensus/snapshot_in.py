@@ -3,12 +3,16 @@
 The linker moves here what nothing else calls, so that other nodes don't spend heap on it.
 """
 
+from raft.loader import keep
+
 
 def receive(core, m) -> None:
+    keep(__name__)
     core._handle_snapshot(m)
 
 
 def installed(core) -> None:
+    keep(__name__, False)
     core._take_members()
 
 

@@ -7,6 +7,7 @@ them. Sections as in core.py.
 from raft.consensus.progress import REPLICATE
 from raft.consensus.reconfig import STEADY
 from raft.consensus.state import OTHERS_BEATS
+from raft.loader import keep
 from raft.members import DEAD, STANDBY, VOTER
 from raft.refusals import Refused
 
@@ -22,6 +23,7 @@ def look_after_members(leading, settled: int):
 
     settled: the commit index at the check before this one.
     """
+    keep(__name__)
     core, peers = leading.core, leading.peers
     members = core.members
     if core.node not in members.voters:
@@ -57,6 +59,7 @@ def leave(leading) -> None:
 
 def send_to_others(leading) -> None:
     """Send to some of those without a vote what is committed, or their heartbeat."""
+    keep(__name__)
     others = leading._others
     count = len(others)
     beat_ms = leading.core.heartbeat_ms * OTHERS_BEATS

@@ -1,4 +1,4 @@
-"""Holds back a job that has failed on this board. Loaded at its first failure.
+"""Holds back a job that has failed on this board.
 
 Such a board takes the lock only after it has been free for a pause. So a healthy board always comes
 first, and when the job fails on all boards, nobody runs it for the shortest of their pauses. That
@@ -10,6 +10,7 @@ that gives way every minute would hold back for ever all that have a longer paus
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.ledger import ALL_DONE_S, DONE_S, NUMBER
+from raft.loader import keep
 
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600
@@ -67,6 +68,7 @@ async def pause(job, taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
     watch = _Watch()
     while job.pause_s and not job.is_asked:
+        keep(__name__)  # so that all jobs share one copy of this code
         words, now = (await taking.look() or b"").split(), ticks_ms()
         watch.note(words, now)
         # Boards that take turns never leave the lock free. The failed one sits out instead.

@@ -3,7 +3,7 @@
 import asyncio
 
 from raft import requests
-from raft.interpreter import IS_CLIENT, forget, free_heap, sleep_ms
+from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.jobs.job import GiveWay
 from raft.jobs.ledger import (
     ASKED,
@@ -25,7 +25,6 @@ POLL_MS = 1000
 # To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
 # Only the first ten of a burst may be for a run that hasn't ended.
 HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
-ROOMY_BYTES = 9000  # of free heap, with which its code stays: loading that blocks for 0.2 s
 FOREIGN = 1  # no cluster has this epoch
 
 
@@ -130,6 +129,4 @@ class Bookkeeper:
                 self._longest_s = await update(self.job, record, run)
             except (ClusterError, MemoryError):
                 pass  # as in a full store: the schedule goes on without a history
-            if (free_heap() or ROOMY_BYTES) < ROOMY_BYTES:
-                forget("raft.jobs", "history")
         self._noted = state

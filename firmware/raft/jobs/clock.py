@@ -15,7 +15,7 @@ offer, writes ASKED. While no board knows the time, nothing more is written.
 import json
 
 from raft import requests
-from raft.interpreter import forget, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.jobs.timekeeper import CHIP, OWNER, Timekeeper
 from raft.jobs.timetable import local_time
 from raft.requests import ClusterError
@@ -133,8 +133,6 @@ class Clock(Timekeeper):
         about.pop("doubted", None)
         if self.doubt:
             about["doubted"] = self.doubt
-        if self.is_settled:
-            forget("raft.jobs", "readings")  # the linker keeps it for an app that reads a chip
         await sleep_ms(POLL_MS)
 
     async def _read(self) -> tuple:

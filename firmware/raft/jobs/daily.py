@@ -1,6 +1,6 @@
 """A schedule by the time of day. Loaded if the app has one."""
 
-from raft.interpreter import forget, sleep_ms
+from raft.interpreter import sleep_ms
 from raft.jobs.clock import clock_of
 from raft.jobs.ledger import DUE, EVERY_S, MISSED, NEXT, NUMBER, PROBLEM, RESULT, WAIT_S
 from raft.jobs.schedule import Schedule
@@ -23,7 +23,6 @@ class Daily(Schedule):
     checked = 0  # a DUE that rightly lies ahead
 
     def plan(self, record: list):
-        forget("raft.jobs", "replan")  # if the last call has loaded it
         at, days = self.when
         before, self.zone = self.timetable, clock_of(self.node).zone
         given = at() if callable(at) else at, days() if callable(days) else days
@@ -31,7 +30,6 @@ class Daily(Schedule):
             from raft.jobs.spelling import parse
 
             self.timetable, self.spelled = parse(*given), repr(given)
-            forget("raft.jobs", "spelling")
         record[WAIT_S] = record[EVERY_S] = 0
         now = self._now()
         if not now:

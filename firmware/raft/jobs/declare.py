@@ -1,6 +1,6 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
-from raft.interpreter import MAY_USE_CLOCK, forget
+from raft.interpreter import MAY_USE_CLOCK
 from raft.jobs.job import job_of
 from raft.jobs.ledger import PREFIX
 from raft.jobs.run import Run
@@ -34,7 +34,6 @@ def declare(
         from raft.jobs.spelling import parse
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
-        forget("raft.jobs", "spelling")
         clock_of(node)
         return Daily(job, shared, (at, days), run_type, late_s, ttl_s)
     raise ValueError("write at= in the app")

@@ -10,7 +10,7 @@ The next board goes on from there (replay.py).
 """
 
 from raft import requests
-from raft.interpreter import forget, ticks_diff, ticks_ms
+from raft.interpreter import ticks_diff, ticks_ms
 from raft.jobs.ledger import ALL_DONE_S, DONE_S, PLACE_PREFIX, PLACE_SIZE, pack
 from raft.jobs.locking import LockLost
 from raft.jobs.run import POLL_MS, RUNNING, Run
@@ -47,7 +47,6 @@ class ResumableRun(Run):
     async def book(self, record: list) -> None:
         """Call each second. Stores its place, and notes its progress in the record."""
         if self.replay:
-            forget("raft.jobs", "replay")
             self.replay.check_progress()
         wanted_s, place = min(self.slept_ms // 1000 + self._ahead_s, ALL_DONE_S), self._place
         if wanted_s - record[DONE_S] >= self.taking.ttl_s // BOOKINGS:

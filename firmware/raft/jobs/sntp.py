@@ -1,6 +1,6 @@
 """Asks an SNTP server for the time, as seldom as will do. Loaded if cluster.toml names one."""
 
-from raft.interpreter import draw, forget, sleep_ms
+from raft.interpreter import draw, sleep_ms
 from raft.jobs.timekeeper import CHIP, STOPPED
 
 START_MS = 2000  # over which the boards spread their first requests
@@ -34,7 +34,6 @@ async def keep_time(clock, host: str, port: int) -> None:
                 doublings = failures * (clock.is_settled or clock.source != CHIP)
                 pause_s = MAX_RETRY_S if str(e) == "RATE" else FIRST_RETRY_S << doublings
             failures += FIRST_RETRY_S << failures < MAX_RETRY_S
-        forget("raft.jobs", "sntp_query")
         doubts = doubts + 1 if _is_doubted(clock) else 0
         await _pause(clock, draw(pause_s, 2 * pause_s), CONFIRM_S << min(doubts + failures, 4))
 

@@ -6,8 +6,9 @@ from raft import interpreter, requests
 from raft.consensus.state import FOLLOWER
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
-from raft.interpreter import MAY_DECLARE, sleep_ms, ticks_diff, ticks_ms, unload
+from raft.interpreter import MAY_DECLARE, sleep_ms, ticks_diff, ticks_ms
 from raft.kv import DELETE
+from raft.loader import unload_idle
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
 from raft.requests import ClusterError
 from raft.server.events import Events
@@ -77,12 +78,12 @@ class Driver:
                 await sleep_ms(TICK_MS)
                 self.has_ticked = True
                 self.core.leader = connection.leader
+                unload_idle()
                 ticks += 1
                 if ticks % REPORT_TICKS == 0:
                     self._report()
                     if self._agent and not self.is_wanted(AGENT_MS):
                         self._agent = None
-                        unload("raft.remote", "agent")
                     if not connection.leader:
                         await connection.find(TICK_MS)
         finally:

@@ -2,9 +2,10 @@
 
 from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
-from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms
+from raft.interpreter import SMALL_HEAP, ticks_diff, ticks_ms
+from raft.loader import unload_idle
 from raft.runtime.pacing import Pacing
-from raft.server.on_demand import review_capacity, unload_snapshot_code
+from raft.server.on_demand import review_capacity
 from raft.wire import messages
 from raft.wire.seal import version_in
 
@@ -44,12 +45,6 @@ class Housekeeping(Pacing):
                 except Refused:
                     return  # again at the next tick
 
-    def send_heartbeats(self) -> None:
-        """Send heartbeats now, if this node leads. This overwrites the buffer for datagrams."""
-        if self.core.leading:
-            self.core.leading.beat_early()
-            self._drive()
-
     def review(self, data):
         """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
         review_capacity(self, data)
@@ -69,9 +64,9 @@ class Housekeeping(Pacing):
             if self.seal.renew():
                 self.greeter.look()
             self._teller.report()
-            self.service.rest()
             if SMALL_HEAP:
-                unload_snapshot_code(self.core)
+                self.gate.forget_idle(self.now)
+        unload_idle()
 
     def _use_quiet(self):
         """Nothing is to be sent for a while: erase a sector, or write a slice of a snapshot."""
@@ -91,7 +86,6 @@ class Housekeeping(Pacing):
             if core.leading:
                 from raft.server.stuck import give_way
 
-                forget("raft.server", "stuck")
                 give_way(self)
                 self._drive()
 

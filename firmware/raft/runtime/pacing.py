@@ -43,11 +43,15 @@ class Pacing(Wiring):
                 await sleep_ms(pause_ms)
             if self._begin_step():
                 if self.own_kv.expiry:
-                    from raft.server.reaper import reap
-
-                    reap(self)
+                    self._reap()
                 self._pass_tick()
                 self._is_amid = False
+
+    def _reap(self) -> None:
+        # A method of its own, because a variable of `_tick` would keep the code for ever.
+        from raft.server.reaper import reap
+
+        reap(self)
 
     def _pause_ms(self):
         if self.applied < self.core.commit and not self.core.overfull_sectors:

@@ -4,7 +4,7 @@ from raft import interpreter, version
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, forget, ticks_ms
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.server.events import Events
@@ -130,7 +130,6 @@ class Wiring:
         if needs_mending(self.store):
             from raft.storage.mending import mend
 
-            forget("raft.storage", "mending")
             postponed = postponed if len(peers) > 1 else None
             mended = mend(self.store, partition, "trial" not in self.about, postponed)
         stranger = identify(self.store, memory, self.draw) if memory else None

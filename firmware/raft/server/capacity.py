@@ -24,8 +24,9 @@ The limit only decides what a leader proposes. What is committed is applied what
 
 from raft.consensus.rpc import COMMAND, RESCUE
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES, IS_LEGACY
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap, unload
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap
 from raft.kv import SLACK_BYTES, TABLE
+from raft.loader import keep
 from raft.storage.sector import SECTOR_BYTES
 from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH, WITH_EXPIRY
 from raft.wire.seal import version_in
@@ -131,8 +132,8 @@ def record_in(data: bytes) -> bytes:
 # In short functions: a heap that is nearly full may have no piece for a long one.
 
 
-def review(node, data, publish) -> bool:
-    """Bring the node's limits up to date. Returns whether this module is to stay loaded.
+def review(node, data, publish) -> None:
+    """Bring the node's limits up to date.
 
     data: of the entry that was just applied, or empty. None at a tick: only then it may send.
     False: the node had to empty its store before it could load this. publish: loads and calls
@@ -144,9 +145,8 @@ def review(node, data, publish) -> bool:
     else:
         node.published = node.core.term
     node.review_above = max(node.own_max_bytes + SLACK_BYTES, node.counted() + STEP_BYTES)
-    if SMALL_HEAP and node.review_in != EACH_TICK:
-        unload("raft.server", "overfull")
-    return node.review_in == EACH_TICK
+    for name in __name__, "raft.server.overfull":
+        keep(name, node.review_in == EACH_TICK)
 
 
 def _review(node, data, publish) -> int:
@@ -178,10 +178,7 @@ def _publish(node, is_tick: bool, publish) -> int:
         return 0
     if not is_tick or node.applied < core.leading.own_term_from:
         return EACH_TICK
-    is_done = publish(node)
-    if SMALL_HEAP:
-        unload("raft.server", "publisher")
-    return 0 if is_done else SOON
+    return 0 if publish(node) else SOON
 
 
 def _set_epoch(node) -> None:

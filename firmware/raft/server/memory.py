@@ -5,13 +5,17 @@ gives that back. So whoever loads code asks here first; raft/limits.py says for 
 """
 
 import gc
+import sys
 
-from raft.interpreter import forget, free_heap
+from raft.interpreter import SMALL_HEAP, free_heap
+from raft.limits import CLIENT_CODE_BYTES
+from raft.loader import keep, unload_idle
 
 
 def make_room(node, size: int) -> bool:
     """Free `size` bytes of heap, with the least harm to clients; whether they are free."""
     if free_heap() < size:
+        unload_idle()
         gc.collect()
         if free_heap() < size:
             _evict_code(node)
@@ -22,13 +26,19 @@ def make_room(node, size: int) -> bool:
     return free_heap() >= size
 
 
+def has_room_for_status(node) -> bool:
+    """Whether its code is loaded, or can be."""
+    return (
+        not SMALL_HEAP or "raft.server.status" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
+    )
+
+
 def _evict_code(node) -> None:
     """Unload what clients have caused the node to load. They ask again."""
     if node.evict:
         node.evict()
-    node.service.told, node.service.watching = (0,), None
-    forget("raft.server", "status")
-    forget("raft.server", "watchers")
+    node.service.watching = None
+    keep("raft.server.status", False)
     if not node.app_watches:
         node.changes = node.sessions.machine.default.on_change = None
-        forget("raft.fsm", "changes")
+    unload_idle()

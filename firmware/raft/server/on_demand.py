@@ -1,6 +1,6 @@
-"""Loads the code that a node seldom needs, and unloads it again where the heap is small."""
+"""Loads the code that reviews the cluster's capacity, if the heap has room for it."""
 
-from raft.interpreter import SMALL_HEAP, forget, unload
+from raft.interpreter import SMALL_HEAP
 from raft.limits import REVIEW_BYTES
 from raft.server.memory import make_room
 
@@ -22,19 +22,10 @@ def review_capacity(node, data) -> None:
         node.own_kv.reset()
         node.review(False)
         return
-    if not review(node, data, _publish_table) and SMALL_HEAP:
-        unload("raft.server", "capacity")
+    review(node, data, _publish_table)
 
 
 def _publish_table(node) -> bool:
     from raft.server.publisher import publish
 
     return publish(node)
-
-
-def unload_snapshot_code(core) -> None:
-    if not core.log.coming:
-        forget("raft.consensus", "snapshot_in")
-        forget("raft.storage", "write_out")
-    if not any([peer.snapshot for peer in core.peers.values()]):
-        forget("raft.consensus", "snapshot_out")

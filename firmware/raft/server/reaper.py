@@ -9,9 +9,10 @@ import struct
 from raft.consensus.rpc import COMMAND
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S
-from raft.interpreter import SMALL_HEAP, unload
+from raft.interpreter import SMALL_HEAP
 from raft.kv import DELETE
 from raft.limits import EXPIRY_BATCH
+from raft.loader import keep
 from raft.refusals import Refused
 
 IDLE_TICKS = 300  # without a deadline; then a small heap gets its memory back
@@ -21,13 +22,12 @@ _REMOVAL = BY_LEADER + EXPIRING + bytes((0, 0, 0, 0, DELETE))
 
 def reap(node) -> None:
     """Call at each tick while the store has an `expiry`."""
+    keep(__name__)
     expiry, core = node.sessions.machine.default.expiry, node.core
     if not expiry.deadlines:
         expiry.idle_ticks += 1
         if SMALL_HEAP and expiry.idle_ticks >= IDLE_TICKS:
             expiry.close()
-            unload("raft.fsm", "expiry")
-            unload("raft.server", "reaper")
         return
     expiry.idle_ticks = 0
     leading = core.leading

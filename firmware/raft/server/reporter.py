@@ -2,7 +2,7 @@
 
 from raft import interpreter
 from raft.consensus.state import LEADER, ROLES
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, unload
+from raft.interpreter import HAS_PSRAM
 
 
 class Teller:
@@ -28,8 +28,6 @@ class Teller:
             tell(node, core, core.members is not self._members, core.is_out != self._is_out)
             self._members = core.members
             self._is_out = core.is_out
-            if SMALL_HEAP:
-                unload("raft.server", "incidents")
             node.review(b"")
 
     def look_at_flash(self):
@@ -41,8 +39,6 @@ class Teller:
             tell_flash(self._node, store.faults != self._faults)
             self._faults = store.faults
             self._doubt = doubt
-            if SMALL_HEAP:
-                unload("raft.server", "incidents")
 
     def report(self):
         """Tell how it stands."""

@@ -1,6 +1,5 @@
 """What a node does for clients: their commands, reads and questions after its state."""
 
-import gc
 import struct
 
 from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
@@ -9,21 +8,17 @@ from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
     WAKES_LATE,
-    forget,
-    free_heap,
     ticks_diff,
-    unload,
 )
 from raft.kv import CAS, GET, MAX_KEY, PUT
 from raft.limits import (
     CLIENT_CODE_BYTES,
-    KEEP_STATUS_BYTES,
     LAST_INDEX,
     MAX_WAITING,
     MAX_WAITING_BYTES,
 )
 from raft.refusals import Full
-from raft.server.memory import make_room
+from raft.server.memory import has_room_for_status, make_room
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
@@ -31,7 +26,6 @@ from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
-POLLED_MS = 15000  # after a status: for so long its code stays even in a tight heap
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
 UPDATE = b"\6"  # how an order begins that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
@@ -162,7 +156,7 @@ class Service:
         recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
         if client[1] in recent:
             return
-        if SMALL_HEAP and not told[1:] and not self._prepare_to_load():
+        if not has_room_for_status(node):
             return self.reply(client, messages.BUSY, self._short_status())
         from raft.server import status
 
@@ -170,35 +164,12 @@ class Service:
         node.pass_time()
         self.told = (node.now, client[1]) + recent
 
-    def _prepare_to_load(self) -> bool:
-        """Call this before loading code for a request. Returns whether the heap has room for it.
-
-        An import stops a board for about a heartbeat interval. So a leader sends its heartbeats
-        first, and then has a whole election timeout.
-        """
-        self._has_begun = True
-        self.node.send_heartbeats()
-        self._has_begun = False
-        return make_room(self.node, CLIENT_CODE_BYTES)
-
     def _short_status(self) -> bytes:
         node, core = self.node, self._core
         return struct.pack(
             messages.SHORT_STATUS, core.role, core.term, core.commit, node.applied, core.log.last,
             core.doubt, node.own_kv.used, node.own_kv.outside,
         ) + bytes(core.members.voters)  # fmt: skip
-
-    def rest(self):
-        """Free what clients have left. The status code stays if it can: an import is slow."""
-        if SMALL_HEAP:
-            self._gate.forget_idle(self.node.now)
-            told = self.told
-            is_idle = told[1:] and not 0 <= ticks_diff(self.node.now, told[0]) <= POLLED_MS
-            if is_idle and free_heap() < KEEP_STATUS_BYTES:
-                gc.collect()
-                if free_heap() < KEEP_STATUS_BYTES:
-                    self.told = (0,)
-                    unload("raft.server", "status")
 
     def applied(self, index, term, result):
         """The entry at `index` is applied: answer whoever waits for it."""
@@ -377,8 +348,6 @@ class Service:
         if is_suspect:
             from raft.server.vetoes import check
 
-            if self._core.log.last < LAST_INDEX:  # else every command needs it
-                forget("raft.server", "vetoes")
             check(self.node, payload, at)
 
     def refuse(self, client, error):
@@ -389,8 +358,6 @@ class Service:
             from raft.server.texts import text
 
             why = text(error).encode()
-            if SMALL_HEAP:
-                unload("raft.server", "texts")
         self.reply(client, status, why)
 
     def wait_for(self, index, client):
@@ -407,8 +374,6 @@ class Service:
         from raft.server import admin
 
         admin.serve(self, self._core, client, bytes(order))
-        if SMALL_HEAP:
-            unload("raft.server", "admin")
 
     def read(self, client, payload):
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
@@ -435,7 +400,7 @@ class Service:
 
     def _watch(self, client, question):
         if self.watching is None:
-            if SMALL_HEAP and not self._prepare_to_load():
+            if SMALL_HEAP and not make_room(self.node, CLIENT_CODE_BYTES):
                 return self.reply(client, messages.BUSY)
             from raft.server.watchers import Watching
 

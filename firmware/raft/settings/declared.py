@@ -1,16 +1,12 @@
 """All settings of one board's app. It keeps their declarations in the store, for the tools."""
 
-import json
-
-from raft import requests
-from raft.interpreter import IS_CLIENT, forget, sleep_ms
+from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.requests import ClusterError
 from raft.settings.entry import entered, stored
-from raft.settings.rules import FORMAT, FORMAT_KEY, PAGES, PREFIX
+from raft.settings.rules import PREFIX
 from raft.settings.setting import Setting
 from raft.wire.messages import MAX_NUMBER
 
-PAGE_BYTES = 400  # a longer row has a page to itself
 START_MS = 100  # between two checks whether the node has caught up
 RETRY_MS = 5000
 REVIEW_MS = 60000  # the records may have been deleted since
@@ -62,7 +58,6 @@ class Declared:
         return {"settings": fields[: 1 + MAX_MISFITS]}
 
     async def _keep_published(self) -> None:
-        forget("raft.settings", "form")
         while True:
             if not IS_CLIENT:
                 while self._node.age_ms() >= MAX_NUMBER:
@@ -85,28 +80,7 @@ class Declared:
                 raise
 
     async def _publish(self) -> None:
-        pages = [b""]
-        for setting in self.all:
-            row = b"," + json.dumps(setting.row, separators=(",", ":")).encode()
-            if pages[-1] and len(pages[-1]) + len(row) > PAGE_BYTES:
-                pages.append(b"")
-            pages[-1] += row
-        key, number = PAGES + b"%d/" % self._node.id, 0
-        for rows in pages:
-            await self._write(key + b"%d" % number, b"[%d" % len(pages) + rows + b"]")
-            number += 1
-        while await self._write(key + b"%d" % number, None):
-            number += 1
-        await self._write(FORMAT_KEY, FORMAT)
-        self._is_published = True
+        from raft.settings.publish import publish
 
-    async def _write(self, key: bytes, value) -> bool:
-        """value: None deletes the key. Returns whether the store had something else."""
-        node = self._node
-        if IS_CLIENT:
-            old = requests.get_answer(await node.client().query(requests.get_query(key)))
-        else:
-            old = requests.own_value(node, key)
-        if old != value:
-            await node.client().command(requests.put(key, value) if value else requests.delete(key))
-        return old != value
+        await publish(self._node, self.all)
+        self._is_published = True

@@ -7,7 +7,7 @@ state machine's business (`sessions.py`). Each has its length in front, u16 litt
 lie one behind the other.
 """
 
-from raft.interpreter import SMALL_HEAP, forget
+from raft.interpreter import SMALL_HEAP
 from raft.members import MAX_BYTES
 from raft.storage.ring import RESERVE
 from raft.storage.sector import SECTOR_BYTES, SLICED_BYTES
@@ -162,7 +162,6 @@ class Compaction:
             self.make_room()
         from raft.storage.write_out import Writer
 
-        forget("raft.storage", "write_out")
         core.log.coming = None
         return Writer(core, self._sessions, applied, members)
 
@@ -188,7 +187,6 @@ class Compaction:
             self._sessions.reset()  # first: that makes room for the code
             from raft.storage.read_back import read_back
 
-            forget("raft.storage", "read_back")
             self._pieces = read_back(self._store, self._sessions)
         if next(self._pieces):  # type: ignore[arg-type]
             return None

@@ -3,7 +3,6 @@
 Each step changes the flash behind the store's back, so the store is recovered again afterwards.
 """
 
-from raft.interpreter import forget
 from raft.storage.journal import Journal
 from raft.storage.recovery import has_broken_snapshot, is_broken, is_short_of_room, journal_in
 from raft.storage.sector import NONE
@@ -28,14 +27,12 @@ def mend(store, device, may_repair: bool, postponed=None) -> tuple:
         _reclaim(store, device, store.coming.first)
     if is_short_of_room(store):
         _reclaim(store, device, 0)
-    forget("raft.storage", "journal")
     return repaired, newest - store.newest
 
 
 def _repair(store, device, postponed) -> int:
     from raft.storage.repair import repair
 
-    forget("raft.storage", "repair")
     repaired = 0
     while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postponed):
         repaired += 1
@@ -46,7 +43,6 @@ def _repair(store, device, postponed) -> int:
 def _reclaim(store, device, first: int) -> None:
     from raft.storage.reclaim import reclaim
 
-    forget("raft.storage", "reclaim")
     if store.damage is None and reclaim(store, device, first):
         _recover(store, device)
 

@@ -5,6 +5,7 @@ The linker moves here the methods of the store that nothing else calls.
 
 import struct
 
+from raft.loader import keep
 from raft.storage.ring import RESERVE
 from raft.storage.sector import DATA_AT, HEADER_BYTES, SLICED_BYTES
 from raft.values.blobs import size_of
@@ -12,6 +13,7 @@ from raft.wire.messages import MAX_PIECE
 
 
 def write_received(store, ready) -> None:
+    keep(__name__, not ready.installed)
     store._write_chunks(ready)
 
 

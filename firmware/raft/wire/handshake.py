@@ -105,7 +105,9 @@ class Greeter:
             return
         for peer in self._addresses if is_alone else ():
             self.asked[peer] = NOTHING  # who has answered may have moved since
-        self._ask()
+        from raft.wire import hellos
+
+        hellos.send(self)
         self._quiet_ms = 0
         self._left_ms = self._pause_ms
         self._pause_ms = min(2 * self._pause_ms, LAST_PAUSE_MS)
@@ -118,7 +120,7 @@ class Greeter:
                 if peer.silent:
                     self.meet(peer.node)
 
-    def _ask(self):
+    def _ask_peers(self):
         keys = self._seal.keys
         key = keys[self._key % len(keys)]  # while they are changed, each in turn
         self._key += 1
@@ -170,14 +172,18 @@ class Greeter:
         """Take in a hello that came from the address `sender`; False: it is none."""
         if len(frame) != HELLO_BYTES or frame[0] != MARK or frame[1] != HELLO:
             return False
-        peer = frame[2]
         key = self._seal.key(frame[4] | frame[5] << 8)
         if key is None or frame[3] not in (self._node.id, EVERYBODY) or not key.is_hello(frame):
             self.forged += 1
             return True
-        if peer == self._node.id:
-            return True  # a broadcast comes back
-        at = HEADER_BYTES
+        if frame[2] != self._node.id:  # else its own broadcast has come back
+            from raft.wire import hellos
+
+            hellos.receive(self, key, frame, sender)
+        return True
+
+    def _take_hello(self, key, frame, sender):
+        peer, at = frame[2], HEADER_BYTES
         incarnation = frame[at : at + 8]
         question = frame[at + 8 : at + 16]
         answer = frame[at + 16 : at + 24]
@@ -195,7 +201,6 @@ class Greeter:
         back = self._question_back(peer, incarnation, address)
         if question != NOTHING:
             self._send(key, peer, back, question, sender)
-        return True
 
     def _question_back(self, peer, incarnation, address):
         """What to ask a node that was heard like this; NOTHING if it is known."""

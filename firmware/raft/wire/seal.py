@@ -27,7 +27,7 @@ from binascii import unhexlify
 from hashlib import sha256
 from struct import unpack_from
 
-from raft.interpreter import IS_CPYTHON, forget
+from raft.interpreter import IS_CPYTHON
 from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH
 
 KEY_BYTES = 32
@@ -118,7 +118,6 @@ def _machine_code():
         found = __import__("raft.wire.native", None, None, ("is_same", "number"))
     except Exception:  # an ImportError, SyntaxError or ValueError
         return None
-    forget("raft.wire", "native")
     # By texts, so that the linker keeps these names: native.py isn't linked.
     return getattr(found, "is_same"), getattr(found, "number")  # noqa: B009
 

@@ -41,7 +41,7 @@ ROOTS = (*CLIENT_ROOTS, f"{NODE}:Node", "raft.config:load", "raft.server.texts:t
 # The modules that implement the API of apps
 FOR_PROGRAMS = (
     "raft.shared", "raft.custom", "raft.client", "raft.requests", "raft.lock", "raft.watch",
-    "raft.api.feed", "raft.api.release",
+    "raft.api.feed", "raft.api.release", "raft.api.session",
     *(
         f"raft.{package}.{file.stem}"
         for package in ("jobs", "settings")

@@ -11,6 +11,7 @@ from host_tools.client import Client
 from host_tools.client.pending import Each, Steps
 from host_tools.raftlib import messages
 from host_tools.virtual.lwip import DATAGRAM_BYTES, MAILBOX
+from raft import loader
 from tests.boards import callers, world
 from tests.boards.callers import Caller
 from tests.boards.greenhouse import Greenhouse
@@ -103,29 +104,23 @@ def test_a_status_is_computed_once_for_all_copies_that_wait(
     assert replies == [1, 1]
 
 
-@pytest.mark.parametrize(("house", "is_tight"), [({}, False), (BALLAST, True)], indirect=["house"])
-def test_a_leader_keeps_its_status_code_or_sends_heartbeats_first(house, monkeypatch, is_tight):
+@pytest.mark.parametrize("house", [{}, BALLAST], indirect=True)
+def test_a_status_that_has_to_load_its_code_takes_less_than_a_heartbeat(house):
     house.world.air.lost = 0
-    send, kinds, heartbeats = house.world.send, [], []
-
-    def note(data, sender, to):
-        if callers.HOST in (sender[0], to[0]) or data[1] == messages.APPEND:
-            kinds.append(data[1])
-        send(data, sender, to)
+    timeline, taken_ms = house.world.timeline, []
 
     def work():
         with Client(house.described.path) as client:
-            monkeypatch.setattr(house.world, "send", note)
             for _ in range(5):
-                callers.sleep(20_030)
+                callers.sleep(2 * loader.KEEP_MS)
                 client.get("key/0")
-                kinds.clear()
+                began = timeline.now
                 assert client.statuses([client.leader])
-                heartbeats.append(kinds[: kinds.index(messages.REPLY)].count(messages.APPEND))
+                taken_ms.append(timeline.now - began)
 
     house.do(work)
 
-    assert median(heartbeats) == 2 * is_tight  # regular ones may fall into that time too
+    assert median(taken_ms) < house.described.heartbeat_ms
 
 
 def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:

@@ -1,0 +1,70 @@
+"""Opens a session for an app's client (client.py). A session lasts long, so this is rare."""
+
+import gc
+
+from raft.fsm.sessions import RETRIES_S, command, entry
+from raft.interpreter import (
+    MAY_USE_ESPNOW,
+    SMALL_HEAP,
+    draw,
+    free_heap,
+    sleep_ms,
+    ticks_diff,
+    ticks_ms,
+)
+from raft.limits import OPENING_BYTES
+from raft.requests import outage
+from raft.wire.messages import MAX_NUMBER
+
+POLL_MS = 5
+RESEND_MS = 50  # until the first repetition; the pause doubles each time
+MAX_RESEND_MS = 400
+
+
+async def renew(client, began, limit_ms: int) -> None:
+    """Try once to give the client a new session. Raises NotCommitted if its time is over.
+
+    began: the ticks at the start of its call. limit_ms: how long to wait for the log.
+    """
+    opened = await _submit(client.node, limit_ms)
+    if not opened:
+        return await _request(client, began)
+    client.used = began
+    # A late copy of a command in doubt could take effect after those of another session.
+    if not (client.in_doubt and client.node.sessions.is_alive(client.session)):
+        client.session, client.number = opened, 0
+
+
+async def _submit(node, limit_ms: int) -> int:
+    """Submit the request like any command. Returns the session, or 0 if none was opened in time."""
+    sessions = node.sessions
+    life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
+    wanted = command(0, draw(1, MAX_NUMBER), b"")
+    sessions.wanted[wanted] = passed_ms = due_ms = 0
+    begun = ticks_ms()
+    try:
+        while passed_ms < limit_ms and not sessions.wanted[wanted]:
+            if passed_ms >= due_ms:
+                node.do(node.core.submit, entry(0, wanted, life_s))
+                due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)
+            await sleep_ms(POLL_MS)
+            passed_ms = ticks_diff(ticks_ms(), begun)
+    finally:
+        opened = sessions.wanted.pop(wanted)
+    return opened
+
+
+async def _request(client, began) -> None:
+    """Request it at the leader's client port, as leaders of earlier versions expect."""
+    node = client.node
+    if ticks_diff(ticks_ms(), began) >= client.timeout_ms:
+        raise outage("no leader has opened a session in time")
+    if MAY_USE_ESPNOW and node.core.leader in getattr(node.endpoint, "indirect", ()):
+        return  # that port is out of reach, so the caller submits the request again
+    gc.collect()
+    # Among nodes of this version the next attempt will do, so the code may only load with ease.
+    if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if node.is_mixed else 2):
+        return await sleep_ms(MAX_RESEND_MS)
+    from raft.api.opening import open_session
+
+    await open_session(client, began)

@@ -1,0 +1,97 @@
+"""Decides how long each module stays in a small heap. No other module unloads code.
+
+Firmware loads code with a plain import inside a function. The tables below say what follows:
+
+- A module that no table lists is *resident*: once it is imported, it stays.
+- A module *for the start* is emptied when its stage of the board's start has ended.
+- A module *on demand* leaves `sys.modules` at the node's next tick. The garbage collector frees its
+  code when no object or coroutine uses it any more. Such a module must keep no state in its
+  globals. One that is imported at short intervals calls `keep`.
+
+A large heap unloads nothing. Each table is one string, with spaces around each name, because a
+tuple of names would take twice the heap.
+"""
+
+import sys
+
+from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
+
+# For the start: until the node's code is loaded, until the app is, and until the node runs
+BEFORE_NODE = " board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
+BEFORE_APP = " board.app.launch board.boot raft.config "
+BEFORE_RUN = (
+    " board.app.making board.levels board.opening board.radio.setup board.storage.flash "
+    "board.storage.identity board.storage.kept_time raft.storage.recovery "
+)
+
+ON_DEMAND = (
+    " board.app.probation board.app.scale "
+    "board.logs board.versions "
+    "board.ota.orders board.ota.trial "
+    "board.radio.channels board.radio.heal board.radio.retry board.radio.roaming "
+    "board.radio.strongest "
+    "board.serial.introduction board.serial.links "
+    "board.storage.replay "
+    "board.supervision.blocked board.supervision.halt board.supervision.last_repair "
+    "board.supervision.self_restart "
+    "raft.api.opening raft.api.session "
+    "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
+    "raft.consensus.upkeep "
+    "raft.fsm.changes raft.fsm.expiry "
+    "raft.jobs.backoff raft.jobs.declare raft.jobs.history raft.jobs.readings raft.jobs.replan "
+    "raft.jobs.replay raft.jobs.sntp_query raft.jobs.spelling "
+    "raft.remote.agent "
+    "raft.server.admin raft.server.capacity raft.server.handover raft.server.incidents "
+    "raft.server.job_fields raft.server.overfull raft.server.publisher raft.server.reaper "
+    "raft.server.status raft.server.stuck raft.server.texts raft.server.vetoes "
+    "raft.server.watchers "
+    "raft.settings.form raft.settings.publish "
+    "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
+    "raft.storage.repair raft.storage.write_out "
+    "raft.values.listing "
+    "raft.wire.client_codec raft.wire.hellos "
+)
+
+KEEP_MS = 3000
+
+_kept: dict = {}  # by the name of a module: the ticks of the last call of `keep`
+_checked = 0  # the length of `sys.modules` when it last had nothing to unload
+
+
+def keep(name: str, is_needed: bool = True) -> None:
+    """Keep that on-demand module for KEEP_MS from now, or no longer if it isn't needed."""
+    global _checked
+    if SMALL_HEAP and is_needed:
+        _kept[name] = ticks_ms()
+    elif name in _kept:
+        del _kept[name]
+        _checked = 0
+
+
+def unload_idle() -> None:
+    """Unload the on-demand modules that aren't kept. It allocates nothing if there are none."""
+    for name in _kept:
+        if ticks_diff(ticks_ms(), _kept[name]) >= KEEP_MS:
+            keep(name, False)
+            break
+    if len(sys.modules) != _checked:
+        _remove(ON_DEMAND, forget)
+
+
+def end_stage(table: str) -> None:
+    """Unload the modules of that stage of the start, and the idle on-demand ones.
+
+    The former are emptied too, because the frames of the start stay on the stack for ever, and the
+    garbage collector takes their stale words for pointers.
+    """
+    _remove(table, unload)
+    _remove(ON_DEMAND, forget)
+
+
+def _remove(table: str, remove) -> None:
+    global _checked
+    if SMALL_HEAP:
+        for name in [name for name in sys.modules if " %s " % name in table and name not in _kept]:
+            package, _, module = name.rpartition(".")
+            remove(package, module)
+    _checked = len(sys.modules)
