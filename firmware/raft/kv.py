@@ -173,7 +173,7 @@ class KeyValue:
             if self.record(head) is None:
                 return _NO
             self.change(head, None)
-        elif kind == PUT or is_expected(bytes(payload[end:at]), self._seen(head)):
+        elif kind == PUT or is_expected(bytes(payload[end:at]), self.view_of(head)):
             self.change(head, self._new_record(head, payload[at:]))
         else:
             return _NO
@@ -185,8 +185,8 @@ class KeyValue:
             return of_extent(head, value, self.blobs.end - len(value))
         return head + bytes(value)
 
-    def _seen(self, head: bytes):
-        """As `get`, but without a copy of a long value in the heap."""
+    def view_of(self, head: bytes):
+        """As `get`, but without a copy of a long value in the heap: see `Blobs.see`."""
         record = self.record(head)
         if type(record) is bytearray:
             return self.blobs.see(record)

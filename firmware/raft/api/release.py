@@ -107,8 +107,8 @@ async def _ask(node, caller, endpoint, number: int, request: bytes) -> bytes:
     while True:
         if due_ms <= 0:
             due_ms = RESEND_MS
-            for peer in node.others():  # `get` would make the linker keep the reads of dicts
-                if peer in node.clients and (address := node.clients[peer]):
+            for peer in node.others():
+                if address := node.clients.get(peer):
                     size = caller.request(peer, WRITE, number, request)
                     endpoint.send(caller.frame(size), address)
         await sleep_ms(POLL_MS)

@@ -88,7 +88,7 @@ def restamped(data, stamp):
     if type(data) is memoryview:  # a long one, in its datagram
         struct.pack_into("<I", data, 0, stamp)
         return data
-    return struct.pack("<I", stamp) + data[STAMP_BYTES:]
+    return struct.pack("<I", stamp) + memoryview(data)[STAMP_BYTES:]
 
 
 def is_distinct(data):

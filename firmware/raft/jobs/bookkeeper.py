@@ -124,7 +124,7 @@ class Bookkeeper:
         if self._history_ms - now_ms < (START_BURST_MS if is_start else BURST_MS):
             self._history_ms = max(self._history_ms, now_ms) + HISTORY_MS
             try:
-                from raft.jobs.history import update
+                from raft.jobs.recorder import update
 
                 self._longest_s = await update(self.job, record, run)
             except (ClusterError, MemoryError):

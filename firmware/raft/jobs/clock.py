@@ -81,7 +81,7 @@ class Clock(Timekeeper):
     def __init__(self, node) -> None:
         super().__init__(node)
         config = node.clock_config
-        self.zone = config["zone"] if "zone" in config else None  # noqa: SIM401 - see release.py
+        self.zone = config.get("zone")
         self._offer: tuple | None = None  # (its utc, the time in ms, the ticks then)
         self._value: bytes | None = None
         self._read_at: Any = None  # ticks

@@ -99,7 +99,7 @@ def _is_better(clock, utc_ms: int, source: str, is_confirmed: bool, age_s: int) 
 def _confirms(clock, utc_ms: int, source: str) -> bool:
     """Note that reading. Returns whether an earlier one of its source foretold it."""
     steady_ms, readings = clock.steady_ms(), clock.readings
-    offset_ms, at_ms = readings[source] if source in readings else (0, steady_ms)  # noqa: SIM401
+    offset_ms, at_ms = readings.get(source, (0, steady_ms))
     passed_ms = steady_ms - at_ms
     if abs(utc_ms - steady_ms - offset_ms) <= STEP_MS + passed_ms // 1000:
         return passed_ms >= ADVANCE_MS
