@@ -85,10 +85,12 @@ class Health:
         taken = SMALL_HEAP and WAKES_LATE and gc.mem_free() - largest - free_heap()
         if taken > GROWTH_BYTES:
             facts["idf_taken"] = taken
+        else:  # MicroPython returns an area of its heap when that is empty again
+            facts.pop("idf_taken", None)
         return taken > GROWTH_BYTES
 
     def check_memory(self) -> None:
-        """End the node if Python's heap has taken what the radio needs: it never gives it back."""
+        """End the node if Python's heap has taken what the radio needs, and still holds it."""
         has_grown = self._measure()
         left = self.tasks.lives.facts["idf_free"]
         if has_grown and left < RADIO_BYTES:

@@ -62,3 +62,17 @@ def test_a_deaf_node_ends_only_if_pythons_heap_has_the_radios_memory(part, monke
     assert [type(error) for error in part.node.errors] == [MemoryError] * bool(grown_by)
     assert part.tasks.lives.facts.get("idf_taken", 0) == grown_by
     assert all("9500 bytes" in str(error) for error in part.node.errors)
+
+
+def test_the_status_forgets_a_growth_of_the_heap_when_the_memory_is_back(part, monkeypatch):
+    monkeypatch.setattr(health, "WAKES_LATE", True)
+    monkeypatch.setattr(health, "SMALL_HEAP", True)
+    monkeypatch.setattr(health, "free_heap", lambda: 15000)
+    reported = []
+    for free in 15000 + 8000 + 20000, 15000 + 8000:
+        monkeypatch.setattr(health, "gc", SimpleNamespace(mem_free=lambda free=free: free))
+        part.node.endpoint.received += 1
+        part.step()
+        reported.append(part.tasks.lives.facts.get("idf_taken"))
+
+    assert reported == [20000, None]
