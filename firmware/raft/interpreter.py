@@ -23,6 +23,7 @@ import time
 GROWN_BYTES = 112000  # on an ESP32; the linker substitutes what was measured on another chip
 SPARED_BYTES = 10240  # at the end of a small heap, which garbage is kept out of
 LEAST_GARBAGE = 4096  # bytes between two collections, however little room there is
+OVERDUE_MS = 10  # for so long, datagrams may go before a task that is due
 WAKES_LATE = sys.platform == "esp32"
 
 # The linker replaces these flags by what it knows of a board and its app, and drops the code that
@@ -104,31 +105,63 @@ if sys.implementation.name == "micropython":
         """Whether somebody has cancelled the task; nobody counts here."""
         return False
 
-    _handlers: list = []
+    _served: list = []  # (endpoint, handler, task) of each call of `serve`
 
-    def _wait(ms):
-        """An ESP32's `poll` raises EIO, which would end the event loop, while waiting datagrams
-        have all of the radio's memory. Reading them frees it."""
+    def _wait(ms: int) -> None:
+        """Takes the place of asyncio's wait for sockets on an ESP32."""
         # After some 255 calls of `Timer.init` the ticks stay at 0, and this wait would never end.
         if not ticks_ms() and not time.ticks_us() and on_stopped_clock:
             on_stopped_clock[-1]()
+        queue, first = _core._io_queue, _core._task_queue.peek()
+        # While a task is overdue, sockets queue behind it. Otherwise a flood would starve it.
+        must_queue = first and ticks_diff(_core.ticks(), first.ph_key) > OVERDUE_MS
         try:
-            type(_core._io_queue).wait_io_event(_core._io_queue, ms)
+            if not must_queue:
+                for ready in queue.poller.ipoll(ms):
+                    must_queue = not _handle_at_once(ready[0]) or must_queue
+            if must_queue:
+                type(queue).wait_io_event(queue, 0)
         except OSError:
+            # `poll` raises EIO, which would end the event loop, while waiting datagrams have all of
+            # the radio's memory. Reading them frees it.
             time.sleep_ms(1)
-            for handle in _handlers:
-                handle()
+            for served in _served:
+                served[1]()
+
+    def _handle_at_once(sock) -> bool:
+        """Call the socket's handler in the name of its task; False if `serve` doesn't have it.
+
+        To wake that task, asyncio would unregister the socket, poll again and register it anew.
+        """
+        for endpoint, handle, task in _served:
+            if endpoint.socket is sock:
+                _core.cur_task, error = task, None
+                try:
+                    handle()
+                except (Exception, asyncio.CancelledError) as e:
+                    error = e
+                if error or endpoint.socket is not sock:
+                    # The task raises the error, or waits for the socket that was opened anew.
+                    _core._io_queue.remove(task)
+                    _core._task_queue.push(task)
+                    task.data = error
+                return True
+        return False
 
     def serve(endpoint, handle):
         """Await it: calls `handle()` whenever `endpoint.socket` has something to read; for ever."""
         # MicroPython's asyncio has streams and no datagrams; its queue takes any socket
         # (extmod/asyncio/stream.py waits the same way).
-        if sys.platform == "esp32":  # where a node ends only with a reset
+        if sys.platform == "esp32":
             _core._io_queue.wait_io_event = _wait
-            _handlers.append(handle)
-        while True:
-            yield _core._io_queue.queue_read(endpoint.socket)
-            handle()
+        served = endpoint, handle, _core.cur_task
+        _served.append(served)
+        try:
+            while True:
+                yield _core._io_queue.queue_read(endpoint.socket)
+                handle()
+        finally:
+            _served.remove(served)
 
     def read_into(sock, buf):
         """How many bytes were read into `buf`; None if none wait."""

@@ -62,7 +62,7 @@ class World:
         self._number = number
         self._request = bytearray(REQUEST_BYTES + MOST_BYTES)
         self._reply = array("I", bytes(REPLY_BYTES))
-        self._looked = -1  # when it was asked last which sockets can be read
+        self._looked = -1  # when it last found that no socket can be read
         self._turns = 0  # of the event loop, since time has passed
         self._owed_us = 0
         self._bites = FOR_EVER  # when the watchdog does
@@ -121,7 +121,7 @@ class World:
     def _wait_until(self, time):
         self.name("", self._awaited())
         readable = self._pass(WAIT, FOR_EVER if time is None else time)
-        self._looked = self.now
+        self._looked = -1 if readable else self.now  # a socket stays readable until it is empty
         number = 0
         while readable >> number:
             if readable >> number & 1:

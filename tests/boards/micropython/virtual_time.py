@@ -20,9 +20,13 @@ class _Queue:
     def __init__(self, timeline):
         self._timeline = timeline
         self.waiting = {}  # number -> task
+        self.poller = self
+        self._sockets = {}  # by number
+        self._ready = []
 
     def queue_read(self, socket):
         self.waiting[socket.fileno()] = core.cur_task
+        self._sockets[socket.fileno()] = socket
         core.cur_task.data = self
 
     def remove(self, task):
@@ -30,13 +34,16 @@ class _Queue:
             del self.waiting[number]
 
     def wake(self, number):
-        task = self.waiting.pop(number, None)
-        if task:
-            core._task_queue.push(task, core.ticks())
-        return task is not None
+        self._ready.append((self._sockets[number], number))
+
+    def ipoll(self, ms):
+        self._ready.clear()
+        self._timeline.run_until(None if ms < 0 else self._timeline.now + ms)
+        return self._ready
 
     def wait_io_event(self, ms):
-        self._timeline.run_until(None if ms < 0 else self._timeline.now + ms)
+        for _, number in self.ipoll(ms):
+            core._task_queue.push(self.waiting.pop(number), core.ticks())
 
 
 def take_over(timeline):
