@@ -8,7 +8,7 @@ from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
 
-from raft import interpreter, kv, limits, members, requests, shared, verdict, version
+from raft import interpreter, kv, limits, loader, members, requests, shared, verdict, version
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
@@ -54,6 +54,7 @@ __all__ = [
     "ledger",
     "limits",
     "listing",
+    "loader",
     "machines",
     "members",
     "messages",

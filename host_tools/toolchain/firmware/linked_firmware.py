@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import CLIENT
+from host_tools.raftlib import CLIENT, loader
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
@@ -195,6 +195,9 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)
+    # The loader's table stays in the heap, so it lists only the modules that this link has.
+    present = [name for name in loader.ON_DEMAND.split() if name in (*sources, NATIVE)]
+    sources[START] = sources[START].replace(loader.ON_DEMAND, f" {' '.join(present)} ")
     if CLIENT not in board:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
     if features:

@@ -1,0 +1,75 @@
+"""raft/loader.py: its tables fit the source, and simulated boards unload by them."""
+
+import ast
+import gc
+from collections import Counter
+from types import FunctionType
+
+import pytest
+from click.testing import CliRunner
+
+from host_tools import cli
+from host_tools.folders import FIRMWARE
+from host_tools.simulation.boot import Boot
+from host_tools.testing import Project
+from raft import loader
+
+ON_DEMAND = loader.ON_DEMAND.split()
+FOR_START = (loader.BEFORE_NODE + loader.BEFORE_APP + loader.BEFORE_RUN).split()
+
+
+def test_each_listed_module_exists_is_listed_once_and_assigns_no_global():
+    assert max(Counter(ON_DEMAND + FOR_START).values()) == 1
+    for name in ON_DEMAND + FOR_START:
+        tree = ast.parse((FIRMWARE / f"{name.replace('.', '/')}.py").read_bytes())
+        assert not any(isinstance(node, ast.Global) for node in ast.walk(tree)), name
+
+
+@pytest.fixture
+def project(tmp_path):
+    file = str(tmp_path / "cluster.toml")
+    assert CliRunner().invoke(cli.main, ["init", "--starter", "--cluster", file]).exit_code == 0
+    with Project(file) as project:
+        project.wait_for(project.runs)
+        yield project
+
+
+def code_in_use(board):
+    """The listed modules of which anything still refers to a function, or that are imported."""
+    importer = board.boot.importer
+    gc.collect()
+    functions = [item for item in gc.get_objects() if type(item) is FunctionType]
+    names = {f.__module__ for f in functions if f.__builtins__ is importer.builtins}
+    return {*names, *importer.modules} & {*ON_DEMAND, *FOR_START}
+
+
+def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
+    boards = project._simulation.boards.values()
+    project.leader.restart()
+    project.run(seconds=20)
+    project.cut_router()
+    project.run(seconds=20)
+    project.restore_router()
+    project.wait_for(lambda: [run for run in project.runs()[1:] if run.result == "done"])
+    for board in boards:
+        board.node.status()
+        assert "raft.server.status" in code_in_use(board)
+    project.run(seconds=5)
+
+    assert [code_in_use(board) for board in boards] == [set()] * 3
+
+
+def test_code_that_runs_at_each_tick_is_loaded_once(project, monkeypatch):
+    unloaded, forget = [], Boot._forget
+    for board in project._simulation.boards.values():
+
+        def noting(package, name, boot=board.boot):
+            unloaded.append(name)
+            return forget(boot, package, name)
+
+        monkeypatch.setattr(board.boot.importer.module("raft.loader"), "forget", noting)
+    project.set("presence", 1, ttl_s=10)
+    project.run(seconds=10)
+    assert "reaper" not in unloaded
+
+    project.wait_for(lambda: unloaded.count("reaper") == 3)
