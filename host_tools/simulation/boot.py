@@ -27,7 +27,7 @@ from host_tools.virtual.hardware.circuit import NotImitated
 if TYPE_CHECKING:
     from host_tools.simulation.board import Board
 
-IMPORT_MS = 40  # for a module that a running board loads: some 300 reads of its flash
+IMPORT_MS = 8  # for a module that a running board loads from its archive
 # What a small heap reports as free: enough to open a session, and too little to outgrow its store.
 FREE_BYTES = 8000
 FREE_TURNS, TURNS_MS = 10_000, 30  # of a loop, and what they take an ESP32

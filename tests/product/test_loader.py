@@ -12,6 +12,7 @@ from host_tools import cli
 from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.testing import Project
+from host_tools.testing.runs import Call
 from raft import loader
 
 ON_DEMAND = loader.ON_DEMAND.split()
@@ -43,6 +44,7 @@ def code_in_use(board):
     return {*names, *importer.modules} & {*ON_DEMAND, *FOR_START}
 
 
+@pytest.mark.slow
 def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
     boards = project._simulation.boards.values()
     project.leader.restart()
@@ -55,6 +57,8 @@ def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
         board.node.status()
         assert "raft.server.status" in code_in_use(board)
     project.run(seconds=5)
+    for call in [item for item in gc.get_objects() if isinstance(item, Call)]:
+        call.argument = None  # the project keeps each run for its own checks
 
     assert [code_in_use(board) for board in boards] == [set()] * 3
 

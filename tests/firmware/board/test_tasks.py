@@ -163,9 +163,11 @@ def test_the_loading_of_a_task_of_the_library_is_not_blamed_on_the_app():
             reported.append((task, ms))
 
     for name, ms in ("sntp", 400), ("pump", 300), ("clock", 2000), ("sntp", 900), ("lawn", 300):
-        report(Node(), facts, b"+" + name.encode(), ms)
+        report(Node(), facts, b"+" + name.encode(), ms, False)
+    for ms in 900, 1500:
+        report(Node(), facts, b"+pump", ms, True)
 
-    assert reported == [("pump", 300), ("clock", 2000)]
+    assert reported == [("pump", 300), ("clock", 2000), ("pump", 1500)]
     assert facts == {"blocked": "clock", "blocked_ms": 2000}
 
 
