@@ -112,21 +112,27 @@ if sys.implementation.name == "micropython":
         # After some 255 calls of `Timer.init` the ticks stay at 0, and this wait would never end.
         if not ticks_ms() and not time.ticks_us() and on_stopped_clock:
             on_stopped_clock[-1]()
-        queue, first = _core._io_queue, _core._task_queue.peek()
-        # While a task is overdue, sockets queue behind it. Otherwise a flood would starve it.
-        must_queue = first and ticks_diff(_core.ticks(), first.ph_key) > OVERDUE_MS
+        queue = _core._io_queue
         try:
-            if not must_queue:
+            # While a task is overdue, sockets queue behind it. Otherwise a flood would starve it.
+            if IS_CLIENT or _is_task_overdue():
+                type(queue).wait_io_event(queue, ms)
+            else:
+                has_others = False
                 for ready in queue.poller.ipoll(ms):
-                    must_queue = not _handle_at_once(ready[0]) or must_queue
-            if must_queue:
-                type(queue).wait_io_event(queue, 0)
+                    has_others |= not _handle_at_once(ready[0])
+                if has_others:
+                    type(queue).wait_io_event(queue, 0)
         except OSError:
             # `poll` raises EIO, which would end the event loop, while waiting datagrams have all of
             # the radio's memory. Reading them frees it.
             time.sleep_ms(1)
             for served in _served:
                 served[1]()
+
+    def _is_task_overdue() -> bool:
+        first = _core._task_queue.peek()
+        return first and ticks_diff(_core.ticks(), first.ph_key) > OVERDUE_MS
 
     def _handle_at_once(sock) -> bool:
         """Call the socket's handler in the name of its task; False if `serve` doesn't have it.

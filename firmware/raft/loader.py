@@ -38,8 +38,8 @@ ON_DEMAND = (
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.expiry "
-    "raft.jobs.backoff raft.jobs.declare raft.jobs.history raft.jobs.readings raft.jobs.recorder "
-    "raft.jobs.replan raft.jobs.replay raft.jobs.sntp_query raft.jobs.spelling "
+    "raft.jobs.backoff raft.jobs.control raft.jobs.declare raft.jobs.history raft.jobs.readings "
+    "raft.jobs.recorder raft.jobs.replan raft.jobs.replay raft.jobs.sntp_query raft.jobs.spelling "
     "raft.remote.agent "
     "raft.server.admin raft.server.capacity raft.server.handover raft.server.incidents "
     "raft.server.job_fields raft.server.overfull raft.server.publisher raft.server.reaper "
@@ -48,7 +48,7 @@ ON_DEMAND = (
     "raft.settings.form raft.settings.publish "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "
-    "raft.values.listing "
+    "raft.values.listing raft.verdict "
     "raft.wire.client_codec raft.wire.hellos "
 )
 

@@ -173,7 +173,7 @@ class Node(Driver):
 
     def job_control(self, name):
         """Reads the runs of that schedule, and starts, stops and pauses them (jobs/control.py)."""
-        from raft.jobs.control import Control
+        from raft.jobs.controller import Control
 
         return Control(self, _checked(name).encode())
 

@@ -8,7 +8,7 @@ from raft.jobs.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
 from raft.server.memory import make_room
-from raft.verdict import UNREACHABLE, judge, schedule_names, summary
+from raft.values.summaries import UNREACHABLE, schedule_names, summary
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
 from raft.wire.udp import Endpoint
@@ -59,6 +59,10 @@ async def survey(node) -> dict:
     if leader:
         for name in schedule_names(summaries):
             runs[name] = await _last_run(node, name)
+    if SMALL_HEAP and not IS_CLIENT:
+        make_room(node, CLIENT_CODE_BYTES)
+    from raft.verdict import judge
+
     return judge(members, leader, last, summaries, runs, clients)
 
 

@@ -4,6 +4,7 @@ The text of a verdict has no times or counters, so it changes only when the situ
 """
 
 from raft.limits import LAST_INDEX
+from raft.values.summaries import UNREACHABLE, schedule_names, summary  # noqa: F401 - released here
 
 # The types of problems (manual/health.md), and what each says of its subject
 PHRASES = {
@@ -32,38 +33,12 @@ PHRASES = {
     "misfit": "has a value that its app doesn't allow",
 }
 
-UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
-
-
-def summary(status) -> tuple:
-    """What `judge` needs of a status: a board has no room for several whole ones.
-
-    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit, the sources of time that disagree, its jobs' troubles).
-    """
-    fault = ""
-    if status.get("doubt"):
-        fault = "damaged"
-    elif status.get("overfull"):
-        fault = "overfull"
-    elif status.get("behind") or status.get("log_full"):
-        fault = "lagging"
-    misfits = status.get("settings", ())[1:]
-    doubted = tuple(status.get("doubted", ())[:2])
-    jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
-    return fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
-
 
 def member_ids(members) -> list:
     """members: as a status has them."""
     return sorted(
         list(members["voters"]) + members["standby"] + members["learners"] + members["dead"]
     )
-
-
-def schedule_names(summaries) -> set:
-    """The schedules that these boards have. Records of any others are left over."""
-    return {name for found in summaries.values() for name in found[3] if len(found[3][name]) > 3}
 
 
 def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:

@@ -40,6 +40,7 @@ RESERVE = (
     + limits.REVIEW_BYTES  # the largest of that code, and the holes; `logs` gives way to it
 )
 LEAST_RESERVE = interpreter.SPARED_BYTES  # with less, garbage alone makes the heap grow
+CLIENT_RESERVE = 8_000  # a client board collects after about so much garbage (board/start.py)
 ROUNDING = 1023  # by which a loan in whole KB may leave less than the full reserve
 # Of the reserve, a node gives this up before it takes more than the usual loan, or less room for
 # keys. It then keeps fewer channels of clients (firmware/board/memory/heap.py).
@@ -193,7 +194,7 @@ class Budget:
     @property
     def missing(self) -> int:
         """0 if it fits."""
-        least = RESERVE - ROUNDING - YIELDED if self.max_loan else LEAST_RESERVE
+        least = RESERVE - ROUNDING - YIELDED if self.max_loan else CLIENT_RESERVE
         return max(0, least + self.roaming + self.counting - self.reserve - self.running)
 
     def config(self) -> dict[str, int]:
@@ -261,7 +262,8 @@ def estimate(
     """
     is_node = CLIENT not in board
     node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
-    node += ("romfs" not in board) * ARCHIVE
+    archive = ("romfs" not in board) * ARCHIVE
+    node += 0 if is_node else archive  # on a node it counts as `running`
     known = set[str | int](linker.firmware_names())
     has_thread = False
     for data in firmware:
@@ -295,7 +297,7 @@ def estimate(
     return Budget(
         node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
         is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
-        (TLS in board) * TLS_BYTES, is_node * running,
+        (TLS in board) * TLS_BYTES, is_node * (running + archive),
         (is_node and not gain and "health" in parts) * SURVEYING,
     )  # fmt: skip
 

@@ -1,27 +1,21 @@
 """What an owner can do with a schedule: read its runs, start one, stop one, and pause it.
 
 Each command changes the schedule's record by compare-and-set, and the holder follows within a
-second. raftctl and the Python clients share the functions; apps get a `Control`.
+second. raftctl and the Python clients share the functions; apps get controller.py.
 """
 
 import struct
 
 from raft.jobs.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history, stamp_of
-from raft.jobs.history import PREFIX as HISTORY_PREFIX
 from raft.jobs.ledger import (
     ALL_DONE_S,
     ASKED,
-    BOARD,
-    CUT,
     FOR_EVER_S,
-    MISSED,
-    NEXT,
     NUMBER,
     PREFIX,
     PROBLEM,
     RESULT,
     pack,
-    unpack,
 )
 from raft.requests import NotCommitted
 
@@ -111,55 +105,14 @@ def _text(padded: bytes) -> str:
             padded = padded[:-1]
 
 
-class Control:
-    """See `Node.job_control`. Its methods raise ClusterError, or ValueError with the reason."""
-
-    def __init__(self, node, key: bytes) -> None:
-        self._node = node
-        self._key = key
-
-    async def state(self) -> dict:
-        """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end."""
-        record = (await self._read())[1]
-        return {
-            "runs": record[NUMBER], "result": record[RESULT] if record[RESULT] != "new" else None,
-            "board": record[BOARD] or None, "next_utc": record[NEXT] or None,
-            "missed": record[MISSED], "cut": record[CUT], "problem": record[PROBLEM],
-            "paused_s": None if record[ASKED] <= -FOR_EVER_S else max(0, -record[ASKED]),
-        }  # fmt: skip
-
-    async def history(self) -> list:
-        """See `runs`."""
-        client = self._node.client()
-        return runs(await client.get(HISTORY_PREFIX + self._key), await client.get(self._key))
-
-    async def run(self, on: int = 0) -> None:
-        """Request a run, on that board or on any."""
-        await self._change(request_run, on)
-
-    async def stop(self) -> None:
-        await self._change(stop)
-
-    async def pause(self, seconds=None) -> None:
-        await self._change(pause, seconds)
-
-    async def unpause(self) -> None:
-        await self._change(unpause)
-
-    async def _read(self) -> tuple:
-        value = await self._node.client().get(PREFIX + self._key)
-        record = unpack(value)
-        if not record:
-            raise ValueError("no board has started the schedule %s" % self._key.decode())
-        return value, record
-
-    async def _change(self, command, *arguments) -> None:
-        client = self._node.client()
-        for _ in range(ATTEMPTS):
-            value, record = await self._read()
-            command(record, *arguments)
-            if is_old_holder(await client.get(self._key)):
-                raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
-            if await client.cas(PREFIX + self._key, value, pack(record)):
-                return
-        raise NotCommitted("the schedule's record keeps changing: try again")
+async def change(handle, command, *arguments) -> None:
+    """Apply one of the commands above to the record. handle: a controller.Control."""
+    client = handle.node.client()
+    for _ in range(ATTEMPTS):
+        value, record = await handle.read_record()
+        command(record, *arguments)
+        if is_old_holder(await client.get(handle.key)):
+            raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
+        if await client.cas(PREFIX + handle.key, value, pack(record)):
+            return
+    raise NotCommitted("the schedule's record keeps changing: try again")

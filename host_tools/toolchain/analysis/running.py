@@ -10,8 +10,8 @@ from pathlib import Path
 from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.analysis.expressions import Evaluator
 
-NODE_BYTES = 5_000  # mostly the names that code loaded on demand leaves behind
-SCHEDULING_BYTES = 3_600  # once: the code for the history, and the table of jobs
+NODE_BYTES = 4_000  # mostly the names that code loaded on demand leaves behind
+SCHEDULING_BYTES = 1_900  # once: the table of jobs, and the names of their code
 SCHEDULE_BYTES = 2_000  # each: its two tasks, its lock, its record and its session
 CLOCK_BYTES = 1_500  # the tasks that share the time and query a server
 OUTPUT_BYTES = 200

@@ -44,7 +44,7 @@ PARTS = {
     "exclusive": Part("raft.jobs.job", "", "", ""),
     "schedule": Part("raft.jobs.schedule", "sleep skip number done_s", "", "seconds repeat reason"),
     "job_control": Part(
-        "raft.jobs.control", "", "state history run stop pause unpause", "on seconds"
+        "raft.jobs.controller", "", "state history run stop pause unpause", "on seconds"
     ),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
     "machine": Part("raft.custom", "local", "command query", "payload wait"),

@@ -195,9 +195,11 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)
-    # The loader's table stays in the heap, so it lists only the modules that this link has.
-    present = [name for name in loader.ON_DEMAND.split() if name in (*sources, NATIVE)]
-    sources[START] = sources[START].replace(loader.ON_DEMAND, f" {' '.join(present)} ")
+    # The loader's tables stay in the heap, so they list only the modules that this link has. What
+    # the app imports is resident.
+    for table in loader.ON_DEMAND, loader.BEFORE_RUN:
+        present = [name for name in table.split() if name in sources.keys() - imports.keys()]
+        sources[START] = sources[START].replace(table, f" {' '.join(present)} ")
     if CLIENT not in board:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
     if features:

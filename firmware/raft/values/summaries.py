@@ -1,0 +1,27 @@
+"""What a survey keeps of each status until it loads the verdict (verdict.py)."""
+
+UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
+
+
+def summary(status) -> tuple:
+    """What `judge` needs of a status: a board has no room for several whole ones.
+
+    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
+    settings whose values don't fit, the sources of time that disagree, its jobs' troubles).
+    """
+    fault = ""
+    if status.get("doubt"):
+        fault = "damaged"
+    elif status.get("overfull"):
+        fault = "overfull"
+    elif status.get("behind") or status.get("log_full"):
+        fault = "lagging"
+    misfits = status.get("settings", ())[1:]
+    doubted = tuple(status.get("doubted", ())[:2])
+    jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
+    return fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
+
+
+def schedule_names(summaries) -> set:
+    """The schedules that these boards have. Records of any others are left over."""
+    return {name for found in summaries.values() for name in found[3] if len(found[3][name]) > 3}
