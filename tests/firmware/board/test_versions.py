@@ -9,8 +9,12 @@ import pytest
 
 from board import versions
 from board.versions import BACK, FOLDERS, NEW, NOW, TRIED
+from tests.support.board_folder import stand_in
 
 NEWER, OLDER = FOLDERS
+
+for name in "esp32", "machine":  # which `enter` imports
+    stand_in(name)
 
 
 @pytest.fixture(autouse=True)
