@@ -68,7 +68,8 @@ def test_a_kind_with_psram_is_its_generic_one_with_more_memory(name: str) -> Non
     generic = boards.load(f"{board.chip}_generic")
 
     assert board.micropython == WITH_PSRAM[name] and board.state_kb == 128
-    assert board.config() | {"small_heap": True} == generic.config() != board.config()
+    heap = {"heap_128000": True} if board.chip == "esp32s3" else {}
+    assert board.config() | {"small_heap": True} | heap == generic.config() != board.config()
     assert board.partition("raft") == Partition("raft", 1, 0x40, 0x200000, 0xC0000)
     assert board.partitions[-1].end == board.flash_bytes == 4 << 20
 
@@ -121,6 +122,7 @@ def test_a_mistake_in_a_kind_that_is_like_another(tmp_path: Path, text: str, pro
 
 def test_what_a_node_must_know_of_its_board_goes_into_its_configuration(folder: Path) -> None:
     assert boards.load("esp32c3_generic").config() == {
+        "heap_128000": True,
         "led": 8, "led_kind": "rgb", "button": 9, "watchdog_ms": 8000, "small_heap": True,
         "rv32imc": True,
     }  # fmt: skip

@@ -36,7 +36,7 @@ def test_the_starter(tmp_path, kind):
     [
         ("esp32_generic", ["0", "ok", "ok"], 8),
         ("esp32_psram", ["0", "refused", "ok"], 128),
-        ("esp32c6_generic", ["4095", "ok", "refused"], 8),
+        ("esp32c6_generic", ["4095", "ok", "refused"], 15),
     ],
 )
 def test_a_board_has_the_chip_and_the_room_of_its_kind(tmp_path, kind, wanted, state_kb):
