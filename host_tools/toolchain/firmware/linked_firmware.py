@@ -14,7 +14,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
 from host_tools.toolchain.linker.origins import Origin, definitions
-from host_tools.toolchain.linker.references import OUTSIDE
+from host_tools.toolchain.linker.passes.references import OUTSIDE
 from host_tools.toolchain.mpy import peephole, qstr_order
 from host_tools.toolchain.mpy.bytecode import SHORT, Module, apart
 from host_tools.toolchain.mpy.compiler import compiled, names_of

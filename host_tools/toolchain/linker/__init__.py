@@ -33,8 +33,8 @@ from host_tools.toolchain.linker.passes import (
 )
 from host_tools.toolchain.linker.passes.externals import Outside, export
 from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes, without_keywords
+from host_tools.toolchain.linker.passes.references import Namesakes
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.references import Namesakes
 
 __all__ = ["LinkError", "Linked", "Outside", "firmware_names", "link"]
 

@@ -6,8 +6,8 @@ from collections.abc import Container, Iterator, Mapping
 
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import private_names
+from host_tools.toolchain.linker.passes.references import Namesakes, References, last_name
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.references import Namesakes, References, last_name
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 

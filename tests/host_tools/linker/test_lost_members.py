@@ -6,8 +6,8 @@ import pytest
 
 from host_tools.toolchain import linker
 from host_tools.toolchain.linker.passes import comprehensions, private_names
+from host_tools.toolchain.linker.passes.references import ASSIGNED, NOT_AWAITED
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.references import ASSIGNED, NOT_AWAITED
 
 THINGS = """
 class Thing:

@@ -5,14 +5,14 @@ import builtins
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 
-from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.references import (
+from host_tools.toolchain.linker.passes.references import (
     ASSIGNED,
     OUTSIDE,
     Namesakes,
     Reference,
     References,
 )
+from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.linker.traversal import walk
 
