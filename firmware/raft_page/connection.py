@@ -93,7 +93,7 @@ class Connection:
                 raise
         return None
 
-    async def send(self, data: bytes) -> None:
+    async def send(self, data: "bytes | bytearray") -> None:
         while data:
             try:
                 data = data[self._socket.send(data) :]
