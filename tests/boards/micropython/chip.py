@@ -44,6 +44,7 @@ class BoardChip(ProcessChip):
         self.unique_id = bytes.fromhex(os.getenv("RAFT_DESK_UNIQUE_ID") or "") or self.unique_id
         self.reset_register = int(os.getenv("RAFT_DESK_REASON") or self.reset_register)
         self.radio.reason = int(os.getenv(WIFI) or 0)
+        self.radio.is_active = bool(self.radio.reason)  # a soft reset leaves the radio on
         self._table = read_table(sys.argv[1])
         self._levels = bytearray(self._pins_file.read() or FLOATS * PINS)
         self.nvs = Nvs(self.named("nvs"))
