@@ -50,7 +50,12 @@ def test_no_acknowledged_write_is_lost_or_applied_twice(
     enough = SMALL_FLASH_WRITES if "flash_kb" in desk else kills * WRITERS
     lines: list[str] = []
     writers = [Writer(cluster, number) for number in range(WRITERS)]
-    with Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes:
+
+    def note(node, line):
+        print(line)  # pytest shows it if a node doesn't come back
+        lines.append(line)
+
+    with Processes(cluster, interpreter, note) as processes:
         for node in cluster.nodes:
             processes.start(node)
 

@@ -6,6 +6,8 @@ import sys
 from board.record import OWN
 from raft.interpreter import IS_CPYTHON, forgotten, ticks_diff, ticks_ms
 
+LOADING_MS = 250  # allowed for a step in which the node may have loaded code for the task
+
 
 class Watched:
     """A coroutine whose steps are timed, and marked in the RTC's memory while they run.
@@ -33,7 +35,7 @@ class Watched:
             ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
             tasks.lives.note_running(b"")
             try:
-                self._check(ms, len(sys.modules) + forgotten[0] != modules)
+                self._check(ms, 0 if len(sys.modules) + forgotten[0] == modules else LOADING_MS)
                 if scale:
                     scale.after(self._mark)
             except Exception:
@@ -42,12 +44,12 @@ class Watched:
     def throw(self, error):
         return self.send(None, error)
 
-    def _check(self, ms: int, has_loaded: bool) -> None:
+    def _check(self, ms: int, allowed_ms: int) -> None:
         node = self._tasks.node
-        if node and ms > node.core.heartbeat_ms:
+        if node and ms > node.core.heartbeat_ms + allowed_ms:
             from board.supervision.blocked import report
 
-            report(node, self._tasks.lives.facts, self._mark, ms, has_loaded)
+            report(node, self._tasks.lives.facts, self._mark, ms)
 
 
 if IS_CPYTHON:

@@ -61,6 +61,7 @@ class Job:
     run: "Any" = None  # or the run.Run that is going on
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
+    worked_ms = 0  # the uptime when its function last ended
     is_scheduled = False
     ttl_s = 0  # of its lock, if a board keeps that while all is well
     rotates = False
@@ -106,6 +107,7 @@ class Job:
     def end_work(self) -> None:
         """Switch its outputs off, except those that another job wants too."""
         self.run = self.task = None
+        self.worked_ms = self.node.events.uptime()
         for output in self.owned():
             output.owners.remove(self)
             if not output.owners:

@@ -152,22 +152,31 @@ def test_the_loading_of_a_task_of_the_library_is_not_blamed_on_the_app():
     reported, facts = [], {}
 
     class Job:
-        def __init__(self, is_idle):
-            self.is_idle = is_idle
+        is_scheduled = True
 
-    class Node:
-        def __init__(self):
-            self.known_jobs = {b"pump": Job(False), b"lawn": Job(True)}
+        def __init__(self, key, run, worked_ms):
+            self.key, self.run, self.worked_ms = key, run, worked_ms
 
-        def events(self, what, task, ms, remedy):
+    class Events:
+        def uptime(self):
+            return 5000
+
+        def __call__(self, what, task, ms, remedy):
             reported.append((task, ms))
 
-    for name, ms in ("sntp", 400), ("pump", 300), ("clock", 2000), ("sntp", 900), ("lawn", 300):
-        report(Node(), facts, b"+" + name.encode(), ms, False)
-    for ms in 900, 1500:
-        report(Node(), facts, b"+pump", ms, True)
+    class Node:
+        # The functions of these are running, have just ended, and haven't been called yet.
+        known_jobs = {
+            1: Job(b"pump", True, 0),
+            2: Job(b"dose", None, 4990),
+            3: Job(b"lawn", None, 0),
+        }
+        events = Events()
 
-    assert reported == [("pump", 300), ("clock", 2000), ("pump", 1500)]
+    for name, ms in ("sntp", 400), ("pump", 300), ("dose", 300), ("clock", 2000), ("lawn", 900):
+        report(Node(), facts, b"+" + name.encode(), ms)
+
+    assert reported == [("pump", 300), ("dose", 300), ("clock", 2000)]
     assert facts == {"blocked": "clock", "blocked_ms": 2000}
 
 

@@ -27,7 +27,7 @@ async def water(run):
 def starve(project, nodes):
     for node in nodes:
         boot = project._simulation.boards[node].boot
-        boot.importer.modules["raft.server.service"].make_room = lambda node, size: False
+        boot.importer.modules["raft.server.service"].has_room_for_status = lambda node: False
 
 
 @pytest.fixture
@@ -153,7 +153,6 @@ def test_a_wiped_node_is_no_spare_voter(tmp_path, monkeypatch, is_busy):
         project.boards[wiped].restore_power()
         project.run(seconds=10)
         starve(project, [wiped] * is_busy)
-        project._simulation.boards[wiped].node.service.told = (0,)
         project.run(seconds=20)
         monkeypatch.setattr(quorum, "Client", lambda *_: nullcontext(project._client))
 
