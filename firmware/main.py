@@ -4,6 +4,7 @@ try:
     from board import versions
 
     version = versions.enter()
+    versions.__dict__.clear()  # else a stale pointer on the stack keeps its code in the heap
     del versions
     from board.start import main
 except (ImportError, OSError):

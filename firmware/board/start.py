@@ -276,6 +276,7 @@ def is_halted(board, events):
     is_held = asyncio.run(halt.is_held(board["button"]))
     if is_held:
         halt.enter("button", events, board)
+    end_stage(BEFORE_APP)
     return is_held
 
 

@@ -18,7 +18,7 @@ from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
 
 # For the start: until the node's code is loaded, until the app is, and until the node runs
 BEFORE_NODE = " board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
-BEFORE_APP = " board.app.launch board.boot raft.config "
+BEFORE_APP = " board.app.launch board.boot board.supervision.halt raft.config "
 BEFORE_RUN = (
     " board.app.making board.levels board.opening board.radio.setup board.storage.flash "
     "board.storage.identity board.storage.kept_time raft.storage.recovery "

@@ -95,7 +95,8 @@ class Budget:
 
     running: what the node takes besides, once it runs (analysis/running.py). It lowers the reserve,
     and a radio with Bluetooth's memory lends it. It can cost only borrowed room, and gets no app
-    refused, so an upgrade keeps every app and every store.
+    refused, so an upgrade keeps every app and every store. archive: ARCHIVE or 0, a part of
+    `running` that any radio lends.
     """
 
     node: int
@@ -112,6 +113,7 @@ class Budget:
     for_tls: int = 0
     running: int = 0
     surveying: int = 0
+    archive: int = 0
 
     @property
     def usual_loan(self) -> int:
@@ -158,7 +160,7 @@ class Budget:
         """The heap that should be free: for the full reserve and the room, and for a start."""
         in_use = self.full_reserve + self.surveying + 1024 * self.room_kb
         least = max(in_use, STARTING if self.max_loan else 0)
-        return least + (self.running if self.gain else 0)
+        return least + (self.running if self.gain else self.archive)
 
     @property
     def loan(self) -> int:
@@ -168,7 +170,8 @@ class Budget:
             lacking = max(self.usual_loan, lacking - YIELDED)
         elif self.heap > HEAP and not self.gain:
             # Such a chip gives its larger heap to keys and values, so it borrows for `running`.
-            lacking = min(self.usual_loan, max(0, self.wanted + self.running - self.free))
+            needed = self.wanted + self.running - self.archive
+            lacking = min(self.usual_loan, max(0, needed - self.free))
         return min(lacking - lacking % 1024, self.max_loan)
 
     @property
@@ -298,7 +301,7 @@ def estimate(
         node - in_flash, sizes, roams * ROAMING, heap + gain, tuple(uses_tls), chosen_kb,
         is_node * counting, is_node * MAX_LOAN, in_flash, has_thread, gain,
         (TLS in board) * TLS_BYTES, is_node * (running + archive),
-        (is_node and not gain and "health" in parts) * SURVEYING,
+        (is_node and not gain and "health" in parts) * SURVEYING, is_node * archive,
     )  # fmt: skip
 
 

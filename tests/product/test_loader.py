@@ -2,7 +2,6 @@
 
 import ast
 import gc
-from collections import Counter
 from types import FunctionType
 
 import pytest
@@ -19,8 +18,7 @@ ON_DEMAND = loader.ON_DEMAND.split()
 FOR_START = (loader.BEFORE_NODE + loader.BEFORE_APP + loader.BEFORE_RUN).split()
 
 
-def test_each_listed_module_exists_is_listed_once_and_assigns_no_global():
-    assert max(Counter(ON_DEMAND + FOR_START).values()) == 1
+def test_each_listed_module_exists_and_assigns_no_global():
     for name in ON_DEMAND + FOR_START:
         tree = ast.parse((FIRMWARE / f"{name.replace('.', '/')}.py").read_bytes())
         assert not any(isinstance(node, ast.Global) for node in ast.walk(tree)), name

@@ -27,7 +27,8 @@ async def water(run):
 def starve(project, nodes):
     for node in nodes:
         boot = project._simulation.boards[node].boot
-        boot.importer.modules["raft.server.service"].has_room_for_status = lambda node: False
+        service = boot.importer.modules["raft.server.service"]
+        service.make_room = service.has_room_for_status = lambda *_: False
 
 
 @pytest.fixture
