@@ -40,7 +40,7 @@ REPLAYED_ENTRIES = 1700  # at most, after a start: a ring that is due has as man
 BACKLOG = 100  # entries, which a board applies in a fifth of a second
 CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
 JOINED_MS = 20  # between two looks whether the network is there
-FIRST_LOG_ORDER = 10  # of board/logs.py
+LOG_ORDERS = 10, 11  # of board/logs.py
 
 
 class Board:
@@ -234,9 +234,9 @@ class Board:
 
                 parts.append(Replay(node, parts, BACKLOG))
         if self._lives.is_updating:
-            from board.ota.update import Update
+            from board.ota.update import start_update
 
-            parts.append(Update(tasks))
+            start_update(tasks, node, "app" in settings)
         if self._watchdog:
             self._watchdog.step()  # from now on it bites soon, whatever the program does
         if IS_CLIENT:
@@ -256,7 +256,7 @@ class Board:
             follow_again(node, tasks)
 
     def _update(self, order):
-        if len(order) > 5 and order[5] >= FIRST_LOG_ORDER:
+        if len(order) > 5 and order[5] in LOG_ORDERS:
             if self._tasks.log:
                 return self._tasks.log.answer(order)
             from board import logs

@@ -32,6 +32,8 @@ def troubles(facts: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
             if "retry_s" in facts:  # a `stat` line may be cut before it
                 what += f", and tried again in {facts['retry_s']} s"
         yield what, REMEDIES.get(facts.get("cause", ""), OTHER_REMEDY)
+    if facts.get("cause") == "update":
+        yield "its app is stopped for an update", "it starts again within a minute after `deploy`"
     if facts.get("blocked_ms", 0) >= LONG_MS:
         yield _blocked(facts["blocked"], facts["blocked_ms"]), THREAD
 

@@ -17,6 +17,7 @@ from host_tools.raftlib import CLIENT, LEARNER, OUT, admin, draw, messages
 
 # Orders, as the board has them
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
+FACTS = 12
 DONE = b"+"
 ANSWER_S = 10.0  # for a board that erases flash, on a bad network
 BEGIN_S = 60.0  # for a board to restart without its app

@@ -9,19 +9,22 @@ import io  # for `open`: the built-in one may be an app's (board/app/app_files.p
 import machine
 
 from board import versions
+from board.ota.facts import as_json, runs_from_romfs
 from board.supervision.halt import OUT_OF_TURN, restart
 from board.supervision.safe_mode import UPDATING
 from raft.interpreter import IS_CLIENT
 from raft.loader import keep
 from raft.refusals import Refused
 
-BEGIN, WHY = b"\0", b"\x08"
+BEGIN, WHY, FACTS = b"\0", b"\x08", b"\x0c"
 REASON_BYTES = 512
 
 
 def answer(tasks, order) -> "bytes | None":
     """The reply to an order. With None the board doesn't reply, and the host repeats the order."""
     what, is_updating = order[5:6], tasks.lives.is_updating
+    if what == FACTS or what == BEGIN and runs_from_romfs():
+        return _reply_of(as_json)
     if what != WHY and (is_updating or what == BEGIN):
         if _transfers_leadership(tasks.node):
             return None
@@ -33,7 +36,7 @@ def answer(tasks, order) -> "bytes | None":
         keep(__name__)
         return take(tasks, order)
     # Any other order is a late copy, such as of the one that has started this version's trial.
-    return _failure() if what == WHY else OUT_OF_TURN
+    return _reply_of(_failure) if what == WHY else OUT_OF_TURN
 
 
 def _transfers_leadership(node) -> bool:
@@ -48,9 +51,13 @@ def _transfers_leadership(node) -> bool:
 
 
 def _failure() -> bytes:
+    with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as file:
+        file.seek(max(0, file.seek(0, 2) - REASON_BYTES))
+        return file.read()
+
+
+def _reply_of(read) -> bytes:
     try:
-        with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as file:
-            file.seek(max(0, file.seek(0, 2) - REASON_BYTES))
-            return b"+" + file.read()
+        return b"+" + read()
     except (OSError, MemoryError) as e:
         return b"-" + repr(e).encode()

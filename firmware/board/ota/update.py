@@ -3,7 +3,7 @@
 An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster's owner:
 
     u32 number, u8 what, and
-    BEGIN    0           what there is: JSON (`facts`)
+    BEGIN    0           what there is: JSON (facts.py)
     CLEAR    1           remove one file, or folder, that is left in the new version's place
     SUM      2, path     SHA-256 of that file of the version that runs; nothing if there is none
     FILE     3, path     begin with that file of the new version
@@ -18,6 +18,7 @@ An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster'
     REUSE    9           keep or copy the files that the new version's list names (reuse.py). Is
                          answered with "." while that goes on, then with "=" and a byte for each
                          file: 1 if it has to be sent
+    FACTS    12          the same as BEGIN returns. Like WHY, it leaves the app running
 
 With an absolute path, SUM and COPY read a module in the archive that runs (board/archive.py).
 
@@ -27,29 +28,47 @@ DONE, or FAILED and why. After CLEAR and COPY it tells whether there is more.
 """
 
 import asyncio
-import gc
 import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
-import json
 import os
 import struct
-import sys
 from hashlib import sha256
 
 import machine
 
 from board import versions
-from board.ota.reuse import FOLDER_TYPE, create, fill, seal
+from board.ota.facts import FOLDER_TYPE, as_json
+from board.ota.reuse import create, fill, seal
 from board.supervision.halt import OUT_OF_TURN, restart
-from raft.interpreter import NAME, free_heap, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
 
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
 DONE, FAILED = b"+", b"-"
-LAYOUT = 3  # of the files (manual/storage.md)
 HEAD_BYTES = 6
 PIECE_BYTES = 512  # that are read at a time
 BURST_MS = 20  # of REUSE, before the node has its turn
 IDLE_MS = 60000  # without an order: nobody goes on with it
 MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest comes late
+
+
+def start_update(tasks, node, has_app: bool) -> None:
+    """Call this in a life for an update, before the node runs. has_app: by the configuration."""
+    tasks.parts.append(Update(tasks))
+    if has_app:
+        tasks.lives.facts.update({"left_out": "app", "cause": "update"})
+        if not IS_CLIENT:
+            # The state lacks the app's machines in this life, so it must not reach the flash.
+            node.sessions.machine.stand_in = AbsentMachine()
+            node.compaction.is_allowed = False
+
+
+class AbsentMachine:
+    """Skips what belongs to a state machine of the app. The next start applies it from the log."""
+
+    def apply(self, payload, now: int) -> bytes:
+        return b""
+
+    def restore(self, chunk) -> None:
+        pass
 
 
 def take(tasks, order):
@@ -89,6 +108,10 @@ class Update:
         """Restart with the app when the update is over, or the host has gone away."""
         if self._is_over or ticks_diff(ticks_ms(), self._heard) > IDLE_MS:
             restart(self._tasks, machine.reset)
+        elif not IS_CLIENT and self._tasks.node.core.leading:
+            from raft.server.handover import hand_over
+
+            hand_over(self._tasks.node, self.NAME)  # without its app it can't do a leader's work
 
     def take(self, order):
         number, what = struct.unpack_from("<IB", order, 1)
@@ -132,7 +155,7 @@ class Update:
             return self._reused
         else:
             self._stop_reusing()
-            return json.dumps(self._facts()).encode()
+            return as_json()
         return b""
 
     async def _reuse(self):
@@ -154,20 +177,6 @@ class Update:
         if self._reusing:
             self._reusing.cancel()
         self._reusing, self._reused = None, b"."
-
-    def _facts(self):
-        size, _, _, free = os.statvfs("/")[:4]
-        gc.collect()
-        return {
-            "reuses": True,
-            "layout": LAYOUT,
-            "heap": free_heap(),
-            "interpreter": NAME,
-            "mpy": sys.implementation._mpy & 0xFF,
-            "free": size * free,
-            "state": versions.now()[1],
-            "rom": "/rom" in sys.path,  # there code lies that can't be replaced by files
-        }
 
     def _running(self, path: str) -> str:
         return path if path[:1] == "/" else self._here + path

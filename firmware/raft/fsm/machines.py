@@ -29,6 +29,9 @@ class Machines:
     """
 
     has_blobs = False
+    stand_in = (
+        None  # or what takes the committed commands of unknown machines (board/ota/update.py)
+    )
 
     def __init__(self, default):
         self.default = default
@@ -83,6 +86,8 @@ class Machines:
     def _known(self, payload):
         machine = self._find(payload)
         if machine is None:
+            if self.stand_in:
+                return self.stand_in
             raise NoMachine(
                 "the cluster has a state machine that this node lacks, %r: run the same app on "
                 "all nodes" % _name(payload)

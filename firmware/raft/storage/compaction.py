@@ -49,10 +49,12 @@ class Compaction:
     haste: in sixteenths, how much longer the log counts than it is. It differs between members,
     so that they don't all write a snapshot at the same time (server/incidents.py).
     make_room: None, or called before the code for a snapshot is loaded.
+    is_allowed: false while the machine lacks a part of the state (board/ota/update.py).
     """
 
     most_entries = MAX_NUMBER
     make_room = None
+    is_allowed = True
 
     def __init__(self, store, core, machine):
         self._store = store
@@ -153,7 +155,7 @@ class Compaction:
     def _begin(self, applied: int):
         """The writer of a new snapshot; None if it has to wait."""
         core = self._core
-        if not self.restored or not self._may_free(applied):
+        if not (self.is_allowed and self.restored and self._may_free(applied)):
             return None
         members = core.members_at(applied)
         if members is None:

@@ -231,7 +231,10 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
     why = f" ({reason(job.reason)})" if job.reason else ""
     if not (job.boards or is_any_busy):
         key = schedules.PREFIX.decode() + job.name
-        yield f"no board reports it: if no app has it any more, delete the key {key}"
+        yield (
+            "no board reports it: `raftctl status` shows boards that are off or without their app; "
+            f"if no app has it any more, delete the key {key}"
+        )
     elif not (job.holder or job.is_free):
         yield f"no board reports holding it{why}: see `raftctl status`"
     elif job.problem in REMEDIES:

@@ -25,6 +25,8 @@ from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, symbols
 from host_tools.toolchain.apps import libraries
 
+# Only a cable can update code in ROMFS, so these would waste its room.
+FOR_UPDATES = "board/reuse.mpy", "board/trial.mpy", "board/update.mpy"
 OLDEST = (1, 22)  # MicroPython
 
 # A watchdog that runs can't be stopped, and takes a longer time: it must not bite meanwhile.
@@ -117,7 +119,7 @@ def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[
     Raises DeployError if the memory plan counts on that ROMFS, and the library doesn't fit.
     """
     library = {path: data for path, data in made.items() if archive.is_library(path)}
-    image = romfs.image(library)
+    image = romfs.image({path: library[path] for path in library if path not in FOR_UPDATES})
     if len(image) > rom >= romfs.BYTES and is_small:
         raise DeployError(
             f"the node's code for this app takes {len(image):,} bytes, and the board's ROMFS has "

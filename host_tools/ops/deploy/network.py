@@ -2,8 +2,9 @@
 
 # mypy: allow-untyped-calls
 
+import json
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,7 @@ from host_tools.device.log_parser import Item
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
 from host_tools.ops.deploy.transfer import Transfer, room_for
-from host_tools.ops.ota import ANSWER_S, BEGIN, WHY, BrokenOff, Reached, UpdateError, Updater
+from host_tools.ops.ota import ANSWER_S, BEGIN, FACTS, WHY, BrokenOff, Reached, UpdateError, Updater
 from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
@@ -72,18 +73,10 @@ def _why(asks: Updater, node: int) -> str:
     return text(reason).strip() or NO_REASON
 
 
-def deploy(
-    reached: Reached,
-    config: Mapping[str, Any],
-    report: Report,
-    folder: Path,
-    force: bool,
-    await_gap: Callable[[Report], object],
-) -> Deployed:
-    """Let the node run with that `raft-node.json` and its files; whole, or as it was.
+def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool) -> None:
+    """Raises DeployError if the update can't succeed. The board and its app aren't disturbed.
 
-    folder: where cluster.toml is, for the board's symbols. force: deploy an app that seems too
-    large. await_gap: returns when the board may restart (runs.py). Raises DeployError.
+    force: accept an app that seems too large.
     """
     node = config["id"]
     if not reached.deployed:
@@ -98,9 +91,51 @@ def deploy(
         )
     if not force and (why := plan.too_large(config, folder)):
         raise ProgramError(why)
+    # Firmware before layout 3 refuses this order. `deploy` checks the same once more.
+    with suppress(UpdateError), Updater(reached.described) as asks:
+        facts = json.loads(asks.order(node, FACTS))
+        facts["free"] += facts["clearable"]
+        _check_facts(node, facts, _contents(reached, config, folder)[1])
+
+
+def _check_facts(node: int, facts: Mapping[str, Any], files: Mapping[str, bytes]) -> None:
+    plan.check_format(f"node {node}", facts["interpreter"], facts["mpy"], files)
+    if facts["rom"]:
+        raise DeployError(
+            f"node {node} runs its code from ROMFS, which only a cable can change: plug it in"
+        )
+    if facts["free"] < room_for(files):
+        raise DeployError(
+            f"node {node} has {facts['free'] >> 10} KB left for files, and a new version beside "
+            f"the one that runs takes {room_for(files) >> 10}: remove files of yours there, or "
+            "plug it in"
+        )
+
+
+def _contents(
+    reached: Reached, config: Mapping[str, Any], folder: Path
+) -> tuple[str, dict[str, bytes]]:
+    """The new version's mark, and its files."""
     firmware_mark = reached.deployed.partition(".")[2]
     mark, files = plan.contents(config, reached.micropython, firmware_mark, folder)
     del files[MAIN]  # it finds the version that runs, and stays
+    return mark, files
+
+
+def deploy(
+    reached: Reached,
+    config: Mapping[str, Any],
+    report: Report,
+    folder: Path,
+    await_gap: Callable[[Report], object],
+) -> Deployed:
+    """Let the node run with that `raft-node.json` and its files; whole, or as it was.
+
+    folder: where cluster.toml is, for the board's symbols. await_gap: returns when the board may
+    restart (runs.py). Call `check` first. Raises DeployError.
+    """
+    node = config["id"]
+    mark, files = _contents(reached, config, folder)
     try:
         with Updater(reached.described) as asks:
             members = archive.members(plan.built(config, folder).files)
@@ -113,7 +148,7 @@ def deploy(
             try:
                 sent = _bring(transfer, node, files, report)
                 await_gap(report_wait)  # firmware before layout 3 keeps its jobs until the switch
-            except (DeployError, UpdateError):
+            except BaseException:  # also Ctrl-C
                 transfer.abandon()
                 raise
             switched = transfer.switch(mark)
@@ -139,17 +174,7 @@ def _bring(
     if "reuses" not in facts or facts["free"] < room_for(files):
         transfer.clear()
         facts = transfer.facts()
-    plan.check_format(f"node {node}", facts["interpreter"], facts["mpy"], files)
-    if facts["rom"]:
-        raise DeployError(
-            f"node {node} runs its code from ROMFS, which only a cable can change: plug it in"
-        )
-    if facts["free"] < room_for(files):
-        raise DeployError(
-            f"node {node} has {facts['free'] >> 10} KB left for files, and a new version beside "
-            f"the one that runs takes {room_for(files) >> 10}: remove files of yours there, or "
-            "plug it in"
-        )
+    _check_facts(node, facts, files)
     report("comparing files", None)
     transfer.bring(lambda share: report("sending files", share))
     return tuple(transfer.sent)

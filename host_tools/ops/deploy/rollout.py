@@ -128,6 +128,7 @@ class Rollout:
         majority = order.Majority(self._cluster, seen)
 
         is_led = bool(running) and majority.voters().can_lead
+        self._each(others, self._check_update)
         self._each(others, self._install)
         for batch in self._batches(others, [job for job in jobs if job.was_up]):
             self._each(batch, lambda job: self._deploy(job, is_led and not job.is_stranger))
@@ -158,6 +159,7 @@ class Rollout:
                 job.reached = client_boards.reach(self._cluster, job.member.id)
             self._survey(job)
             if not job.was_up:
+                self._check_update(job)
                 self._await_gap(job, self._reporter(job))
                 self._install(job)
                 self._deploy(job, is_led=False)
@@ -250,6 +252,7 @@ class Rollout:
     def _restart(self, job: Job, majority: order.Majority) -> None:
         """Deploy to a running node, and wait until it has a leader again."""
         node = job.member.id
+        self._check_update(job)
         majority.release(node, self._reporter(job))
         if self._await_gap(job, self._reporter(job)):
             majority.release(node, self._reporter(job))  # the cluster may have changed meanwhile
@@ -261,11 +264,17 @@ class Rollout:
         if job.has_vote:
             majority.seen.add(node)
 
+    def _check_update(self, job: Job) -> None:
+        if job.reached:
+            network.check(job.reached, job.config, self._cluster.folder, self._force)
+
     def _await_gap(self, job: Job, report: flashing.Report) -> bool:
         is_running = job.reached or job.asked and job.asked.is_running
         if self._at_once or not is_running:
             return False
-        return runs.await_gap(self._cluster, job.member.id, report)
+        gap = runs.await_gap(self._cluster, job.member.id, report)
+        job.notes += tuple(note for note in gap.notes if note not in job.notes)
+        return gap.has_waited
 
     def _install(self, job: Job) -> None:
         if self._firmwares is not None:
@@ -282,7 +291,7 @@ class Rollout:
 
         if job.reached:
             await_gap = partial(self._await_gap, job)
-            done = network.deploy(job.reached, job.config, report, folder, self._force, await_gap)
+            done = network.deploy(job.reached, job.config, report, folder, await_gap)
         else:
             done = cable.deploy(
                 job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,
@@ -290,7 +299,7 @@ class Rollout:
             )  # fmt: skip
             job.port = usb.current(job.port)
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
-        job.address, job.heap, job.notes = done.address, done.heap, done.notes
+        job.address, job.heap, job.notes = done.address, done.heap, job.notes + done.notes
         self._note_address(job.member, done.address)
         if done.heap and done.heap.warning and "small_heap" in job.config["board"]:
             job.notes += (done.heap.warning,)

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 
 from host_tools.client import Client, ClusterError, schedules
 from host_tools.client.schedules import RUNNING, Job
@@ -10,32 +11,54 @@ from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
 from host_tools.ops.ota import Updater
 
-MAX_WAIT_S = 120.0  # a longer run is interrupted, since the deployment may be meant to correct it
+MAX_RUN_S = 120.0  # a longer run is interrupted, since the deployment may be meant to correct it
+MAX_WAIT_S = 900.0  # for runs that follow each other without a gap
 SOON_S = 10  # a run that is due so soon could start before the board has stopped
 POLL_S = 0.5
 
 
-def await_gap(described: Cluster, board: int, report: Callable[[str, None], None]) -> bool:
-    """Returns whether it has waited, which it doesn't if the board or the cluster is silent.
+@dataclass
+class Gap:
+    """notes: a warning for each run that the restart will interrupt."""
+
+    has_waited: bool = False
+    notes: tuple[str, ...] = ()
+
+
+def await_gap(described: Cluster, board: int, report: Callable[[str, None], None]) -> Gap:
+    """It doesn't wait if the board or the cluster is silent.
 
     report: is called before each pause.
     """
     place = described.around(board) if board in described.clients else described
-    has_waited = False
+    gap = Gap()
     with (
         suppress(ClusterError, FileError, OSError),
         Updater(place, quorum.ASK_S) as asks,
         Client(described.path, quorum.ASK_S) as client,
     ):
-        end = asks.now() + MAX_WAIT_S
+        began = changed_at = asks.now()
         jobs = _held_by(board, asks, client)
         ended_before = {(job.name, job.runs) for job in jobs if job.result != RUNNING}
-        while asks.now() < end and any(_is_in_the_way(job, ended_before) for job in jobs):
-            has_waited = True
+        while any(_is_in_the_way(job, ended_before) for job in jobs):
+            if asks.now() >= min(changed_at + MAX_RUN_S, began + MAX_WAIT_S):
+                gap.notes = tuple(
+                    f"run {number} of {name} didn't end in time, so the restart has interrupted "
+                    f"it: `raftctl jobs {name}` shows whether it was resumed"
+                    for name, number in sorted(_running(jobs))
+                )
+                break
+            gap.has_waited = True
             report("waiting for a scheduled run to end", None)
             asks.pause(POLL_S)
-            jobs = _held_by(board, asks, client)
-    return has_waited
+            before, jobs = jobs, _held_by(board, asks, client)
+            if _running(jobs) - _running(before):
+                changed_at = asks.now()
+    return gap
+
+
+def _running(jobs: list[Job]) -> set[tuple[str, int]]:
+    return {(job.name, job.runs) for job in jobs if job.result == RUNNING}
 
 
 def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
@@ -48,4 +71,5 @@ def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
 def _is_in_the_way(job: Job, ended_before: set[tuple[str, int]]) -> bool:
     """If a run has just ended, there is no longer gap to wait for, however soon the next is due."""
     is_soon = job.next_in_s is not None and job.next_in_s < SOON_S and not job.skips_next
+    is_soon = is_soon or job.problem == "waiting" or job.is_requested
     return job.result == RUNNING or is_soon and (job.name, job.runs) in ended_before

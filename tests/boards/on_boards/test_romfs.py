@@ -10,7 +10,7 @@ from host_tools.device import partition_table, romfs
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy import cable, plan
 from host_tools.raftlib import FIRMWARE
-from host_tools.toolchain import archive
+from host_tools.toolchain import archive, building
 from tests.boards import images
 from tests.boards.board import PROMPT, Board
 from tests.boards.images import firmware
@@ -145,3 +145,9 @@ def test_a_library_too_large_for_the_romfs_that_its_plan_counts_on_is_refused():
         cable._placed(made, romfs.BYTES)
     assert cable._placed(made, 0) == archive.packed(made)
     assert cable._placed(made, romfs.BYTES, is_small=False) == archive.packed(made)
+
+
+def test_the_largest_shipped_app_fits_into_romfs() -> None:
+    built = building.build("mqtt_gateway", frozenset({*KIND.config(), "romfs"}))
+
+    assert len(cable._placed(built.files, romfs.BYTES)[ROM]) <= romfs.BYTES

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from host_tools.client import Client
+from host_tools.ops.deploy import network, runs
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
 from tests.boards import callers
@@ -93,3 +94,23 @@ def test_a_failed_transfer_gives_each_board_its_app_back(
     assert [job.problem for job in house.deploy()] == ["worn out"] * 3
 
     assert ["jobs" in status for status in house.statuses().values()] == [True] * 3
+
+
+def test_an_update_that_is_refused_restarts_no_board(house, monkeypatch):
+    monkeypatch.setattr(network, "room_for", lambda files: 1 << 30)
+    house.change(session_s=1000)
+    began = house.world.timeline.now
+
+    assert all("KB left for files" in job.problem for job in house.deploy())
+
+    taken_ms = house.world.timeline.now - began
+    assert [status["uptime_ms"] > taken_ms for status in house.statuses().values()] == [True] * 3
+
+
+def test_a_run_that_has_to_be_interrupted_is_named(house, monkeypatch):
+    monkeypatch.setattr(runs, "MAX_RUN_S", 2)
+    holder, gaps = jobs_of(house)[0].holder, []
+
+    house.do(lambda: gaps.append(runs.await_gap(house.described, holder, lambda *_: None)))
+
+    assert [note[:14] for note in gaps[0].notes] == ["run 1 of water"]

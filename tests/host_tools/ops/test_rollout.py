@@ -90,7 +90,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "members", lambda path: boards.told)
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
-        monkeypatch.setattr(runs, "await_gap", lambda described, board, report: False)
+        monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
