@@ -46,7 +46,8 @@ class FileDevice:
 
     def readblocks(self, sector: int, buffer, offset: int = 0) -> None:
         file = self._opened(sector)
-        file.seek(offset)
+        # FAT extends a file at a seek past its end, with whatever the card held before.
+        file.seek(min(offset, file.seek(0, 2)))
         data = file.read(len(buffer))
         buffer[:] = data + b"\xff" * (len(buffer) - len(data))
 
