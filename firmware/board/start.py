@@ -30,7 +30,7 @@ from raft.interpreter import (
     on_stopped_clock,
     sleep_ms,
 )
-from raft.loader import BEFORE_APP, BEFORE_RUN, end_stage, unload_idle
+from raft.loader import BEFORE_OPEN, BEFORE_RUN, end_stage
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -162,7 +162,7 @@ class Board:
             await self._tasks.stop()
 
     async def _open(self, node, has_app):
-        unload_idle()  # the code that has checked the app's declarations
+        end_stage(BEFORE_OPEN)  # opening the log takes the most heap of a start
         settings, events, tasks = self.config, self._events, self._tasks
         board, counts = self._around, self._lives.facts
         node.events = events
@@ -276,7 +276,7 @@ def is_halted(board, events):
     is_held = asyncio.run(halt.is_held(board["button"]))
     if is_held:
         halt.enter("button", events, board)
-    end_stage(BEFORE_APP)
+    end_stage(BEFORE_OPEN)
     return is_held
 
 
@@ -289,7 +289,7 @@ def prepared(board, folder, settings, events, tasks):
     share(settings, events, tasks)
     if APP_CREATES_TASKS:
         watch_own_tasks(board, tasks)
-    end_stage(BEFORE_APP)
+    end_stage(BEFORE_OPEN)
     gc.collect()
     from raft.program import Node
 
@@ -333,7 +333,7 @@ def main(folder="", state=0, other="", mark=""):
 
     board = made(Board, folder, state, mark)
     del made  # or this frame would keep its code
-    end_stage(BEFORE_APP)
+    end_stage(BEFORE_OPEN)
     if board:
         board.live(folder)
 

@@ -16,11 +16,14 @@ import sys
 
 from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
 
-# For the start: until the node's code is loaded, until the app is, and until the node runs
+# For the start: until the node's code is loaded, for the steps until its log is opened, and until
+# it runs
 BEFORE_NODE = " board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
-BEFORE_APP = " board.app.launch board.boot board.supervision.halt raft.config "
+BEFORE_OPEN = (
+    " board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
+)
 BEFORE_RUN = (
-    " board.app.making board.levels board.opening board.radio.setup board.storage.flash "
+    " board.opening board.radio.setup board.storage.flash "
     "board.storage.identity board.storage.kept_time raft.storage.recovery "
 )
 

@@ -15,7 +15,7 @@ from host_tools.testing.runs import Call
 from raft import loader
 
 ON_DEMAND = loader.ON_DEMAND.split()
-FOR_START = (loader.BEFORE_NODE + loader.BEFORE_APP + loader.BEFORE_RUN).split()
+FOR_START = (loader.BEFORE_NODE + loader.BEFORE_OPEN + loader.BEFORE_RUN).split()
 
 
 def test_each_listed_module_exists_and_assigns_no_global():

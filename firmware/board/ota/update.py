@@ -40,6 +40,7 @@ from board.ota.facts import FOLDER_TYPE, as_json
 from board.ota.reuse import create, fill, seal
 from board.supervision.halt import OUT_OF_TURN, restart
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
+from raft.loader import keep
 
 BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
 DONE, FAILED = b"+", b"-"
@@ -53,12 +54,19 @@ MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest co
 def start_update(tasks, node, has_app: bool) -> None:
     """Call this in a life for an update, before the node runs. has_app: by the configuration."""
     tasks.parts.append(Update(tasks))
+    _keep_shared_code()
     if has_app:
         tasks.lives.facts.update({"left_out": "app", "cause": "update"})
         if not IS_CLIENT:
             # The state lacks the app's machines in this life, so it must not reach the flash.
             node.sessions.machine.stand_in = AbsentMachine()
             node.compaction.is_allowed = False
+
+
+def _keep_shared_code() -> None:
+    """orders.py imports these too, and would otherwise load a second copy of each."""
+    for name in "board.ota.facts", "board.supervision.halt", "board.versions":
+        keep(name)
 
 
 class AbsentMachine:
@@ -106,6 +114,7 @@ class Update:
 
     def step(self):
         """Restart with the app when the update is over, or the host has gone away."""
+        _keep_shared_code()
         if self._is_over or ticks_diff(ticks_ms(), self._heard) > IDLE_MS:
             restart(self._tasks, machine.reset)
         elif not IS_CLIENT and self._tasks.node.core.leading:

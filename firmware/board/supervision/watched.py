@@ -4,9 +4,10 @@ import asyncio
 import sys
 
 from board.record import OWN
-from raft.interpreter import IS_CPYTHON, forgotten, ticks_diff, ticks_ms
+from raft.interpreter import IS_CPYTHON, WAKES_LATE, forgotten, ticks_diff, ticks_ms
 
-LOADING_MS = 250  # allowed for a step in which the node may have loaded code for the task
+# Allowed for a step in which the node may have loaded code for the task. A computer compiles it.
+LOADING_MS = 50 if WAKES_LATE else 250
 
 
 class Watched:

@@ -1,5 +1,6 @@
 """Lists the keys of the store that begin alike: query and reply. kv.py describes the bytes."""
 
+from raft.loader import keep
 from raft.values.records import KEYS, MAX_ANSWER, NO_NAME
 
 
@@ -9,6 +10,7 @@ def keys_query(prefix, after=b"", kind=KEYS):
 
 def page(records, query):
     """The reply to a KEYS or LOCKS query about those records; None if the query is malformed."""
+    keep(__name__)  # an app may iterate over a dict in a loop
     end = 2 + query[1]
     if len(query) < end:
         return None

@@ -212,10 +212,12 @@ def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[st
     if built.budget.missing:
         return notes
     if built.budget.is_short or built.budget.is_tight and built.budget.gain:
+        has_room = built.budget.room_kb > budget.SETTINGS_ROOM_KB
+        less_room = f"set `room_kb` below {built.budget.room_kb} in cluster.toml, " * has_room
         notes.append(
             f"node and app nearly fill the heap, and leave {max(0, built.budget.reserve):,} bytes "
             "beside a full store, so the board may fail to send its status, or take the radio's "
-            f"memory: {budget.MORE_MEMORY}"
+            f"memory: {less_room}{budget.MORE_MEMORY}"
         )
     elif built.budget.is_tight:
         notes.append(

@@ -9,7 +9,7 @@ import asyncio
 
 from raft import client as board_client
 from raft import kv, requests
-from raft.api import opening
+from raft.api import opening, session
 from raft.client import Client, Unknown
 from raft.fsm import sessions
 from raft.fsm.machines import Machines
@@ -98,10 +98,9 @@ class World:
             ("ticks_ms", lambda: self.now - self.wrapped),
             ("sleep_ms", self.sleep_ms),
             ("sleep_in", lambda sleepers, ms: self.sleep_ms(ms, self.applied)),
-            ("forget", lambda package, module: None),  # or else `opening` would be another one
             ("OPENING_MS", opening_ms),
         ):
-            for module in board_client, opening:
+            for module in board_client, opening, session:
                 _replaced.append((module, name, getattr(module, name, None)))
                 setattr(module, name, played)
 

@@ -10,6 +10,7 @@ import asyncio
 from raft import client as board_client
 from raft import kv, requests
 from raft.api import opening
+from raft.api import session as session_code
 from raft.client import MAX_RESEND_MS, NotCommitted, Unknown
 from raft.fsm import sessions
 from raft.fsm.machines import Machines
@@ -453,19 +454,19 @@ def test_a_leader_of_an_earlier_version_is_asked_for_a_session() -> None:
 
 def test_a_session_is_asked_for_when_there_is_memory_for_the_code() -> None:
     world = World()
-    small, free = board_client.SMALL_HEAP, board_client.free_heap
-    board_client.SMALL_HEAP = True
+    small, free = session_code.SMALL_HEAP, session_code.free_heap
+    session_code.SMALL_HEAP = True
     try:
-        board_client.free_heap = lambda: board_client.OPENING_BYTES - (world.now < 1000)
+        session_code.free_heap = lambda: session_code.OPENING_BYTES - (world.now < 1000)
         world.run(put)
         assert world.asked[0][0] >= 1000 and world.value() == b"v"
 
-        board_client.free_heap = lambda: 0
+        session_code.free_heap = lambda: 0
         world = World()
         assert isinstance(world.failure(put), NotCommitted)
         assert not world.asked and world.now >= TIMEOUT_MS
     finally:
-        board_client.SMALL_HEAP, board_client.free_heap = small, free
+        session_code.SMALL_HEAP, session_code.free_heap = small, free
 
 
 def test_a_leader_says_whether_it_knows_a_command() -> None:
