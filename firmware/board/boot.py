@@ -37,9 +37,10 @@ def made(make_board, folder, state, mark):
     """The board, with its node's code loaded; None if it is in safe mode. See `start.main`."""
     lives = None
     try:
-        from board import levels
+        from board.levels import restore
 
-        levels.restore()  # again: no update over the network replaces the `versions.enter` that ran
+        restore()  # again: no update over the network replaces the `versions.enter` that ran
+        del restore  # or this frame would keep its code
         if IS_CLIENT:
             kept = woken()  # before Lives overwrites it
         lives = begin_life()
@@ -61,7 +62,7 @@ def made(make_board, folder, state, mark):
         settings = configuration(folder, lives.trial)
         if settings is None:
             return None
-        levels.expire(settings.get("deployed", ""))
+        expire_levels(settings.get("deployed", ""))
         collect_early(LEAST_GARBAGE)  # all that is made until the node is open lives long
         return make_board(settings, lives, wifi, mark if state == BACK else "")
     except KeyboardInterrupt:
@@ -71,6 +72,12 @@ def made(make_board, folder, state, mark):
         raise
     except BaseException as e:  # nobody has foreseen it: else it were a ConfigError
         return restart(e, lives)
+
+
+def expire_levels(deployed: str) -> None:
+    from board.levels import expire
+
+    expire(deployed)
 
 
 def configuration(folder, trial):

@@ -162,7 +162,7 @@ class Board:
             await self._tasks.stop()
 
     async def _open(self, node, has_app):
-        end_stage(BEFORE_OPEN)  # opening the log takes the most heap of a start
+        forget_preparation()
         settings, events, tasks = self.config, self._events, self._tasks
         board, counts = self._around, self._lives.facts
         node.events = events
@@ -251,7 +251,7 @@ class Board:
             node.begin(tasks)
         settings.clear()
         self._around = None
-        forget_start([self, tasks, node] + parts + ([wifi] if wifi else []))
+        forget_start([tasks, node] + parts + ([wifi] if wifi else []))
         if IS_CLIENT:
             follow_again(node, tasks)
 
@@ -290,7 +290,6 @@ def prepared(board, folder, settings, events, tasks):
     if APP_CREATES_TASKS:
         watch_own_tasks(board, tasks)
     end_stage(BEFORE_OPEN)
-    gc.collect()
     from raft.program import Node
 
     Node.deployed_on = board
@@ -338,12 +337,20 @@ def main(folder="", state=0, other="", mark=""):
         board.live(folder)
 
 
+def forget_preparation() -> None:
+    """Free the code that has prepared the board: opening the log takes the most heap of a start."""
+    global is_halted, prepared
+
+    is_halted = prepared = Board.__init__ = Board.make_output = None  # type: ignore[assignment,method-assign]
+    end_stage(BEFORE_OPEN)
+
+
 def forget_start(objects):  # noqa: F811
     """The node is open: forget what only a start needs, some KB of heap.
 
     objects: that are the only ones of their classes.
     """
-    global forget_start, is_halted, prepared, recall_failure
+    global forget_start, forget_preparation, recall_failure
 
     end_stage(BEFORE_RUN)
     if not IS_CLIENT:
@@ -351,8 +358,8 @@ def forget_start(objects):  # noqa: F811
         from raft.runtime import wiring
 
         wiring.forget_start(Node)
-    is_halted = prepared = recall_failure = None  # type: ignore[assignment]
-    Board._open = Board.make_output = None  # type: ignore[assignment,method-assign]
+    forget_preparation = recall_failure = None  # type: ignore[assignment]
+    Board._open = None  # type: ignore[assignment,method-assign]
     for one in objects:
         type(one).__init__ = None
     forget_start = None  # type: ignore[assignment]

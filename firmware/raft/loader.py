@@ -12,13 +12,14 @@ A large heap unloads nothing. Each table is one string, with spaces around each 
 tuple of names would take twice the heap.
 """
 
+import gc
 import sys
 
 from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
 
 # For the start: until the node's code is loaded, for the steps until its log is opened, and until
 # it runs
-BEFORE_NODE = " board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
+BEFORE_NODE = " board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
 BEFORE_OPEN = (
     " board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
 )
@@ -89,6 +90,8 @@ def end_stage(table: str) -> None:
     """
     _remove(table, unload)
     _remove(ON_DEMAND, forget)
+    if SMALL_HEAP:
+        gc.collect()  # so that what comes next fills their place, and leaves no holes
 
 
 def _remove(table: str, remove) -> None:

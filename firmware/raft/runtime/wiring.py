@@ -24,6 +24,10 @@ from raft.wire.messages import Codec, Message
 from raft.wire.seal import Key, Seal
 from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, loopback_of, resolve
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
+
 FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
 MAX_FLASH_KB = 120
 REPORT_MS = 2000  # between two `stat` events
@@ -106,6 +110,7 @@ class Wiring:
         self._tasks = []
         self._failure = None  # has its place now: there may be no memory for that then
         self._is_stopped = False
+        self._reserve_attributes()
 
     def open(self, partition, memory=None, postponed=None):
         """Read the flash log, and open the sockets.
@@ -173,6 +178,14 @@ class Wiring:
             self, self.seal, self._clients, places, self.addresses, self.clients, broadcast
         )
         tell(self, stranger, interpreter.NAME, mended)
+
+    def _reserve_attributes(self) -> None:
+        """Give the node's dict its final size: in `open`, a full heap may lack a block for that."""
+        unset: Any = None
+        self.draw = self.store = self.seal = self.codec = self.gate = self.core = unset
+        self.compaction = self._teller = self.endpoint = self._clients = self.service = unset
+        self.addresses = self.clients = self.greeter = unset
+        self.now = self._reported = self._greeted = self._checked_at = self.own_flash_bytes = 0
 
     def _use_blobs(self, partition, flash_bytes: int) -> None:
         """Leave long commands and values in the flash; of the values as many as its log allows."""
