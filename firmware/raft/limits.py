@@ -54,6 +54,7 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a status, or a watch
+KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
 REVIEW_BYTES = 9000  # for server/capacity.py with publisher.py, or board/radio/roaming.py
 HEAL_BYTES = 7000  # for board/radio/heal.py
@@ -62,6 +63,4 @@ CHANNEL_BYTES = 144  # for each of those
 
 RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing
 
-# The firmware doesn't use these, but they are released names.
-KEEP_STATUS_BYTES = 14000
-UPDATE_BYTES = 18000
+UPDATE_BYTES = 18000  # The firmware doesn't use this, but it is a released name.

@@ -8,8 +8,9 @@ Firmware loads code with a plain import inside a function. The tables below say 
   code when no object or coroutine uses it any more. Such a module must keep no state in its
   globals. One that is imported at short intervals calls `keep`.
 
-A large heap unloads nothing. Each table is one string, with spaces around each name, because a
-tuple of names would take twice the heap.
+A large heap unloads nothing. Each table is one string, with a space after each name, because a
+tuple of names would take twice the heap. Only the last part of a name is compared, so the linker
+leaves out the packages.
 """
 
 import gc
@@ -19,17 +20,17 @@ from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
 
 # For the start: until the node's code is loaded, for the steps until its log is opened, and until
 # it runs
-BEFORE_NODE = " board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
+BEFORE_NODE = "board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
 BEFORE_OPEN = (
-    " board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
+    "board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
 )
 BEFORE_RUN = (
-    " board.opening board.radio.setup board.storage.flash "
+    "board.opening board.radio.setup board.storage.flash "
     "board.storage.identity board.storage.kept_time raft.storage.recovery "
 )
 
 ON_DEMAND = (
-    " board.app.probation board.app.scale "
+    "board.app.probation board.app.scale "
     "board.logs board.versions "
     "board.ota.facts board.ota.orders board.ota.trial "
     "board.radio.channels board.radio.heal board.radio.retry board.radio.roaming "
@@ -94,10 +95,15 @@ def end_stage(table: str) -> None:
         gc.collect()  # so that what comes next fills their place, and leaves no holes
 
 
+def _is_listed(name: str, table: str) -> bool:
+    is_firmware = name.startswith("raft.") or name.startswith("board.")
+    return is_firmware and name[name.rfind(".") :] + " " in table
+
+
 def _remove(table: str, remove) -> None:
     global _checked
     if SMALL_HEAP:
-        for name in [name for name in sys.modules if " %s " % name in table and name not in _kept]:
+        for name in [name for name in sys.modules if _is_listed(name, table) and name not in _kept]:
             package, _, module = name.rpartition(".")
             remove(package, module)
     _checked = len(sys.modules)

@@ -21,6 +21,7 @@ HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; others have boards.CHIP_HEAP_BYTE
 FUNCTION = 32  # beside its code
 REST = 20_200  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
+LOADER = 400  # more on a node, for the tables of globals and modules that its loader enlarges
 ARCHIVE = 1_450  # for the open archive and the code that reads it (firmware/board/archive.py)
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
@@ -49,7 +50,7 @@ ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgott
 COUNTING = 300  # more with locks or counters, beside their code, which is a part of the node
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
 OBSERVING = 10_000  # the code and buffers of a status, of `logs` and of a watch, all at once
-SURVEYING = 3_000  # for `node.health()` beside a full store, where the radio doesn't lend `running`
+SURVEYING = 4_500  # for `node.health()` beside a full store, where the radio doesn't lend `running`
 THREAD_START = "start_new_thread"
 # Reserve and room together. Until a node has started, the code for its start and its trial is
 # loaded too. With 16,600 bytes, stock MicroPython 1.28 ran out of heap then.
@@ -160,18 +161,16 @@ class Budget:
         """The heap that should be free: for the full reserve and the room, and for a start."""
         in_use = self.full_reserve + self.surveying + 1024 * self.room_kb
         least = max(in_use, STARTING if self.max_loan else 0)
-        return least + (self.running if self.gain else self.archive)
+        return least + (self.running if self.gain else 0)
 
     @property
     def loan(self) -> int:
         """By which the heap is made larger, at the cost of the radio's buffers."""
-        lacking = max(0, self.wanted - self.free)
-        if lacking > self.usual_loan:
-            lacking = max(self.usual_loan, lacking - YIELDED)
-        elif self.heap > HEAP and not self.gain:
-            # Such a chip gives its larger heap to keys and values, so it borrows for `running`.
-            needed = self.wanted + self.running - self.archive
-            lacking = min(self.usual_loan, max(0, needed - self.free))
+        lacking = self.wanted - self.free
+        if not self.gain:
+            # A chip with a larger heap gives that to keys and values, so it borrows for `running`.
+            lacking += self.running if self.heap > HEAP else self.archive
+        lacking = lacking - YIELDED if self.is_tight else max(0, min(lacking, self.usual_loan))
         return min(lacking - lacking % 1024, self.max_loan)
 
     @property
@@ -264,7 +263,7 @@ def estimate(
     isn't known here.
     """
     is_node = CLIENT not in board
-    node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
+    node = REST + is_node * (NODE_NAMES + LOADER) + asks * ASKING + ("espnow" in board) * ESPNOW
     archive = ("romfs" not in board) * ARCHIVE
     node += 0 if is_node else archive  # on a node it counts as `running`
     known = set[str | int](linker.firmware_names())

@@ -24,6 +24,16 @@ def test_each_listed_module_exists_and_assigns_no_global():
         assert not any(isinstance(node, ast.Global) for node in ast.walk(tree)), name
 
 
+def test_no_resident_module_shares_its_last_name_with_a_listed_one():
+    files = [*FIRMWARE.glob("raft/**/*.py"), *FIRMWARE.glob("board/**/*.py")]
+    names = [".".join(file.relative_to(FIRMWARE).with_suffix("").parts) for file in files]
+    tables = " ".join(ON_DEMAND + FOR_START) + " "
+
+    matched = {name for name in names if loader._is_listed(name.removesuffix(".__init__"), tables)}
+
+    assert matched == {*ON_DEMAND, *FOR_START}
+
+
 @pytest.fixture
 def project(tmp_path):
     file = str(tmp_path / "cluster.toml")

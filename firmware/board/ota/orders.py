@@ -40,11 +40,12 @@ def answer(tasks, order) -> "bytes | None":
 
 
 def _transfers_leadership(node) -> bool:
-    """Whether the node leads, and has now started a transfer."""
+    """Whether the node leads, and a transfer is now under way."""
     if IS_CLIENT or not node.core.leading:
         return False
     try:
-        node.core.transfer()
+        if not node.core.leading.successor:
+            node.core.transfer()
     except Refused:
         return False  # no other voter is able to take over
     return True

@@ -5,6 +5,7 @@ import struct
 
 from raft import interpreter
 from raft.interpreter import MAY_DECLARE
+from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
 from raft.server.job_fields import job_fields
@@ -41,7 +42,8 @@ def status(node):
 
 def parts(node) -> list:
     """The same as a list of dicts."""
-    keep(__name__)  # whoever requests a status usually polls
+    if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
+        keep(__name__)  # whoever requests a status usually polls
     found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
     if MAY_DECLARE and getattr(node, "declared", None):
         found.append(node.declared.status_fields())

@@ -10,10 +10,10 @@ from pathlib import Path
 from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.analysis.expressions import Evaluator
 
-NODE_BYTES = 4_000  # mostly the names that code loaded on demand leaves behind
-SCHEDULING_BYTES = 1_900  # once: the table of jobs, and the names of their code
-SCHEDULE_BYTES = 2_000  # each: its two tasks, its lock, its record and its session
-CLOCK_BYTES = 1_500  # the tasks that share the time and query a server
+NODE_BYTES = 2_800  # mostly the names that code loaded on demand leaves behind
+SCHEDULING_BYTES = 1_200  # once: the table of jobs, and the names of their code
+SCHEDULE_BYTES = 2_400  # each: its two tasks, its lock, its record and its session
+CLOCK_BYTES = 2_600  # the tasks that share the time and query a server
 OUTPUT_BYTES = 200
 
 

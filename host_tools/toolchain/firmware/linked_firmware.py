@@ -197,9 +197,10 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     sources = dict(linked.sources)
     # The loader's tables stay in the heap, so they list only the modules that this link has. What
     # the app imports is resident.
-    for table in loader.ON_DEMAND, loader.BEFORE_RUN:
+    for table in loader.ON_DEMAND, loader.BEFORE_OPEN, loader.BEFORE_RUN:
         present = [name for name in table.split() if name in sources.keys() - imports.keys()]
-        sources[START] = sources[START].replace(table, f" {' '.join(present)} ")
+        short = "".join(f".{name.rpartition('.')[2]} " for name in present)
+        sources[START] = sources[START].replace(table, short)
     if CLIENT not in board:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
     if features:

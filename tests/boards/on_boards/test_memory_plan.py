@@ -103,10 +103,10 @@ def test_what_a_node_takes_when_it_runs_is_borrowed_or_warned_of_but_refuses_not
         assert plan.is_tight or plan.is_short or plan.reserve >= budget.LEAST_RESERVE, size
 
 
-# What the leader had in use on an emulated ESP32 beyond the linked files, without its keys
+# What the leader had in use on an emulated ESP32 beyond the rest of the plan, less its keys
 @pytest.mark.parametrize(
     "schedules, outputs, has_clock, measured",
-    [(0, 0, False, 3_900), (0, 1, False, 5_300), (1, 4, True, 12_200), (3, 3, True, 15_600)],
+    [(0, 0, False, 1_600), (0, 1, False, 2_300), (1, 4, True, 9_300), (3, 3, True, 14_800)],
 )
 def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, has_clock, measured):
     file = tmp_path / "mine.py"
