@@ -21,7 +21,6 @@ HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; others have boards.CHIP_HEAP_BYTE
 FUNCTION = 32  # beside its code
 REST = 20_200  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
-LOADER = 400  # more on a node, for the tables of globals and modules that its loader enlarges
 ARCHIVE = 1_450  # for the open archive and the code that reads it (firmware/board/archive.py)
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
@@ -263,7 +262,7 @@ def estimate(
     isn't known here.
     """
     is_node = CLIENT not in board
-    node = REST + is_node * (NODE_NAMES + LOADER) + asks * ASKING + ("espnow" in board) * ESPNOW
+    node = REST + is_node * NODE_NAMES + asks * ASKING + ("espnow" in board) * ESPNOW
     archive = ("romfs" not in board) * ARCHIVE
     node += 0 if is_node else archive  # on a node it counts as `running`
     known = set[str | int](linker.firmware_names())

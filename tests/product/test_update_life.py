@@ -41,7 +41,10 @@ async def vote():
 
 @pytest.mark.slow
 def test_it_keeps_voting_and_loses_nothing_of_them(tmp_path):
-    with Project(projects.make(tmp_path, VOTES)) as project:
+    folder = projects.make(tmp_path, VOTES)
+    file = tmp_path / "cluster.toml"
+    file.write_text(file.read_text().replace("id = 1\n", "id = 1\npriority = 9\n"))
+    with Project(folder) as project:
         boards = project._simulation.boards
         board = boards[1]
 
@@ -68,7 +71,7 @@ def test_it_keeps_voting_and_loses_nothing_of_them(tmp_path):
         assert project._client.statuses()[1]["left_out"] == "app"
         project.boards[2].restore_power()
         project.wait_for(lambda: counts()[1:] == [b"5"] * 2)
-        project._client.transfer(1)
+        project.wait_for(lambda: board.node.core.leading, seconds=15)
         project.wait_for(lambda: not board.node.core.leading, seconds=2)
 
         project.wait_for(lambda: counts() == [b"6"] * 3)

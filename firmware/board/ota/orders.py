@@ -10,11 +10,9 @@ import machine
 
 from board import versions
 from board.ota.facts import as_json, runs_from_romfs
-from board.supervision.halt import OUT_OF_TURN, restart
+from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
 from board.supervision.safe_mode import UPDATING
-from raft.interpreter import IS_CLIENT
 from raft.loader import keep
-from raft.refusals import Refused
 
 BEGIN, WHY, FACTS = b"\0", b"\x08", b"\x0c"
 REASON_BYTES = 512
@@ -26,7 +24,7 @@ def answer(tasks, order) -> "bytes | None":
     if what == FACTS or what == BEGIN and runs_from_romfs():
         return _reply_of(as_json)
     if what != WHY and (is_updating or what == BEGIN):
-        if _transfers_leadership(tasks.node):
+        if transfers_leadership(tasks.node):
             return None
         if not is_updating:
             restart(tasks, machine.reset, UPDATING)
@@ -37,18 +35,6 @@ def answer(tasks, order) -> "bytes | None":
         return take(tasks, order)
     # Any other order is a late copy, such as of the one that has started this version's trial.
     return _reply_of(_failure) if what == WHY else OUT_OF_TURN
-
-
-def _transfers_leadership(node) -> bool:
-    """Whether the node leads, and a transfer is now under way."""
-    if IS_CLIENT or not node.core.leading:
-        return False
-    try:
-        if not node.core.leading.successor:
-            node.core.transfer()
-    except Refused:
-        return False  # no other voter is able to take over
-    return True
 
 
 def _failure() -> bytes:

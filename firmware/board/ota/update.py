@@ -38,7 +38,7 @@ import machine
 from board import versions
 from board.ota.facts import FOLDER_TYPE, as_json
 from board.ota.reuse import create, fill, seal
-from board.supervision.halt import OUT_OF_TURN, restart
+from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
 from raft.loader import keep
 
@@ -47,6 +47,7 @@ DONE, FAILED = b"+", b"-"
 HEAD_BYTES = 6
 PIECE_BYTES = 512  # that are read at a time
 BURST_MS = 20  # of REUSE, before the node has its turn
+QUIET_MS = 1000  # without an order; each of those transfers leadership too (orders.py)
 IDLE_MS = 60000  # without an order: nobody goes on with it
 MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest comes late
 
@@ -115,12 +116,11 @@ class Update:
     def step(self):
         """Restart with the app when the update is over, or the host has gone away."""
         _keep_shared_code()
-        if self._is_over or ticks_diff(ticks_ms(), self._heard) > IDLE_MS:
+        idle_ms = ticks_diff(ticks_ms(), self._heard)
+        if self._is_over or idle_ms > IDLE_MS:
             restart(self._tasks, machine.reset)
-        elif not IS_CLIENT and self._tasks.node.core.leading:
-            from raft.server.handover import hand_over
-
-            hand_over(self._tasks.node, self.NAME)  # without its app it can't do a leader's work
+        elif idle_ms > QUIET_MS:
+            transfers_leadership(self._tasks.node)  # without its app it can't do a leader's work
 
     def take(self, order):
         number, what = struct.unpack_from("<IB", order, 1)

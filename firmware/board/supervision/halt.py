@@ -11,7 +11,8 @@ import machine
 
 from board.supervision.safe_mode import CRASHES, END, RETRY, RTC, WELL
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import IS_CLIENT, print_exception, sleep_ms, ticks_diff, ticks_ms
+from raft.refusals import Refused
 
 HELD_MS = 500  # the button
 THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
@@ -49,6 +50,18 @@ def interrupted(tasks, events, has_watchdog) -> None:
     if has_watchdog:
         machine.WDT(timeout=LONG_MS)  # an ESP32's watchdog can't be stopped
     end_thread()
+
+
+def transfers_leadership(node) -> bool:
+    """Whether the node leads, and a transfer is now under way."""
+    if IS_CLIENT or not node.core.leading:
+        return False
+    try:
+        if not node.core.leading.successor:
+            node.core.transfer()
+    except Refused:
+        return False  # no other voter is able to take over
+    return True
 
 
 def restart(tasks, reset, how: int = WELL) -> None:

@@ -58,7 +58,13 @@ class Transfer:
 
     def facts(self) -> dict[str, Any]:
         """Begin anew; what the board says of itself. Raises UpdateError."""
-        self._facts = dict(json.loads(self._order(BEGIN)))
+        try:
+            self._facts = dict(json.loads(self._order(BEGIN)))
+        except KeyboardInterrupt:
+            # The board may be restarting without its app, and `abandon` needs its reply.
+            with suppress(UpdateError):
+                self._facts = dict(json.loads(self._order(BEGIN)))
+            raise
         return self._facts
 
     def clear(self) -> None:

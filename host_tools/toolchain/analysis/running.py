@@ -10,7 +10,7 @@ from pathlib import Path
 from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.analysis.expressions import Evaluator
 
-NODE_BYTES = 2_800  # mostly the names that code loaded on demand leaves behind
+NODE_BYTES = 3_200  # mostly the names that code loaded on demand leaves behind
 SCHEDULING_BYTES = 1_200  # once: the table of jobs, and the names of their code
 SCHEDULE_BYTES = 2_400  # each: its two tasks, its lock, its record and its session
 CLOCK_BYTES = 2_600  # the tasks that share the time and query a server

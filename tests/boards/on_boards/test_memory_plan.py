@@ -106,7 +106,7 @@ def test_what_a_node_takes_when_it_runs_is_borrowed_or_warned_of_but_refuses_not
 # What the leader had in use on an emulated ESP32 beyond the rest of the plan, less its keys
 @pytest.mark.parametrize(
     "schedules, outputs, has_clock, measured",
-    [(0, 0, False, 1_600), (0, 1, False, 2_300), (1, 4, True, 9_300), (3, 3, True, 14_800)],
+    [(0, 0, False, 2_000), (0, 1, False, 2_700), (1, 4, True, 9_700), (3, 3, True, 15_200)],
 )
 def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, has_clock, measured):
     file = tmp_path / "mine.py"

@@ -74,7 +74,7 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
     # when it gets the old one again, its library is a file system's as before
     done = desk.done("up", "--firmware", str(desk.folder / "plain"))
     assert (
-        set(done["written"]) == library() | {"main.py", "raft-node.json"} and done["room_kb"] == 8
+        set(done["written"]) == library() | {"main.py", "raft-node.json"} and done["room_kb"] == 15
     )
     with desk.client() as client:
         assert client.get("lamp") == b"on"

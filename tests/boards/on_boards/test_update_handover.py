@@ -114,3 +114,24 @@ def test_a_run_that_has_to_be_interrupted_is_named(house, monkeypatch):
     house.do(lambda: gaps.append(runs.await_gap(house.described, holder, lambda *_: None)))
 
     assert [note[:14] for note in gaps[0].notes] == ["run 1 of water"]
+
+
+def test_ctrl_c_while_a_board_restarts_gives_it_its_app_back(house, monkeypatch):
+    order = Updater.order
+
+    def interrupted(asks, *arguments):
+        monkeypatch.setattr(Updater, "order", order)
+        order(asks, *arguments)
+        raise KeyboardInterrupt
+
+    def work():
+        with Updater(house.described) as asks:
+            transfer = Transfer(asks, 1, {}, {})
+            with pytest.raises(KeyboardInterrupt):
+                transfer.facts()
+            transfer.abandon()
+
+    monkeypatch.setattr(Updater, "order", interrupted)
+    house.do(work)
+
+    assert "jobs" in house.statuses()[1]
