@@ -146,7 +146,9 @@ def test_a_missed_run_counts_once_and_hides_no_move(tmp_path, after, runs):
 def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay_s):
     program = f"""
     import raft.jobs.backoff
+    from raft import loader
 
+    loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.jobs.backoff ", "")  # so the change stays
     raft.jobs.backoff.MAX_DECLINED_S = 4
     tries = []
 
