@@ -390,7 +390,8 @@ PUMP_MUTANTS = {
     "unguarded": (("apps.pump", _OUTPUT, "machine.Pin(26, machine.Pin.OUT, value=safe)"),),
     "watchdog-is-not-armed": (("board.app.guard", "ms = min(ms, left_ms + GRACE_MS)", "pass"),),
     "no-time-to-restart": (("board.app.guard", "RESTART_MS + GRACE_MS", "GRACE_MS"),),
-    "levels-are-not-restored": tuple(
-        (module, "levels.restore()", "pass") for module in ("board.versions", "board.boot")
+    "levels-are-not-restored": (
+        ("board.versions", "levels.restore()", "pass"),
+        ("board.boot", " restore()", " pass"),
     ),
 }

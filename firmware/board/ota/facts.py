@@ -9,8 +9,6 @@ from board import versions
 from raft.interpreter import NAME, free_heap
 
 LAYOUT = 3  # of the files (manual/storage.md)
-FOLDER_TYPE = 0x4000  # of `os.ilistdir`
-POINTER_BYTES = 8  # that littlefs takes of a file's block, on average
 
 
 def runs_from_romfs() -> bool:
@@ -18,11 +16,11 @@ def runs_from_romfs() -> bool:
     return "/rom" in sys.path
 
 
-def as_json() -> bytes:
-    """`free` and `clearable` are bytes of the file system; the latter hold an obsolete version."""
-    size, _, _, free = os.statvfs("/")[:4]
-    here, state = versions.now()[:2]
-    obsolete = versions.ROOT + versions.FOLDERS[here == versions.FOLDERS[0]]
+def as_json(with_room: bool = False) -> bytes:
+    """with_room: add `free`, the free bytes of the file system.
+
+    littlefs can take seconds to count those, so a board must have handed its duties over first.
+    """
     gc.collect()
     facts = {
         "reuses": True,
@@ -30,23 +28,10 @@ def as_json() -> bytes:
         "heap": free_heap(),
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,
-        "free": size * free,
-        "clearable": size * _blocks(obsolete[:-1], size),
-        "state": state,
+        "state": versions.now()[1],
         "rom": runs_from_romfs(),
     }
+    if with_room:
+        size, _, _, free = os.statvfs("/")[:4]
+        facts["free"] = size * free
     return json.dumps(facts).encode()
-
-
-def _blocks(folder: str, size: int) -> int:
-    """Estimate the blocks of that size which a folder takes with its contents."""
-    count = 2
-    try:
-        for entry in os.ilistdir(folder):  # type: ignore[attr-defined, unused-ignore]
-            if entry[1] == FOLDER_TYPE:
-                count += _blocks(folder + "/" + entry[0], size)
-            else:
-                count += entry[-1] // (size - POINTER_BYTES) + 1
-    except OSError:
-        return 0
-    return count

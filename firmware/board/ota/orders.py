@@ -22,7 +22,7 @@ def answer(tasks, order) -> "bytes | None":
     """The reply to an order. With None the board doesn't reply, and the host repeats the order."""
     what, is_updating = order[5:6], tasks.lives.is_updating
     if what == FACTS or what == BEGIN and runs_from_romfs():
-        return _reply_of(as_json)
+        return _reply_of(lambda: as_json(what == BEGIN))  # raftctl 0.4.0 expects the room
     if what != WHY and (is_updating or what == BEGIN):
         if transfers_leadership(tasks.node):
             return None

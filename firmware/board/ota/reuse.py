@@ -10,13 +10,13 @@ import os
 from binascii import crc32
 from hashlib import sha256
 
-from board.ota.facts import FOLDER_TYPE
 from board.versions import FAILURE
 
 # In that folder. Both have a line for each file, sorted by path: its hash, a tab and its path.
 LIST = "raft-list.new"  # of the version that comes
 WHOLE_LIST = "raft-list.txt"  # the same, from when the folder is whole until it is changed again
 HASH_DIGITS = 32
+FOLDER_TYPE = 0x4000  # of `os.ilistdir`
 SMALL = (1 << 30) - 1  # such numbers take no heap
 
 

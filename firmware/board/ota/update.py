@@ -18,7 +18,7 @@ An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster'
     REUSE    9           keep or copy the files that the new version's list names (reuse.py). Is
                          answered with "." while that goes on, then with "=" and a byte for each
                          file: 1 if it has to be sent
-    FACTS    12          the same as BEGIN returns. Like WHY, it leaves the app running
+    FACTS    12          the same as BEGIN, without `free`. Like WHY, it leaves the app running
 
 With an absolute path, SUM and COPY read a module in the archive that runs (board/archive.py).
 
@@ -36,8 +36,8 @@ from hashlib import sha256
 import machine
 
 from board import versions
-from board.ota.facts import FOLDER_TYPE, as_json
-from board.ota.reuse import create, fill, seal
+from board.ota.facts import as_json
+from board.ota.reuse import FOLDER_TYPE, create, fill, seal
 from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
 from raft.loader import keep
@@ -164,7 +164,7 @@ class Update:
             return self._reused
         else:
             self._stop_reusing()
-            return as_json()
+            return as_json(True)
         return b""
 
     async def _reuse(self):

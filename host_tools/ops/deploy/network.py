@@ -74,7 +74,7 @@ def _why(asks: Updater, node: int) -> str:
 
 
 def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool) -> None:
-    """Raises DeployError if the update can't succeed. The board and its app aren't disturbed.
+    """Raises DeployError if the board can't run the files. Its app isn't disturbed.
 
     force: accept an app that seems too large.
     """
@@ -94,7 +94,6 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
     # Firmware before layout 3 refuses this order. `deploy` checks the same once more.
     with suppress(UpdateError), Updater(reached.described) as asks:
         facts = json.loads(asks.order(node, FACTS))
-        facts["free"] += facts["clearable"]
         _check_facts(node, facts, _contents(reached, config, folder)[1])
 
 
@@ -103,12 +102,6 @@ def _check_facts(node: int, facts: Mapping[str, Any], files: Mapping[str, bytes]
     if facts["rom"]:
         raise DeployError(
             f"node {node} runs its code from ROMFS, which only a cable can change: plug it in"
-        )
-    if facts["free"] < room_for(files):
-        raise DeployError(
-            f"node {node} has {facts['free'] >> 10} KB left for files, and a new version beside "
-            f"the one that runs takes {room_for(files) >> 10}: remove files of yours there, or "
-            "plug it in"
         )
 
 
@@ -175,6 +168,12 @@ def _bring(
         transfer.clear()
         facts = transfer.facts()
     _check_facts(node, facts, files)
+    if facts["free"] < room_for(files):
+        raise DeployError(
+            f"node {node} has {facts['free'] >> 10} KB left for files, and a new version beside "
+            f"the one that runs takes {room_for(files) >> 10}: remove files of yours there, or "
+            "plug it in"
+        )
     report("comparing files", None)
     transfer.bring(lambda share: report("sending files", share))
     return tuple(transfer.sent)

@@ -97,11 +97,15 @@ def test_a_failed_transfer_gives_each_board_its_app_back(
 
 
 def test_an_update_that_is_refused_restarts_no_board(house, monkeypatch):
-    monkeypatch.setattr(network, "room_for", lambda files: 1 << 30)
+    def refuse(node, facts, files):
+        assert "free" not in facts, "counting that stalls a board while its output may be on"
+        raise network.DeployError("another format")
+
+    monkeypatch.setattr(network, "_check_facts", refuse)
     house.change(session_s=1000)
     began = house.world.timeline.now
 
-    assert all("KB left for files" in job.problem for job in house.deploy())
+    assert all(job.problem == "another format" for job in house.deploy())
 
     taken_ms = house.world.timeline.now - began
     assert [status["uptime_ms"] > taken_ms for status in house.statuses().values()] == [True] * 3
