@@ -65,7 +65,7 @@ class Housekeeping(Pacing):
                 self.greeter.look()
             self._teller.report()
             if SMALL_HEAP:
-                self.gate.forget_idle(self.now)
+                self.gate.forget_idle(self.now)  # type: ignore[arg-type, unused-ignore]
         unload_idle()
 
     def _use_quiet(self):

@@ -185,7 +185,7 @@ class Wiring:
         self.draw = self.store = self.seal = self.codec = self.gate = self.core = unset
         self.compaction = self._teller = self.endpoint = self._clients = self.service = unset
         self.addresses = self.clients = self.greeter = unset
-        self.now = self._reported = self._greeted = self._checked_at = self.own_flash_bytes = 0
+        self.now = self._reported = self._greeted = self._checked_at = self.own_flash_bytes = 0  # type: ignore[assignment, unused-ignore]
 
     def _use_blobs(self, partition, flash_bytes: int) -> None:
         """Leave long commands and values in the flash; of the values as many as its log allows."""
