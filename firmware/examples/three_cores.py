@@ -4,7 +4,7 @@ import random
 
 from raft.consensus.core import Core
 from raft.consensus.memory_log import MemoryLog
-from raft.consensus.rpc import COMMAND, copy_of
+from raft.consensus.rpc import COMMAND
 from raft.members import founders
 
 IDS = (1, 2, 3)
@@ -16,8 +16,8 @@ network: list = []
 def drive(core: Core) -> None:
     """Do what the core asks for."""
     while ready := core.ready():
-        # A real driver makes ready.term, ready.vote and ready.entries durable here.
-        network.extend([copy_of(m) for m in ready.early + ready.after])  # the core reuses them
+        # A real driver makes ready.term, ready.vote, ready.doubt and ready.entries durable here.
+        network.extend(ready.early + ready.after)
         core.advance()
 
 

@@ -48,8 +48,22 @@ from raft.consensus.state import (  # noqa: F401
     ROLES,
     Ready,
 )
+from raft.interpreter import CHECKS_DRIVER
 from raft.members import Members
 from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
+
+if CHECKS_DRIVER:
+    from raft.consensus.guards import (
+        check_message,
+        check_time,
+        check_turn,
+        checked_change,
+        checked_entry,
+        checked_recovery,
+        checked_submission,
+        close_ready,
+        open_ready,
+    )
 
 SPARE = 5  # messages, up to which those that have left are kept to be used again
 
@@ -68,11 +82,14 @@ class Core(Following):
     """One node's part in the algorithm; made as `state.State` tells."""
 
     Leading = Leading
+    is_checked = True  # whether unsafe calls are refused (guards.py)
 
     # What the driver calls
 
     def pass_time(self, elapsed_ms):
         """Time has gone by. Nothing happens yet: messages that came meanwhile go first."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_time(elapsed_ms)
         leading = self.leading
         if leading:
             leading.clock = (leading.clock + elapsed_ms) & MAX_NUMBER
@@ -85,6 +102,8 @@ class Core(Following):
 
     def tick(self, elapsed_ms=0):
         """Time has gone by: do what is due."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_turn(self)
         self.pass_time(elapsed_ms)
         if self.leading:
             self.leading.tick()
@@ -112,6 +131,8 @@ class Core(Following):
         Raises NotLeader, TooLong, HandingOver, Busy or another Refused; then the proposal has no
         effect.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            data = checked_entry(self, kind, data)
         return self._as_leader().propose(kind, data)
 
     def change(self, data):
@@ -119,10 +140,14 @@ class Core(Following):
 
         Raises NotLeader, Busy, or Refused if it isn't one that may follow on this one.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            data = checked_change(self, data)
         return self._as_leader().change(data)
 
     def transfer(self, node=NOBODY):
         """Make another voter the leader, NOBODY: whoever is fit. Raises NotLeader, Refused."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_turn(self)
         self._as_leader().start_transfer(node)
 
     def _as_leader(self):
@@ -135,6 +160,8 @@ class Core(Following):
 
         Nobody tells what becomes of it. Its session makes sure that it isn't applied twice.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            data = checked_submission(self, data)
         if not self.has_command(data):
             self._hand_on([(self.term, COMMAND, data)])
 
@@ -149,6 +176,8 @@ class Core(Following):
         leader sends after this call; another node asks the leader for it. Raises NotLeader if
         none is known. If leadership changes, it is asked for again.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            check_turn(self)
         if self.leading:
             self.leading.read(token)
         elif self.leader == NOBODY:
@@ -166,6 +195,8 @@ class Core(Following):
 
         What only the others had is lost. Raises Refused if there is a leader.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            data = checked_recovery(self, data)
         if self.leading or self.leader != NOBODY:
             raise Refused("node %d has a leader: change the members in the usual way" % self.node)
         if self.doubt:
@@ -198,6 +229,8 @@ class Core(Following):
 
     def step(self, m):
         """Take in one message from another node. Returns whether anything may be to do now."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_message(self, m)
         leading = self.leading
         if leading and m.kind == APPEND_REPLY and m.term == self.term:  # as most are
             return leading.handle_append_reply(m)
@@ -264,6 +297,8 @@ class Core(Following):
 
     def ready(self):
         """What is to be done now, or None. Call `advance` when all of it is done."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_turn(self)
         if self.leading:
             self.leading.send_round()
         elif self._waiting and not self._asked and self.leader != NOBODY:
@@ -288,6 +323,8 @@ class Core(Following):
         r.first = log.durable + 1
         r.entries = log.unstable() if log.durable < log.last else ()
         r.commit = self.commit
+        if CHECKS_DRIVER and self.is_checked:
+            open_ready(self)
         return r
 
     def advance(self):
@@ -295,6 +332,8 @@ class Core(Following):
 
         Returns whether there may be more to do at once: by a leader, which has committed by that.
         """
+        if CHECKS_DRIVER and self.is_checked:
+            close_ready(self)
         r = self._ready
         self._saved_term = r.term
         self._saved_vote = r.vote
@@ -331,6 +370,8 @@ class Core(Following):
 
     def give_way(self):
         """Cease to lead, in the same term."""
+        if CHECKS_DRIVER and self.is_checked:
+            check_turn(self)
         self._follow(self.term, NOBODY)
 
     def _lead(self):

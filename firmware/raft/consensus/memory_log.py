@@ -3,27 +3,25 @@
 An entry is a tuple (term: int, kind: int, data: bytes), and indexes start at 1. The core changes
 the log at once. The driver makes the changes durable when a `Ready` names them.
 
-A log that is never compacted needs only what `MemoryLog` has. One that is compacted, as
-raft/storage/log.py, raises `refusals.Compacted` for an entry that is gone. The core then transfers
-the snapshot, with these additional members (storage/log.py documents them):
-
-    to send one      snapshot_chunk; `index`, `term`, `size` and `crc` of what `snapshot` returns
-    to receive one   offered, coming, expect_snapshot, has_room_for_chunk, receive_chunk,
-                     snapshot_members, restart_behind
+A log that is never compacted needs only what `MemoryLog` has. One that is compacted raises
+`Compacted` for an entry that is gone. The core then transfers the snapshot, with the additional
+members that examples/compacting_log.py shows.
 
 `Core.submit` works only with a log that can recognize commands: see `may_repeat`.
 """
 
 from raft.consensus.rpc import CONFIG
+from raft.refusals import Compacted
 
 
 class NoSnapshot:
-    index = 0
+    index = term = 0
 
 
 class MemoryLog:
     """A log in a list, which it changes in place. Entries that the list already has are durable.
 
+    base: the index of the snapshot that the list follows; 0 if there is none.
     last, last_term: the index and the term of the last entry; 0 if there is none.
     durable: the highest index that would survive a power cut.
     chunks, installed, keeps: of a snapshot that is being received; see `state.Ready`.
@@ -33,23 +31,30 @@ class MemoryLog:
     installed = None
     keeps = True
 
-    def __init__(self, entries: list) -> None:
+    def __init__(self, entries: list, snapshot=None) -> None:
         self._entries = entries
-        self.durable = len(entries)
+        self._snapshot = snapshot or NoSnapshot()
+        self.base = self._snapshot.index
+        self.durable = self.last
 
     # Reading
 
     @property
     def last(self) -> int:
-        return len(self._entries)
+        return self.base + len(self._entries)
 
     @property
     def last_term(self) -> int:
         return self.term(self.last)
 
+    def entry(self, index: int) -> tuple:
+        if index <= self.base:
+            raise Compacted("entry %d is in the snapshot" % index)
+        return self._entries[index - self.base - 1]
+
     def term(self, index: int) -> int:
         """The term of the entry at `index`; 0 for index 0."""
-        return self._entries[index - 1][0] if index else 0
+        return self._snapshot.term if index == self.base else self.entry(index)[0]
 
     def matches(self, index: int, term: int) -> bool:
         """Whether the log has an entry of `term` at `index`."""
@@ -58,9 +63,9 @@ class MemoryLog:
     def conflict(self, index: int, term: int) -> int:
         """The highest index up to `index` whose term is at most `term`; -1 if it is compacted."""
         index = min(index, self.last)
-        while self.term(index) > term:
+        while index >= self.base and self.term(index) > term:
             index -= 1
-        return index
+        return index if index >= self.base else -1
 
     def slice(self, index: int, max_bytes: int, entry_bytes: int) -> list:
         """The entries from `index` on that fit into `max_bytes`, and at least one if there is one.
@@ -73,24 +78,24 @@ class MemoryLog:
             if max_bytes < 0 and end >= index:
                 break
             end += 1
-        return self._entries[index - 1 : end]
+        return self._entries[index - self.base - 1 : end - self.base]
 
     def data_bytes(self, index: int) -> int:
         """The length of the data of the entry at `index`."""
-        return len(self._entries[index - 1][2])
+        return len(self.entry(index)[2])
 
     def has_in_ram(self, index: int) -> bool:
         """Whether the entries from `index` on can be read without `Compacted`, and cheaply."""
-        return True
+        return index > self.base
 
     def configurations(self) -> list:
         """(index, data) of the last two CONFIG entries, the older one first. Read at the start."""
-        found = [(i + 1, entry[2]) for i, entry in enumerate(self._entries) if entry[1] == CONFIG]
-        return found[-2:]
+        numbered = enumerate(self._entries, self.base + 1)
+        return [(i, entry[2]) for i, entry in numbered if entry[1] == CONFIG][-2:]
 
-    def snapshot(self) -> NoSnapshot:
+    def snapshot(self):
         """The newest snapshot. Its `index` is 0 if there is none."""
-        return NoSnapshot()
+        return self._snapshot
 
     # Writing
 
@@ -106,12 +111,23 @@ class MemoryLog:
 
     def truncate(self, index: int) -> None:
         """Drop the entries from `index` on."""
-        del self._entries[index - 1 :]
+        del self._entries[index - self.base - 1 :]
         self.durable = min(self.durable, self.last)
+
+    def start_after(self, snapshot) -> bool:
+        """Drop the entries that a snapshot of committed state replaces or conflicts with.
+
+        Returns whether the later entries stay.
+        """
+        keeps = self.matches(snapshot.index, snapshot.term)
+        del self._entries[: (snapshot.index if keeps else self.last) - self.base]
+        self._snapshot, self.base = snapshot, snapshot.index
+        self.durable = max(self.durable, self.base) if keeps else self.base
+        return keeps
 
     def unstable(self) -> list:
         """The entries after `durable`."""
-        return self._entries[self.durable :]
+        return self._entries[self.durable - self.base :]
 
     def stable(self, commit: int) -> None:
         """The driver has made all entries durable. Those up to `commit` may leave a cache."""

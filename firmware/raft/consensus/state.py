@@ -44,6 +44,8 @@ class Ready:
     reads: (token, index): answer it once `index` is applied
     """
 
+    is_open = False  # between `Core.ready` and `Core.advance` (guards.py)
+
     def __init__(self):
         self.save = False
         self.term = 0

@@ -4,7 +4,7 @@ from raft import interpreter, version
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
+from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.server.events import Events
@@ -147,6 +147,8 @@ class Wiring:
             self.store.doubt, config.get("lease", False),
             self.dead_ms if dead.get("remove") else 0, dead.get("least", LEAST_VOTERS),
         )  # fmt: skip
+        if CHECKS_DRIVER:
+            self.core.is_checked = False  # so that it runs as in linked firmware
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]

@@ -42,6 +42,7 @@ MICROPYTHON = {
     "sys.implementation.name": "micropython",
     "IS_CPYTHON": False,
     "IS_CLIENT": False,
+    "CHECKS_DRIVER": False,
     "TYPE_CHECKING": False,
 }
 

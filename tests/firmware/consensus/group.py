@@ -173,6 +173,7 @@ class Member:
             self.node, founders(self.voters), self.log, self.store.term, self.store.vote,
             self._draw, doubt=self.store.doubt, **self._options,
         )  # fmt: skip
+        self.core.is_checked = False  # as in a node
         self.out: list[bytes] = []
         self.applied: list[tuple[int, int, bytes]] = []
         self.reads: list[tuple[object, int]] = []

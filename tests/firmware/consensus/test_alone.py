@@ -4,6 +4,7 @@ import importlib
 import re
 import subprocess
 import sys
+import textwrap
 
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.local import launcher
@@ -11,7 +12,7 @@ from raft.wire import messages
 from tests.support.node_process import each_interpreter
 
 MANUAL = (MANUAL_FOLDER / "raft.md").read_text(encoding="utf-8")
-CONSENSUS = "core election follower leader progress reads reconfig replication rpc state"
+CONSENSUS = "core election follower guards leader progress reads reconfig replication rpc state"
 LOADED = {
     "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",
     *(f"raft.consensus.{name}" for name in CONSENSUS.split()),
@@ -42,6 +43,22 @@ def test_the_example_keeps_a_command_when_its_leader_crashes(interpreter: str) -
 
 def test_the_manual_shows_the_example_as_it_is() -> None:
     assert (FIRMWARE / "examples" / "three_cores.py").read_text(encoding="utf-8") in MANUAL
+
+
+@each_interpreter
+def test_a_node_joins_by_a_snapshot_and_regains_its_vote_after_a_loss(interpreter: str) -> None:
+    lines = output(*launcher.interpreter_command(interpreter), "-m", "examples.changing_cores")
+
+    roles = "learner", "learner", "follower"
+    assert lines.splitlines() == [f"node 4 was a {r} and is a follower with 210" for r in roles]
+
+
+def test_the_other_code_in_the_manual_is_from_the_second_example() -> None:
+    source = (FIRMWARE / "examples" / "changing_cores.py").read_text(encoding="utf-8")
+    blocks = re.findall(r"```python\n(.*?)```", MANUAL, re.S)[1:]
+
+    assert len(blocks) == 3
+    assert all(block in source or textwrap.indent(block, "    ") in source for block in blocks)
 
 
 def test_each_rule_of_figure_2_names_functions_that_exist() -> None:
