@@ -81,6 +81,8 @@ lint: $(VENV)/dev $(TYPESCRIPT)  ## check style and types, the firmware's for th
 	@$(BIN)/ruff format --check
 	@PYTHONPATH=firmware $(BIN)/lint-imports --no-cache
 	@$(BIN)/mypy
+	@echo "The same for the source that raft/__init__.pyi hides:"
+	@$(BIN)/mypy --cache-dir .mypy_cache/hidden firmware/raft/__init__.py
 	@echo "The same for Windows:"
 	@$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 	@$(TYPESCRIPT)/node_modules/.bin/tsc --project host_tools/ui/web/page/jsconfig.json

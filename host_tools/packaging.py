@@ -11,7 +11,7 @@ from pathlib import Path
 from setuptools.command.build_py import build_py
 
 FOLDERS = ("firmware", "boards")
-SUFFIXES = (".py", ".toml", ".csv", ".md")
+SUFFIXES = (".py", ".pyi", ".typed", ".toml", ".csv", ".md")
 SHIPPED = Path("host_tools", "shipped")
 LIBRARY = Path("firmware", "raft")
 
@@ -29,11 +29,21 @@ class BuildWhole(build_py):  # type: ignore[misc]
 
     def run(self) -> None:
         super().run()
-        if not self.editable_mode:
+        if self.editable_mode:
+            self._write_paths()
+        else:
             for file in files():
                 self._copy(file, SHIPPED / file)
                 if file.is_relative_to(LIBRARY):  # for `import raft`, in an editor or a test
                     self._copy(file, file.relative_to(LIBRARY.parent))
+
+    def _write_paths(self) -> None:
+        """Name the checkout in a .pth file: type checkers can't follow setuptools' import hook."""
+        # An installer copies the wheel's folder NAME.data/purelib into site-packages.
+        folder = Path(self.get_finalized_command("install").install_data).with_name("purelib")
+        folder.mkdir(parents=True, exist_ok=True)
+        paths = f"{Path.cwd()}\n{LIBRARY.parent.resolve()}\n"
+        (folder / "raft_esp32.pth").write_text(paths, encoding="locale")
 
     def _copy(self, file: Path, place: Path) -> None:
         to = Path(self.build_lib) / place

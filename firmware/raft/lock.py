@@ -9,7 +9,8 @@ should refuse a number below one that it has seen, because that comes from a boa
 
 import asyncio
 
-from raft.jobs.job import REASON_CHARACTERS, GiveWay, hold, job_of  # noqa: F401
+from raft.jobs.job import REASON_CHARACTERS, hold, job_of  # noqa: F401
+from raft.jobs.job import GiveWay as GiveWay
 from raft.jobs.locking import (  # noqa: F401
     ASKING,
     CANCEL_MS,
@@ -25,9 +26,9 @@ from raft.jobs.locking import (  # noqa: F401
     RENEWALS,
     RETRY_MS,
     WAITING,
-    LockLost,
     Taking,
 )
+from raft.jobs.locking import LockLost as LockLost
 from raft.requests import ClusterError  # noqa: F401
 
 

@@ -53,7 +53,7 @@ class Unknown(ClusterError):
 class Gone(ClusterError):
     """Changes were missed: read the keys anew, and go on behind `index`."""
 
-    def __init__(self, index):
+    def __init__(self, index: int) -> None:
         super().__init__("changes up to %d are forgotten: read the keys again" % index)
         self.index = index
 

@@ -20,9 +20,13 @@ from raft.values.listing import keys_answer, keys_query
 
 
 class Client:
-    """config: the file that `raftctl credential --micropython` writes, or its contents (dict)."""
+    """config: the file that `raftctl credential --micropython` writes, or its contents (dict).
 
-    def __init__(self, config="raft-client.json", timeout_ms: int = 5000) -> None:
+    Each call blocks for about `timeout_ms` milliseconds at most. It raises NotCommitted if it had
+    no effect, Unknown if it may have one, and ValueError for a bad key or value.
+    """
+
+    def __init__(self, config: "str | dict" = "raft-client.json", timeout_ms: int = 5000) -> None:
         if isinstance(config, str):
             with open(config) as file:
                 config = json.load(file)
@@ -30,11 +34,11 @@ class Client:
         self._connection = Connection(config, self._pause)
         self._connection.open()
 
-    def get(self, key):
+    def get(self, key: "str | bytes") -> "bytes | None":
         """The value, or None."""
         return requests.get_answer(self.query(requests.get_query(_bytes(key))))
 
-    def keys(self, prefix=b"") -> list:
+    def keys(self, prefix: "str | bytes" = b"") -> "list[bytes]":
         """The keys (bytes) that begin with `prefix`, in order."""
         found: list = []
         has_more = True
@@ -44,28 +48,28 @@ class Client:
             found += page
         return found
 
-    def put(self, key, value, ttl_s=None) -> None:
+    def put(self, key: "str | bytes", value: "str | bytes", ttl_s: "int | None" = None) -> None:
         """ttl_s: delete the key after so many seconds of cluster time."""
         self.command(requests.put(_bytes(key), self._admitted(key, value), ttl_s))
 
-    def delete(self, key) -> bool:
+    def delete(self, key: "str | bytes") -> bool:
         """Whether the key existed."""
         return self.command(requests.delete(_bytes(key))) == b"\1"
 
-    def cas(self, key, expected, new) -> bool:
+    def cas(self, key: "str | bytes", expected: "str | bytes | None", new: "str | bytes") -> bool:
         """Store `new` if the value is `expected` (None: there is none); whether it was."""
         new = self._admitted(key, new)
         return self.command(requests.cas(_bytes(key), _bytes(expected), new)) == b"\1"
 
-    def add(self, key, delta: int = 1) -> int:
+    def add(self, key: "str | bytes", delta: int = 1) -> int:
         """Add to a counter; the sum."""
         return requests.add_result(self.command(requests.add(_bytes(key), delta)))
 
-    def lock(self, key, owner, ttl_s: int) -> tuple:
+    def lock(self, key: "str | bytes", owner: "str | bytes", ttl_s: int) -> "tuple[int, int]":
         """Take or renew a lock: (fencing number, ttl_s), or (0, seconds until it is free)."""
         return requests.lock_result(self.command(requests.lock(_bytes(key), _bytes(owner), ttl_s)))
 
-    def unlock(self, key, owner) -> bool:
+    def unlock(self, key: "str | bytes", owner: "str | bytes") -> bool:
         """Whether `owner` held the lock."""
         return self.command(requests.unlock(_bytes(key), _bytes(owner))) == b"\1"
 

@@ -13,6 +13,7 @@ from host_tools.local.supervisor import PROJECT
 # Of a checkout, what isn't in git
 LEFT_OUT = (".git", ".venv", ".tools", "build", "state", "*.egg-info", "__pycache__", ".*_cache")
 SDIST = "import sys; from setuptools import build_meta; print(build_meta.build_sdist(sys.argv[1]))"
+EDITABLE = SDIST.replace("build_sdist", "build_editable")
 
 
 def run(
@@ -40,6 +41,10 @@ def sdist(folder: Path, *options: str) -> str:
     return str(folder / run(sys.executable, "-c", SDIST, folder, cwd=copied(folder)).split()[-1])
 
 
+def editable(folder: Path, *options: str) -> str:
+    return str(folder / run(sys.executable, "-c", EDITABLE, folder, cwd=copied(folder)).split()[-1])
+
+
 def git(folder: Path, *options: str) -> str:
     """What is committed."""
     return f"git+{PROJECT.as_uri()}"
@@ -54,7 +59,7 @@ def install(way: str, folder: Path, is_offline: bool = False) -> Path:
     is_offline: the packages that it needs are those of this environment.
     """
     own: Sequence[str] = ("--no-build-isolation", "--no-index") if is_offline else ()
-    what = WAYS[way](folder, *own)
+    what = (WAYS | {"editable": editable})[way](folder, *own)
     place = folder / "environment"
     venv.create(place)
     python = place / "bin" / "python"
