@@ -35,7 +35,7 @@ class CompactingLog(MemoryLog):
 
     def __init__(self, entries: list, snapshot: Snapshot) -> None:
         super().__init__(entries, snapshot)
-        self.coming = None
+        self.coming: Snapshot | None = None
 
     def compact(self, index: int, state: bytes) -> None:
         """Replace the entries up to `index`, the last one applied, by the state after them."""
@@ -70,6 +70,7 @@ class CompactingLog(MemoryLog):
     def receive_chunk(self, data: bytes) -> bool:
         """Returns False if the snapshot is damaged. The leader then sends it again."""
         coming = self.coming
+        assert coming
         coming.data += data
         if coming.next < coming.size:
             return True
@@ -77,7 +78,7 @@ class CompactingLog(MemoryLog):
         if crc32(coming.data) & MAX_NUMBER != coming.crc:
             return False
         # The next Ready names it as a whole. A transfer starts again after a restart.
-        self.chunks, self.installed = [(coming, 0, coming.data)], coming
+        self.chunks, self.installed = ((coming, 0, coming.data),), coming
         self.keeps = self.start_after(coming)
         return True
 

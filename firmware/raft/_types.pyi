@@ -257,7 +257,8 @@ class Machine:
     async def command(self, payload: bytes, wait: bool = False) -> bytes:
         """Apply a command once on every node, and return its result.
 
-        wait: keep trying through an outage. Raises NotCommitted, Unknown or ValueError.
+        wait: keep trying through an outage. Raises NotCommitted, Unknown or ValueError, and
+        RuntimeError if the machine's `apply` has failed.
         """
     async def query(self, payload: bytes) -> bytes:
         """Query the latest state. Raises NotCommitted, also if the query is malformed."""

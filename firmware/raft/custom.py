@@ -1,5 +1,9 @@
 """A state machine of a program's own, beside the key-value store."""
 
+from raft.interpreter import IS_CLIENT, MAY_ADD_MACHINE
+from raft.requests import NotCommitted
+from raft.values.records import FAILED
+
 
 class Machine:
     """What it is asked, here and at the leader. Commands and queries are bytes of at most 1,100."""
@@ -9,7 +13,12 @@ class Machine:
         if machine is not None:
             if node.runner:
                 raise RuntimeError("add state machines before node.run()")
+            if MAY_ADD_MACHINE and not IS_CLIENT:
+                from raft.guarded import Guarded
+
+                machine = Guarded(node, name.decode(), machine)
             node.sessions.machine.add_machine(name, machine)
+        self._guarded = machine
         self._node = node
         self._head = bytes((len(name),)) + name
         self._is_known = False  # to the leader, and so to all: see `command`
@@ -17,10 +26,13 @@ class Machine:
     async def command(self, payload, wait=False):
         """Apply a command on all nodes, once; its result (bytes).
 
-        Raises ValueError if the machine takes it for malformed. wait: see `client.Client`.
+        Raises ValueError if the machine takes it for malformed, and RuntimeError if its `apply`
+        has failed. wait: see `client.Client`.
         """
         command = self._head + payload
         if not self._is_known:
+            if self._guarded and not self._guarded.is_valid(payload):
+                raise ValueError("malformed: %r" % payload[:20])
             # Nodes that lack the machine can't go on once the log has a command for it. A leader
             # that does says so to clients alone.
             from raft.api.opening import check
@@ -28,7 +40,14 @@ class Machine:
             await self._node.client().opened()
             await check(self._node, command, wait)
             self._is_known = True
-        return await self._node.client().command(command, wait)
+        try:
+            result = await self._node.client().command(command, wait)
+        except NotCommitted as e:
+            problem = not e.is_outage and self._guarded and self._guarded.problem
+            raise NotCommitted(problem) if problem else e
+        if result == FAILED:
+            raise RuntimeError("apply() has failed: see the event machine_fault")
+        return result
 
     async def query(self, payload):
         """The answer (bytes) at some time during the call. Raises NotCommitted if there is none."""

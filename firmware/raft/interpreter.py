@@ -35,6 +35,7 @@ MAY_USE_ESPNOW = True  # it has ESP-NOW as a link
 MAY_SET_CLOCK = True  # its configuration sets the processor's frequency
 MAY_LEASE = True  # the cluster has lease reads
 MAY_DECLARE = True  # the app declares settings
+MAY_ADD_MACHINE = True  # the app has a state machine of its own
 MAY_USE_CLOCK = True  # the app uses the time of day
 APP_CREATES_TASKS = True  # the app calls asyncio to start tasks
 CHECKS_DRIVER = True  # the core may have another driver than the node's (consensus/guards.py)

@@ -13,6 +13,7 @@ touches flash or network.
 
 from raft.interpreter import (
     IS_CLIENT,
+    MAY_ADD_MACHINE,
     MAY_DECLARE,
     MAY_USE_CLOCK,
     sleep_ms,
@@ -64,6 +65,10 @@ class Node(Driver):
     _failures = 0  # of leader-only tasks, in a row
 
     def __init__(self, config, machine=None, events=None, device=None, supervisor=None, guard=None):
+        if MAY_ADD_MACHINE and not IS_CLIENT and machine is not None:
+            from raft.guarded import as_default
+
+            machine = as_default(self, machine)
         super().__init__(config, machine, events)
         self.settings = config.get("app", {})
         self.nodes = config["nodes"]
@@ -215,7 +220,7 @@ class Node(Driver):
     def machine(self, name, machine):
         """Add a state machine of the program's own, before `run`; how to use it (custom.Machine).
 
-        machine: as manual/apps.md describes them. name: 1 to 16 bytes; the same on all nodes.
+        machine: see manual/state-machines.md. name: 1 to 16 bytes; the same on all nodes.
         """
         if IS_CLIENT:
             raise _only_on_nodes("machine")

@@ -10,9 +10,9 @@ import json
 
 from raft import requests
 from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
-from raft.interpreter import IS_CLIENT, MAY_DECLARE
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, MAY_DECLARE
 
-JSON_BEGINS = '{["-0123456789tfn'  # none of what MicroPython and CPython disagree about
+JSON_BEGINS = '{["-0123456789tfn'  # unused, but released
 
 
 class Dict:
@@ -97,11 +97,10 @@ class Dict:
 
     async def cas(self, key, expected, new, wait=False):
         """Store `new` if the value of `key` is `expected` (None: there is none); whether it was."""
-        if IS_CLIENT:
-            value = await self._get(key, wait)  # it may have no copy
-        else:
-            value = requests.own_value(self._node, self._key(key))
-        # Of all texts that say the same, the one that is there, as far as this node has heard.
+        # Equal values can be spelled differently, so the command names the bytes that are stored.
+        value = None if IS_CLIENT else requests.own_value(self._node, self._key(key))
+        if IS_CLIENT or (value and decoded(value)) != expected:
+            value = await self._get(key, wait)
         if (None if value is None else decoded(value)) != expected:
             value = None if expected is None else encoded(expected)
         return await self._cas(key, value, new, wait)
@@ -165,28 +164,32 @@ class Counter:
 
 
 def encoded(value):
-    return json.dumps(value).encode()
+    """The value as JSON that both interpreters read alike. Raises TypeError or ValueError."""
+    if not IS_CPYTHON:
+        data = json.dumps(value).encode()
+        if _is_ordinary(data):
+            return data
+    from raft.values.json_text import write_value
+
+    return write_value(value)
 
 
 def decoded(value):
     """What the bytes say as JSON; if they are none, as text; or the bytes themselves."""
-    try:
-        text = value.decode()
-    except UnicodeError:
-        return value
-    if not _may_be_json(text.strip()):
-        return text
-    try:
-        return json.loads(text)
-    except (ValueError, RuntimeError):  # too deeply nested, too
-        return text
+    if not IS_CPYTHON and _is_ordinary(value):
+        return json.loads(value)
+    if not IS_CPYTHON and value.isalpha():  # A typed word is common, and needs no code loaded.
+        return value.decode()
+    from raft.values.json_text import read_value
+
+    return read_value(value)
 
 
-def _may_be_json(text):
-    # MicroPython's json misses no bracket at the end, and takes 012 for a number.
-    if not text or text[0] not in JSON_BEGINS:
+def _is_ordinary(data: bytes):
+    """Whether MicroPython reads this rightly: it would write the same, in any order and spacing."""
+    try:
+        again = json.dumps(json.loads(data.decode())).encode()
+        spaces = len(again) - len(data)
+        return sum(again) - sum(data) == 32 * spaces and b"\xed" not in data  # a surrogate's start
+    except Exception:  # It is no JSON, or too deep or too long for this check.
         return False
-    if text[0] in "{[":
-        return text[-1] == ("}" if text[0] == "{" else "]")
-    digits = text.lstrip("-")
-    return digits[:1] != "0" or not digits[1:2].isdigit()

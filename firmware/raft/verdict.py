@@ -3,6 +3,7 @@
 The text of a verdict has no times or counters, so it changes only when the situation does.
 """
 
+from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import LAST_INDEX
 from raft.values.summaries import UNREACHABLE, schedule_names, summary  # noqa: F401 - released here
 
@@ -17,6 +18,8 @@ PHRASES = {
     "overfull": "is overfull",
     "lagging": "doesn't keep up",
     "disabled": "has disabled its app or a task",
+    "machine": "has a faulty state machine",
+    "diverged": "differ in their state machines",
     "no_holder": "has no holder",
     "failed": "has failed",
     "cut": "had its last run cut",
@@ -54,7 +57,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     troubles: dict = {}  # by job: one that any board sees
     voting = fit = 0
     for board in member_ids(members) + list(clients):
-        fault, follows, is_disabled, own, _, doubted, seen = summaries.get(board, UNREACHABLE)
+        fault, follows, is_disabled, own, _, doubted, seen = summaries.get(board, UNREACHABLE)[:7]
         if leader and not follows:
             fault = fault or "lagging"
         if board in voters:
@@ -79,6 +82,8 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
             is_able = own[name][0] in ("running", "waiting") and not (fault or name in unable)
             able[name] = able.get(name, 0) + is_able
             jobs.setdefault(name, []).append(own[name])
+    if MAY_ADD_MACHINE:
+        problems += _machine_problems(summaries)
     needed = len(voters) // 2 + 1
     if voting < needed or not leader:
         # No job can run then, so the jobs' own problems would add nothing.
@@ -96,6 +101,21 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         if fault:
             problems.append(("job " + name, fault))
     return _verdict(max(0, min([fit - needed] + [count - 1 for count in able.values()])), problems)
+
+
+def _machine_problems(summaries) -> list:
+    """Snapshots are compared only within a platform, since others may spell a state differently."""
+    problems = []
+    first: dict = {}
+    for board in sorted(summaries):
+        for applied, has_problem, platform, checksum in summaries[board][7:]:
+            if has_problem:
+                problems.append(("node %d" % board, "machine"))
+            elif checksum is not None:
+                other, expected = first.setdefault((applied, platform), (board, checksum))
+                if checksum != expected:
+                    problems.append(("nodes %d and %d" % (other, board), "diverged"))
+    return problems
 
 
 def _job_fault(jobs: list, result: str, problem: str) -> str:

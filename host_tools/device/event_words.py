@@ -59,6 +59,7 @@ TROUBLES = {
     "learner": "it has no vote until it has caught up from entry {last}",
     "out": "it is no member of the cluster as of entry {index}",
     "alarm": "node {peer} claims that entry {claims} is committed, which is impossible",
+    "machine_fault": "{call}() of the state machine {name} has failed: {error}",
     "crash": "the node's task {task} has failed: {error}",
     "reset": "it restarts because of {error}",
     "wifi_down": "it isn't in the Wi-Fi: {reason}",

@@ -15,7 +15,7 @@ GUIDES = (
 REFERENCE = (
     "apps", "settings", "schedules", "locks", "outputs", "page", "client-boards", "links", "desk",
     "view", "raftctl", "scripts", "python", "configuration", "boards", "flashing", "events",
-    "limits", "index",
+    "state-machines", "limits", "index",
 )  # fmt: skip
 DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"
 INTERNALS = (

@@ -40,6 +40,11 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
             yield Trouble(f"node {node}", what, _full_log_remedy(node, status))
         elif behind and not status.get("overfull"):
             yield Trouble(f"node {node}", lag, LINK_REMEDY)
+        if status.get("machines", [False])[0]:
+            remedy = (
+                "correct what its event `machine_fault` names (`raftctl manual state-machines`)"
+            )
+            yield Trouble(f"node {node}", "its app's state machine has failed", remedy)
         taken = status.get("idf_taken")
         if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
             what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"

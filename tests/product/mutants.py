@@ -58,6 +58,9 @@ class Mutant:
 
 
 MUTANTS = {
+    "chunks-of-an-app-not-copied": Mutant(
+        1, "the app's machine", (("raft.guarded", "chunk = _reply(chunk)", "pass"),)
+    ),
     "sessions-without-epoch": Mutant(
         19,
         "acknowledged, and lost",

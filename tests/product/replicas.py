@@ -202,6 +202,7 @@ def model_of(node):
 
 def tallies_of(node):
     machine = node.sessions.machine._named.get(b"tally")
+    machine = getattr(machine, "machine", machine)  # A release has no guard around it.
     return dict(machine.counts) if machine else {}
 
 

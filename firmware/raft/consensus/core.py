@@ -82,7 +82,8 @@ class Core(Following):
     """One node's part in the algorithm; made as `state.State` tells."""
 
     Leading = Leading
-    is_checked = True  # whether unsafe calls are refused (guards.py)
+    if CHECKS_DRIVER:
+        is_checked = True  # whether unsafe calls are refused (guards.py)
 
     # What the driver calls
 

@@ -27,8 +27,8 @@ class MemoryLog:
     chunks, installed, keeps: of a snapshot that is being received; see `state.Ready`.
     """
 
-    chunks = ()
-    installed = None
+    chunks: tuple = ()
+    installed: object = None
     keeps = True
 
     def __init__(self, entries: list, snapshot=None) -> None:

@@ -5,7 +5,7 @@ and leading (leader.py).
 """
 
 from raft.consensus.rpc import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import CHECKS_DRIVER, SMALL_HEAP
 from raft.limits import UNCOMMITTED_BYTES
 from raft.members import Members
 
@@ -44,7 +44,8 @@ class Ready:
     reads: (token, index): answer it once `index` is applied
     """
 
-    is_open = False  # between `Core.ready` and `Core.advance` (guards.py)
+    if CHECKS_DRIVER:
+        is_open = False  # between `Core.ready` and `Core.advance` (guards.py)
 
     def __init__(self):
         self.save = False

@@ -48,6 +48,9 @@ class Machines:
             )
         self._named[name] = machine
 
+    def each(self):
+        return self._named.values()
+
     def names(self):
         return sorted(self._named)
 

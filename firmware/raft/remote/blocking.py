@@ -87,9 +87,10 @@ class Client:
         key, value = _bytes(key), _bytes(value)
         if key.startswith(b"settings/") and self.get(b"_settings") == b"1":
             from raft.settings.entry import entered, stored
+            from raft.values.json_text import read_value
 
             for page in self.keys(b"_settings/"):
-                for row in json.loads(self.get(page) or b"[]")[1:]:
+                for row in read_value(self.get(page) or b"[]")[1:]:
                     if key == b"settings/" + row[0].encode():
                         value = stored(entered(row, value))
         return value

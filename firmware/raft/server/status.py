@@ -4,7 +4,7 @@ import json
 import struct
 
 from raft import interpreter
-from raft.interpreter import MAY_DECLARE
+from raft.interpreter import MAY_ADD_MACHINE, MAY_DECLARE
 from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
@@ -21,7 +21,7 @@ SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
-    "idf_taken", "doubted", "troubles",
+    "idf_taken", "doubted", "troubles", "machines",
 )  # fmt: skip
 
 
@@ -47,6 +47,10 @@ def parts(node) -> list:
     found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
     if MAY_DECLARE and getattr(node, "declared", None):
         found.append(node.declared.status_fields())
+    if MAY_ADD_MACHINE:
+        from raft.server.machine_fields import machine_fields
+
+        found.append(machine_fields(node))
     return found + [node.about, _jobs(node)] + node.facts
 
 

@@ -7,8 +7,9 @@ state machine's business (`sessions.py`). Each has its length in front, u16 litt
 lie one behind the other.
 """
 
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP
 from raft.members import MAX_BYTES
+from raft.refusals import Busy
 from raft.storage.ring import RESERVE
 from raft.storage.sector import SECTOR_BYTES, SLICED_BYTES
 from raft.wire.messages import MAX_NUMBER, MAX_PIECE
@@ -164,6 +165,13 @@ class Compaction:
             self.make_room()
         from raft.storage.write_out import Writer
 
+        if MAY_ADD_MACHINE:
+            try:
+                writer = Writer(core, self._sessions, applied, members)
+            except Busy:  # An app's machine gives no snapshot, so the log has to stay.
+                return None
+            core.log.coming = None
+            return writer
         core.log.coming = None
         return Writer(core, self._sessions, applied, members)
 

@@ -12,6 +12,7 @@ GET = 1
 KEYS = 2
 LOCKS = 3
 
+FAILED = b"\xff\0apply failed"  # the result if `apply` of an app's state machine has failed
 BROKEN = b"\xff"  # the result of a command that no machine understands
 NO_NAME = 0  # length of the store's name among the state machines (fsm/machines.py)
 MAX_ANSWER = LISTING_BYTES

@@ -1,5 +1,7 @@
 """What a survey keeps of each status until it loads the verdict (verdict.py)."""
 
+from raft.interpreter import MAY_ADD_MACHINE
+
 UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
 
 
@@ -19,7 +21,10 @@ def summary(status) -> tuple:
     misfits = status.get("settings", ())[1:]
     doubted = tuple(status.get("doubted", ())[:2])
     jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
-    return fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
+    found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
+    if MAY_ADD_MACHINE and "machines" in status:
+        return found + ([status["applied"]] + status["machines"],)
+    return found
 
 
 def schedule_names(summaries) -> set:

@@ -133,6 +133,9 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     goes_inside = is_derived or bool(named & INSIDE or imported.keys() - DOCUMENTED)
     if is_derived:
         named |= usage.own
+    has_machine = {"apply", "room_for"} <= usage.functions | usage.own | usage.defined
+    if has_machine:
+        named.add("machine")  # It may pass its state machine to `Node`, in the store's place.
     timing = _timing(usage) if "schedule" in named else set()
     if not timing:
         named.discard("schedule")
@@ -143,6 +146,8 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     parts = [name for name in PARTS if name in named]
     if "setting" in parts and "setting" in usage.functions:
         parts.remove("setting")  # probably the app's own method; if not, the first call loads it
+    if "machine" in parts and not has_machine:
+        parts.remove("machine")  # as in `os.uname().machine`; otherwise the first call loads it
     if "output" in parts and not LOCKING & named:
         parts.remove("output")  # it is an attribute of the app's own
     if "health" in parts and "health" not in usage.awaited:

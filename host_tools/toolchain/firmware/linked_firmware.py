@@ -52,7 +52,7 @@ FOR_PROGRAMS = (
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
     "raft.remote.cache", "raft.fsm.expiry", "raft.server.vetoes", "board.memory.no_bluetooth",
-    "raft.survey",
+    "raft.survey", "raft.guarded", "raft.fsm.contract", "raft.values.json_text",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.api.feed", "raft.fsm.changes"
@@ -161,6 +161,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
+        modules += ["raft.guarded"] * ("machine" in features.parts and CLIENT not in board)
         modules += [SHARING] * ("lock" in features.timing)
         modules += [READINGS] * (features.has_clock and "set_time" in features.attributes)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
@@ -184,6 +185,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
+    known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
     known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}

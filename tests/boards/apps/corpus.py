@@ -478,6 +478,30 @@ API = {
         """,
         "1 1",
     ),
+    "values that need the exact codec, and a state machine's checksum": (
+        """
+        class Last:
+            max_bytes, kept = 64, b""
+            def apply(self, payload, now): self.kept = payload
+            def is_valid(self, payload): return payload.startswith(b"a")
+            def room_for(self, payload): return True
+            def snapshot(self): yield self.kept
+            def reset(self): self.kept = b""
+            def restore(self, chunk): self.kept = chunk
+        last, d = node.machine("last", Last()), node.dict("d")
+        @node.task
+        async def work():
+            print(await last.command(b"a" * 40), node.status()["machines"][2])
+            await d.set("k", [chr(0xD83C) + chr(0xDF31), 1e999])
+            print(d["k"] == [chr(0x1F331), 1e999])
+            print("done")
+        node.run()
+        """,
+        """
+        b'' 3880
+        True
+        """,
+    ),
     "calls that wait, the copy's age, and names of 0.2.0": (
         """
         from raft.custom import Machine

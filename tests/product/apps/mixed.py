@@ -132,7 +132,11 @@ class Tally:
         return b"%d" % self.counts.get(payload[0], 0)
 
     def snapshot(self):
-        return iter([b"%c%99d" % item for item in self.counts.items()])
+        """It reads the live state and reuses a buffer, which the node has to allow for."""
+        chunk = bytearray(100)
+        for item in self.counts.items():
+            chunk[:] = b"%c%99d" % item
+            yield chunk
 
     def reset(self):
         self.counts = {}

@@ -1,0 +1,186 @@
+"""Stands between a node and an app's state machine, so that its mistakes don't end the node.
+
+manual/state-machines.md has the contract, and says what follows from each mistake.
+"""
+
+import asyncio
+
+from raft.fsm.sessions import MAX_RESULT
+from raft.interpreter import print_exception
+from raft.kv import KeyValue
+from raft.limits import MAX_SESSIONS
+from raft.refusals import Busy
+from raft.storage.compaction import sectors_needed
+from raft.values.records import FAILED
+
+CHUNK_OVERHEAD = 20  # bytes
+SESSIONS_BYTES = MAX_SESSIONS * (CHUNK_OVERHEAD + MAX_RESULT)  # in a snapshot, at most
+# The formats can carry more than the documented limits, and some apps rely on that.
+MAX_CARRIED_RESULT = 1100
+MAX_CARRIED_CHUNK = 65000
+# The state is measured when the commands since the last time add up to this share of `max_bytes`.
+MEASURE_SHARE = 8
+
+_ERRORS = Exception, SystemExit, asyncio.CancelledError
+
+
+def as_default(node, machine):
+    """What takes the store's place. Watches and expiry reach into a KeyValue, so it stays bare."""
+    return machine if isinstance(machine, KeyValue) else Guarded(node, "", machine)
+
+
+class Guarded:
+    """Has the interface of a state machine, and calls `machine`. Raises TypeError if it is none.
+
+    problem: why this node takes no commands for the machine, or "". used: the bytes of its
+    snapshot when that was last measured.
+    """
+
+    def __init__(self, node, name: str, machine) -> None:
+        from raft.fsm.contract import check_members
+
+        check_members(machine)
+        self.machine = machine
+        self.max_bytes = machine.max_bytes
+        self.problem = self._reported = ""
+        self.used = self._unmeasured = self._restored_sum = 0
+        self._node, self._name = node, name
+        self._is_halted = False  # This copy lacks a part of the state, until it is restored again.
+
+    def is_valid(self, payload) -> bool:
+        return bool(self._call("is_valid", lambda: _truth(self.machine.is_valid(bytes(payload)))))
+
+    def room_for(self, payload) -> bool:
+        if self.problem:
+            self.measure()
+        return not self.problem and bool(
+            self._call("room_for", lambda: _truth(self.machine.room_for(bytes(payload))))
+        )
+
+    def query(self, payload):
+        if self._is_halted:
+            return None
+        return self._call("query", lambda: _reply(self.machine.query(bytes(payload))))
+
+    def apply(self, payload, now: int) -> bytes:
+        if self._is_halted:
+            return FAILED
+        if self._restored_sum:
+            self.measure()
+        try:
+            # The machine gets a copy, because the node reuses its buffer.
+            result = _reply(self.machine.apply(memoryview(bytes(payload)), now)) or b""
+            if len(result) > MAX_RESULT:
+                self._report("apply", ValueError("a result has at most 16 bytes"))
+                result = result if len(result) <= MAX_CARRIED_RESULT else FAILED
+        except (MemoryError, OSError, ImportError) as e:  # Other nodes may well have succeeded.
+            self._halt("apply", e)
+            return FAILED
+        except _ERRORS as e:  # Deterministic code has failed at the same line on every node.
+            self._report("apply", e)
+            result = FAILED
+        self._unmeasured += len(payload) + CHUNK_OVERHEAD
+        if self._unmeasured * MEASURE_SHARE >= max(self.max_bytes, self.used):
+            self.measure()
+        return result
+
+    def snapshot(self):
+        """All chunks are taken at once, before the next command. Raises Busy if that fails."""
+        chunks: list = []
+        if self.measure(chunks) is None:
+            raise Busy
+        return iter(chunks)
+
+    def reset(self) -> None:
+        self._is_halted, self.problem, self._restored_sum = False, "", 0
+        try:
+            _truth(self.machine.reset())
+        except _ERRORS as e:
+            self._halt("reset", e)
+
+    def restore(self, chunk) -> None:
+        if not self._is_halted:
+            try:
+                _truth(self.machine.restore(bytes(chunk)))
+                self._restored_sum += _checksum(chunk)
+            except _ERRORS as e:
+                self._halt("restore", e)
+
+    def measure(self, chunks=None):
+        """Take a snapshot, and add it to `chunks` if given. Returns its checksum, or None."""
+        node = self._node
+        if self._is_halted or not node.compaction.restored:
+            return None
+        expected, self._restored_sum, self._unmeasured = self._restored_sum, 0, 0
+        checksum = self._call("snapshot", lambda: self._read(chunks))
+        self.problem = self._reported if checksum is None else ""
+        if checksum is not None and expected and checksum != expected:
+            self._report("restore", ValueError("snapshot() differs from what was restored"))
+        if checksum is not None and self.used > self.max_bytes:
+            self._report("snapshot", ValueError("the state exceeds max_bytes"))
+            sizes = [
+                max(one.max_bytes, getattr(one, "used", 0)) for one in node.sessions.machine.each()
+            ]
+            total = sum(sizes) + node.own_flash_bytes + SESSIONS_BYTES
+            if sectors_needed(total) > node.store.sectors:
+                self.problem = self._reported
+            else:
+                node.compaction.reserve(total)
+        return checksum
+
+    def _read(self, chunks) -> int:
+        size = checksum = 0
+        store = self._node.store
+        for chunk in self.machine.snapshot():
+            chunk = _reply(chunk)
+            size += len(chunk) + CHUNK_OVERHEAD
+            # The second condition ends an endless iterator.
+            if len(chunk) > MAX_CARRIED_CHUNK or sectors_needed(size // 2) > store.sectors:
+                raise ValueError("a chunk or the snapshot is too long")
+            checksum += _checksum(chunk)
+            if chunks is not None:
+                chunks.append(chunk)
+        self.used = size
+        return checksum
+
+    def _call(self, method: str, call):
+        """Returns None if the call fails."""
+        try:
+            return call()
+        except _ERRORS as e:
+            self._report(method, e)
+
+    def _halt(self, method: str, error) -> None:
+        # A restart frees the heap, and a version that fails on trial is rolled back.
+        if isinstance(error, MemoryError) or "trial" in self._node.about:
+            raise error
+        self._is_halted = True
+        self._report(method, error)
+        self.problem = self._reported
+
+    def _report(self, method: str, error) -> None:
+        text = "%s() of the state machine has failed: %.80r" % (method, error)
+        if text != self._reported:
+            self._reported = text
+            print_exception(error)
+            self._node.events("machine_fault", name=self._name, call=method, error="%.80r" % error)
+
+
+def _checksum(chunk) -> int:
+    """It ignores the order of chunks and of their bytes, because equal dicts differ in theirs."""
+    return sum(chunk)
+
+
+def _reply(value):
+    """Immutable bytes, or None. Raises TypeError."""
+    if isinstance(value, str):
+        return value.encode()
+    if value is not None and not isinstance(value, (bytes, bytearray, memoryview)):
+        raise TypeError("it must give bytes, not %s" % type(value).__name__)
+    return value if value is None else bytes(value)
+
+
+def _truth(value) -> bool:
+    if hasattr(value, "throw"):
+        raise TypeError("it must not be async, or a generator")
+    return bool(value)

@@ -1,0 +1,16 @@
+"""What a status says about an app's state machines (raft/guarded.py)."""
+
+import sys
+
+from raft.interpreter import IS_CPYTHON
+
+
+def machine_fields(node) -> dict:
+    """`machines`: whether one has a problem, the platform, and the checksum of all, or None."""
+    guarded = [one for one in node.sessions.machine.each() if hasattr(one, "measure")]
+    if not guarded or node.core.overfull_sectors:
+        return {}
+    sums = [one.measure() for one in guarded]
+    platform = "cpython" if IS_CPYTHON else sys.platform
+    has_problem = any([one.problem for one in guarded])
+    return {"machines": [has_problem, platform, None if None in sums else sum(sums)]}

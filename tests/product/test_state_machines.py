@@ -1,0 +1,96 @@
+"""The app of manual/state-machines.md on simulated boards, as it is and with ordinary mistakes."""
+
+import re
+from contextlib import contextmanager
+
+import pytest
+
+from host_tools.folders import MANUAL_FOLDER
+from host_tools.ops import verdict
+from tests.product.scenes import running, said, until
+
+PAGE = (MANUAL_FOLDER / "state-machines.md").read_text(encoding="utf-8")
+APP = re.findall(r"```python\n(.*?)node.run\(\)", PAGE, re.S)[0]
+
+
+@contextmanager
+def voting(folder, right="", wrong=""):
+    assert right in APP
+    with running(folder, APP.replace(right, wrong, 1)) as scene:
+        yield scene
+        with scene.simulation.computer().client() as client:
+            client.put("lamp", "on")
+        assert not said(scene, " crash ")
+
+
+def counts(scene):
+    nodes = [board.node for board in scene.boards]
+    return [node and node.sessions.machine.query(b"\5votestomatoes") for node in nodes]
+
+
+def problems(scene):
+    with scene.simulation.computer().client() as client:
+        return {what for _, what in verdict.judge(client.statuses(), {}, (), {}).problems}
+
+
+def compact(scene):
+    for board in scene.boards:
+        board.node.compaction.wanted = board.node.applied
+    scene.simulation.run(2)
+    return [board.node.store.snapshot.index for board in scene.boards]
+
+
+def restart(scene):
+    for board in scene.boards:
+        board.cut_power()
+        board.restore_power()
+
+
+def test_the_example_counts_through_a_snapshot_and_a_restart(tmp_path):
+    with voting(tmp_path) as scene:
+        until(scene, lambda: said(scene, "tomatoes: 3") and counts(scene) == [b"3"] * 3)
+        assert all(compact(scene))
+        restart(scene)
+        until(scene, lambda: counts(scene) == [b"6"] * 3)
+        assert not problems(scene) and not said(scene, "machine_fault")
+
+
+@pytest.mark.parametrize(
+    "right, wrong, error",
+    [
+        ("1 <= len(payload)", "1 <= payload", "ValueError"),
+        ("len(self.counts) < 10", "self.typo", "NotCommitted"),
+        ("return self.query(name)", "return 1", "RuntimeError"),
+        ("self.counts.get(name, 0)", "self.counts[name]", "RuntimeError"),
+    ],
+)
+def test_the_caller_gets_the_error_and_the_nodes_agree(tmp_path, right, wrong, error):
+    with voting(tmp_path, right, wrong) as scene:
+        until(scene, lambda: said(scene, "error=" + error) and said(scene, "machine_fault"))
+        until(scene, lambda: all(board.node.core.leader for board in scene.boards))
+        assert not problems(scene)
+
+
+@pytest.mark.parametrize(
+    "wrong, problem", [("+ node.id", "diverged"), ("+ (node.id != 2 or open('/no'))", "machine")]
+)
+def test_the_verdict_shows_a_node_that_applies_differently(tmp_path, wrong, problem):
+    with voting(tmp_path, "+ 1", wrong) as scene:
+        until(scene, lambda: len(said(scene, "tomatoes: ")) >= 2)
+        scene.simulation.run(1)
+        assert problems(scene) == {problem}
+
+
+def test_the_log_stays_while_there_is_no_snapshot(tmp_path):
+    with voting(tmp_path, 'b"%d " % count + name', "count") as scene:
+        until(scene, lambda: len(said(scene, "call=snapshot")) == 3)
+        assert not any(compact(scene)) and problems(scene) == {"machine"}
+
+
+def test_a_snapshot_that_cannot_be_restored_is_not_overwritten(tmp_path):
+    with voting(tmp_path, "int(count)", "int(name)") as scene:
+        until(scene, lambda: counts(scene) == [b"3"] * 3)
+        before = compact(scene)
+        restart(scene)
+        until(scene, lambda: said(scene, "NotCommitted: restore() of the state machine"))
+        assert compact(scene) == before and problems(scene) == {"machine"}
