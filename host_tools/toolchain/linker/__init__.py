@@ -20,11 +20,14 @@ from host_tools.toolchain.linker.passes import (
     comprehensions,
     constants,
     dead_code,
+    defaults,
     devirtualize,
+    direct_imports,
     error_codes,
     flatten,
     inline,
     inline_expr,
+    inline_small,
     private_names,
     relocate,
     shared_names,
@@ -116,8 +119,12 @@ def link(
         relocate.relocate(program, staying, at_start)
         inline.inline(program, staying, seldom)
     comprehensions.unroll(program)
+    direct_imports.shorten(program)
+    inline_small.inline(program, staying, seldom)
+    relocate.relocate(program, staying, at_start)
     dead_code.drop(program, roots, {}, asked)  # Inlining has renamed the namesakes' receivers.
     lost_members.check_methods(program, methods)
+    defaults.move_to_calls(program, staying)
     errors, raised = error_codes.take_out(program)
     slots.share(program)
     tail_calls.shorten(program, staying)

@@ -23,10 +23,13 @@ LOAD_INT, LOAD_CONST_OBJ, DELETE_FAST, BUILD_TUPLE = 0x22, 0x23, 0x28, 0x2A
 UNWIND_JUMP, JUMP, JUMP_IF_TRUE, JUMP_IF_FALSE = 0x40, 0x42, 0x43, 0x44
 LOAD_FALSE, LOAD_NONE, LOAD_TRUE = 0x50, 0x51, 0x52
 DUP_TOP, ROT_TWO, END_FINALLY, YIELD, YIELD_FROM = 0x57, 0x5A, 0x5D, 0x67, 0x68
-RETURN, RAISE = 0x63, 0x65
+RETURN, RAISE, NOT = 0x63, 0x65, 0xD3
 SETUP_BLOCK = range(0x47, 0x4A)
 LOAD_FAST, STORE_FAST = range(0xB0, 0xC0), range(0xC0, 0xD0)
+LOAD_GLOBAL, LOAD_SMALL_INT = 0x12, range(0x70, 0xB0)
+PUSHING = {LOAD_CONST_STRING, LOAD_GLOBAL, LOAD_INT, LOAD_CONST_OBJ, *LOAD_SMALL_INT, *LOAD_FAST}
 OPPOSITE = {JUMP_IF_TRUE: JUMP_IF_FALSE, JUMP_IF_FALSE: JUMP_IF_TRUE}
+POPPING = {0x45: JUMP_IF_TRUE, 0x46: JUMP_IF_FALSE}  # the jumps of `or` and `and` keep their value
 TAKEN_JUMP = {LOAD_FALSE: JUMP_IF_FALSE, LOAD_NONE: JUMP_IF_FALSE, LOAD_TRUE: JUMP_IF_TRUE}
 EXITS = JUMP, RETURN, RAISE  # the next instruction doesn't follow these
 CONSTANT_BYTES = 12  # that an integer must save to get a slot in the table of constants
@@ -90,15 +93,22 @@ def _shorten(ops: list[Op]) -> list[Op]:
     _drop_import_lists(ops)
     _shorten_updates(ops)
     ops = _simplify_jumps(ops)
-    # A handler may read any variable, and a generator would keep a variable's old value for long.
-    if not {op.code for op in ops} & {*SETUP_BLOCK, DELETE_FAST, YIELD, YIELD_FROM}:
+    # A generator would keep a variable's old value for long.
+    if not {op.code for op in ops} & {YIELD, YIELD_FROM}:
         while _drop_a_temporary(ops):
+            ops = _reachable(ops)
+        while _swap_a_temporary(ops):
             ops = _reachable(ops)
     _fold_conditions(ops)
     ops = _simplify_jumps(ops)
+    while _test_directly(ops):
+        ops = _simplify_jumps(ops)
     while shorter := _merge_a_tail(ops):
         ops = shorter
-    return ops
+    for op in ops:
+        if op.code == JUMP and op.target and op.target.code == RETURN:
+            op.become(RETURN)
+    return _reachable(ops)
 
 
 def _drop_import_lists(ops: list[Op]) -> None:
@@ -148,11 +158,31 @@ def _drop_a_temporary(ops: list[Op]) -> bool:
     return False
 
 
+def _swap_a_temporary(ops: list[Op]) -> bool:
+    """In `a = f(); g(a)`, leave `a` on the stack while `g` is loaded, and then swap the two."""
+    following = dict(pairwise(ops))
+    targets = {op.target for op in ops}
+    for store, other in following.items():
+        if store.code in STORE_FAST and other.code in PUSHING and other not in targets:
+            load = following[other]
+            while load.code == LOAD_ATTR and load not in targets:
+                load = following[load]
+            is_its_load = other.code != load.code == LOAD_FAST[STORE_FAST.index(store.code)]
+            if is_its_load and load not in targets:
+                if not _is_read_again(load, store.code, following):
+                    store.become()
+                    load.become(ROT_TWO)
+                    return True
+    return False
+
+
 def _is_read_again(load: Op, store: int, following: Mapping[Op, Op]) -> bool:
-    seen, waiting = set(), [following[load]]
+    handlers = [op.target for op in following if op.target and op.code in SETUP_BLOCK]
+    seen, waiting = set(), [following[load], *handlers]
+    deletion = bytes([DELETE_FAST, LOAD_FAST.index(load.code)])  # which fails if it has no value
     while waiting:
         op = waiting.pop()
-        if op.code == load.code:
+        if op.code == load.code or op.data == deletion:
             return True
         if op not in seen and op.code != store:
             seen.add(op)
@@ -173,6 +203,22 @@ def _fold_conditions(ops: list[Op]) -> None:
         if op.code in TAKEN_JUMP and test and test.code in OPPOSITE:
             is_taken = test.code == TAKEN_JUMP[op.code]
             op.become(JUMP, target=test.target if is_taken else following[test])
+
+
+def _test_directly(ops: list[Op]) -> bool:
+    """Replace one `and`, `or` or `not` whose result is only tested with a conditional jump."""
+    following = dict(pairwise(ops))
+    targets = {op.target for op in ops}
+    for op, after in following.items():
+        if op.code in POPPING and op.target and op.target.code in OPPOSITE:
+            code, test = POPPING[op.code], op.target
+            op.become(code, target=test.target if test.code == code else following[test])
+            return True
+        if op.code == NOT and after.code in OPPOSITE and after not in targets:
+            op.become()
+            after.become(OPPOSITE[after.code], target=after.target)
+            return True
+    return False
 
 
 def _simplify_jumps(ops: list[Op]) -> list[Op]:

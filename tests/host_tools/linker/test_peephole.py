@@ -58,3 +58,38 @@ def test_a_file_may_end_with_a_jump():
     data = peephole.optimize(compiler.compiled("main", "def spin():\n while True:\n  print()"))
 
     assert bytecode.Module(data).functions[-1].code[-1].code == peephole.JUMP
+
+
+TEMPORARIES = """
+def handler_reads(a, b):
+    value = "old"
+    try:
+        value = a + 1
+        return value // b
+    except ZeroDivisionError:
+        return value
+def swapped(a, b):
+    value = a * 3
+    return b - value
+def tested(a, b):
+    either = a or b
+    if either:
+        print("either")
+    both = a and b
+    if both:
+        print("both")
+    lacks = not a
+    if lacks:
+        print("lacks")
+for function in (handler_reads, swapped, tested):
+    for number in range(4):
+        print(function(number // 2, number % 2))
+"""
+
+
+def test_temporaries_are_dropped_unless_a_handler_reads_them(tmp_path):
+    running.compare(tmp_path, {"main": TEMPORARIES})
+    shortened = bytecode.Module(peephole.optimize(compiler.compiled("main", TEMPORARIES)))
+
+    stores = [sum(i.code in peephole.STORE_FAST for i in f.code) for f in shortened.functions[1:]]
+    assert stores == [2, 0, 0]

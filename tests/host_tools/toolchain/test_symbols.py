@@ -50,7 +50,7 @@ class First:
         self._depth = depth
 
     def go(self):
-        return self._first_step(self._depth) + self._first_step(self._depth)
+        return self._first_step(self._depth) + self._first_step(depth=self._depth)
 
     def _first_step(self, depth):
         return {each: self._first_end(each) for each in (depth,)}

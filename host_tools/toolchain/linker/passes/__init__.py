@@ -17,6 +17,6 @@ about 100 bytes. The figures don't add up, because passes enable each other.
 - slot sharing lets local variables share a slot: 240 bytes
 
 Constant substitution can't be measured alone, because the other passes depend on it. Slot sharing
-mainly reduces garbage: MicroPython allocates large call frames on the heap. Relocation and tail
-calls aren't measured.
+mainly reduces garbage: MicroPython allocates large call frames on the heap. Relocation, tail calls,
+inlining of small functions, moving defaults into calls and direct imports have no figure here.
 """

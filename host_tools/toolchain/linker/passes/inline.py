@@ -36,9 +36,29 @@ def inline(program: Program, kept: Container[str], seldom: Container[str] = ()) 
     seldom: see `linker.link`.
     """
     stuck: set[str] = set()
-    new = slots.new_names(program)
-    while _Inliner(program, kept, seldom, stuck, new).run():
-        pass
+    inliner = Inliner(program, seldom, slots.new_names(program))
+    while ready := _innermost(program, kept, stuck):
+        left = dict(ready)
+        for module in program.modules.values():
+            for function in [node for node in walk(module.tree) if isinstance(node, Function)]:
+                inliner.replace_calls(module.name, function, left)
+        for name in ready.keys() - left.keys():
+            ready[name].forget()
+        stuck.update(left)
+
+
+def _innermost(program: Program, kept: Container[str], stuck: set[str]) -> dict[str, Candidate]:
+    """The functions to inline that call no other of them. stuck: those that can't be inlined."""
+    found = {
+        name: found
+        for name, found in candidates(program, kept).items()
+        if len(found.calls) == 1 and name not in stuck and not _would_be_loaded(program, found)
+    }
+    return {
+        name: candidate
+        for name, candidate in found.items()
+        if not {name_of(program, call) for call in _calls(candidate.function)} & set(found)
+    }
 
 
 def _would_be_loaded(program: Program, found: Candidate) -> bool:
@@ -55,46 +75,21 @@ def _size(code: ast.AST) -> int:
     return sum(isinstance(node, counted) for node in walk(code))
 
 
-class _Inliner:
-    """One round: of functions that call others of these, the inner ones have their turn first.
+class Inliner:
+    """Replaces calls with the bodies of their functions. new: names for variables."""
 
-    stuck: those that can't be put where they are called; more are found. new: names for variables.
-    """
-
-    def __init__(
-        self,
-        program: Program,
-        kept: Container[str],
-        seldom: Container[str],
-        stuck: set[str],
-        new: Iterator[str],
-    ) -> None:
+    def __init__(self, program: Program, seldom: Container[str], new: Iterator[str]) -> None:
         self._program = program
         self._seldom = seldom
-        self._stuck = stuck
         self._new = new
         self._module = ""  # that is gone through
-        found = {
-            name: found
-            for name, found in candidates(program, kept).items()
-            if len(found.calls) == 1 and name not in stuck and not _would_be_loaded(program, found)
-        }
-        self._ready = {
-            name: candidate
-            for name, candidate in found.items()
-            if not {self._name(call) for call in _calls(candidate.function)} & set(found)
-        }
+        self._ready: dict[str, Candidate] = {}
 
-    def run(self) -> bool:
-        """Whether there may be more to do."""
-        has_begun = bool(self._ready)
-        for module in self._program.modules.values():
-            self._module = module.name
-            for function in [node for node in walk(module.tree) if isinstance(node, Function)]:
-                if self._calls_ready(function):
-                    self._go_through(function, function.body, True)
-        self._stuck |= set(self._ready)
-        return has_begun
+    def replace_calls(self, module: str, function: Function, ready: dict[str, Candidate]) -> None:
+        """Replace at most one call of each function in `ready`, and remove those from `ready`."""
+        self._module, self._ready = module, ready
+        if self._calls_ready(function):
+            self._go_through(function, function.body, True)
 
     def _name(self, call: ast.Call) -> str:
         return name_of(self._program, call)
@@ -111,8 +106,7 @@ class _Inliner:
             if found and self._is_too_long(function, found[1]):
                 found = None
             if found and replace(function, body, at, found[1], self._is_seldom(function)):
-                moved = self._ready.pop(found[0])  # and once more: there may be another call
-                moved.forget()
+                del self._ready[found[0]]  # and once more: there may be another call
             else:
                 for inner in bodies(body[at]):
                     self._go_through(function, inner, is_last and isinstance(body[at], ast.If))

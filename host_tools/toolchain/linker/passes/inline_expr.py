@@ -8,6 +8,7 @@ import ast
 import copy
 from collections.abc import Container
 
+from host_tools.toolchain.linker import eval_order
 from host_tools.toolchain.linker.candidates import Candidate, candidates, given, is_fixed, name_of
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension
@@ -59,11 +60,18 @@ def _pays(program: Program, candidate: Candidate) -> bool:
         if arguments is None:
             return False
         # What is looked up at another moment has the same value: nothing in between changes it.
-        is_simple = all(is_fixed(program, v) for _, v in arguments)
+        varying = [name for name, v in arguments if not is_fixed(program, v)]
+        is_simple = not varying or len(varying) == 1 and _is_read_first(varying[0], value)
         if not is_simple and not (_is_plain(value) and all(_is_looked_up(v) for _, v in arguments)):
             return False
-        more += _bytes(_put(value, arguments)) - _bytes(call)
-    return more < FUNCTION_BYTES + _bytes(value)
+        more += code_bytes(_put(value, arguments)) - code_bytes(call)
+    return more < FUNCTION_BYTES + code_bytes(value)
+
+
+def _is_read_first(name: str, value: ast.expr) -> bool:
+    """Whether the expression reads that variable once, before anything that could change."""
+    reads = [node for node in walk(value) if isinstance(node, ast.Name) and node.id == name]
+    return len(reads) == 1 and eval_order.first(value, reads.__contains__) is not None
 
 
 def _put(value: ast.expr, arguments: list[tuple[str, ast.expr]]) -> ast.expr:
@@ -83,7 +91,7 @@ def _is_plain(value: ast.expr) -> bool:
     return all(isinstance(c.func, ast.Name) and ":" not in c.func.id for c in _calls(value))
 
 
-def _bytes(node: ast.AST) -> int:
+def code_bytes(node: ast.AST) -> int:
     """About how many bytes of code an expression takes."""
     sizes: dict[type, int]
     sizes = {ast.Attribute: 2, ast.Call: 2, ast.Constant: 2, ast.Compare: 1, ast.BinOp: 1}

@@ -23,19 +23,19 @@ def relocate(program: Program, kept: Container[str], at_start: Container[str] = 
         # What a moved function calls still seems to have a resident caller, until the next round.
         for found in candidates(program, kept, ROOTED).values():
             limited = (caller for caller in found.callers if caller not in at_start)
-            if _may_move(program, found) and all(_fits(program, to, found) for to in limited):
+            if _may_move(program, found) and all(fits(program, to, found) for to in limited):
                 found.forget()
                 for caller in sorted(found.callers):
                     _copy(program, found, caller, f"{caller}:moved_{next(program.numbers)}")
                 has_moved = True
 
 
-def _is_lazy(program: Program, module: str) -> bool:
+def is_lazy(program: Program, module: str) -> bool:
     return program.pieces[program.home[module]].is_lazy
 
 
 def _may_move(program: Program, found: Candidate) -> bool:
-    if _is_lazy(program, found.module) or not all(_is_lazy(program, to) for to in found.callers):
+    if is_lazy(program, found.module) or not all(is_lazy(program, to) for to in found.callers):
         return False
     defaults = found.function.args.defaults  # copies wouldn't share a mutable one
     if len(found.callers) > 1 and not all(isinstance(value, ast.Constant) for value in defaults):
@@ -43,7 +43,7 @@ def _may_move(program: Program, found: Candidate) -> bool:
     return not found.is_method or all(isinstance(call.func, ast.Attribute) for call in found.calls)
 
 
-def _fits(program: Program, caller: str, found: Candidate) -> bool:
+def fits(program: Program, caller: str, found: Candidate) -> bool:
     piece = program.pieces[program.home[caller]]
     statements = [*program.statements(piece), found.function]
     own = _globals(program, statements)
