@@ -12,7 +12,7 @@ from raft import interpreter, kv, limits, loader, members, requests, shared, ver
 from raft.consensus.core import ROLES
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
-from raft.interpreter import draw
+from raft.interpreter import draw, sync, sync_folder
 from raft.jobs import clock, control, history, ledger, schedule, spelling, timetable
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
@@ -71,6 +71,8 @@ __all__ = [
     "setting_rules",
     "shared",
     "spelling",
+    "sync",
+    "sync_folder",
     "timetable",
     "udp",
     "verdict",

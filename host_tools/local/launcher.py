@@ -13,6 +13,7 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
+from host_tools.raftlib import sync, sync_folder
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import conflicts, outputs, timing
 from host_tools.toolchain.apps import app_folder, sharing
@@ -36,10 +37,11 @@ OLD_CONFIG_FILE = "config.json"  # of earlier versions; now that name is the app
 OLD_CONFIG_BYTES = 8192
 APP_ENTRY = "host_tools.virtual.app"
 FLASH_FILE = "raft.flash"
+SIZE_FILE = "raft.size"  # the size that FLASH_FILE was made with
 # No data of an app, though they may lie beside it: what raftctl keeps, and a desk's hardware
 NOT_DATA = (
     *RESERVED, secrets_file.FILE, "backup", "credentials", "state", "symbols", FLASH_FILE,
-    "nvs.json", "rtc.bin", INPUTS, PINS, FOLDER,
+    "nvs.json", "rtc.bin", SIZE_FILE, INPUTS, PINS, FOLDER,
 )  # fmt: skip
 ERASED_KB = b"\xff" * 1024
 ALL = "0.0.0.0"  # addresses of this machine
@@ -96,8 +98,10 @@ def become_node(
     address = config["listen"] = LOOPBACK if member.is_client else _listens_at(member)
     state = (state or state_folder(cluster, node)).resolve()
     try:
-        state.mkdir(parents=True, exist_ok=True)
+        state.mkdir(mode=0o700, parents=True, exist_ok=True)
         lock = _lock(state)
+        # A client's log is empty, and only marks its folder.
+        _prepare_log(state, ERASED_KB * cluster.flash_kb * (not member.is_client))
         # MicroPython joins no pair of escapes to one character.
         secrets_file.write(state / CONFIG_FILE, json.dumps(config, ensure_ascii=False).encode())
         _remove_old_config(state / OLD_CONFIG_FILE)
@@ -105,8 +109,6 @@ def become_node(
             _warn_of_hidden(app.resolve().parent)
             (state / FAILURE_FILE).unlink(missing_ok=True)  # the app may be another by now
             _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
-        if not (state / FLASH_FILE).exists():  # a client's is empty, and only marks its folder
-            _write(state / FLASH_FILE, ERASED_KB * cluster.flash_kb * (not member.is_client))
     except OSError as e:
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
@@ -251,11 +253,35 @@ def _lock(state: Path) -> int:
         ) from None
 
 
+def _prepare_log(state: Path, erased: bytes) -> None:
+    """Create the log, or check that it is whole: the ring would take any size for its own."""
+    log, record = state / FLASH_FILE, state / SIZE_FILE
+    if not log.exists():
+        if (state / "0" / "0").exists():
+            raise DeskError(f"{state} has the log of a script's own node: start that script")
+        record.unlink(missing_ok=True)
+        _write(log, erased)
+        for folder in state.parents:  # any of them may be new
+            with suppress(OSError):
+                sync_folder(folder)
+    size = b"%d" % log.stat().st_size
+    if not record.exists():
+        _write(record, size)
+    elif record.read_bytes() != size:
+        raise DeskError(
+            f"{log} is damaged, since its size has changed: if all other nodes are healthy, delete "
+            "only that file, and they bring this node up to date"
+        )
+
+
 def _write(path: Path, content: bytes) -> None:
     """Write the whole file or nothing."""
     temporary = path.with_name(path.name + ".new")
-    temporary.write_bytes(content)
+    with temporary.open("wb") as file:
+        file.write(content)
+        sync(file)
     compat.replace(temporary, path)
+    sync_folder(path.parent)
 
 
 def _listens_at(member: Member) -> str:

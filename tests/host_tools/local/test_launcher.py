@@ -108,6 +108,20 @@ def test_a_node_with_slow_flash_keeps_what_it_has_acknowledged(
     assert config["listen"] == "127.0.0.1"
 
 
+@pytest.mark.slow
+def test_a_folder_is_private_and_a_shortened_log_is_refused(start: Start, cluster: Cluster) -> None:
+    first = start(node_command(cluster))
+    first.until(lambda: first.events("leader"))
+    first.end()
+    (log,) = cluster.path.parent.glob("state/*/raft.flash")
+    log.write_bytes(log.read_bytes()[:-4096])
+
+    second = start(node_command(cluster))
+
+    assert second.wait() == 2 and "its size has changed" in second.lines[0]
+    assert log.parent.stat().st_mode & 0o777 == 0o700
+
+
 @each_interpreter
 def test_a_folder_is_one_nodes_alone_until_that_one_has_ended(
     start: Start, cluster: Cluster, interpreter: str
