@@ -56,7 +56,7 @@ class Node:
     applied: int
     """The last log index that was applied to the local copy."""
     timeout_ms: int
-    """The timeout of a request in milliseconds, 5000 by default. Set it before the first."""
+    """The timeout of a call in milliseconds, 5000 by default. Set it before the first."""
 
     def __init__(
         self,

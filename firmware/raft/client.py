@@ -26,6 +26,7 @@ from raft.interpreter import (
     IS_CLIENT,
     MAY_DECLARE,
     MAY_USE_ESPNOW,  # noqa: F401 - released here
+    SMALL_HEAP,
     sleep_ms,
     ticks_diff,
     ticks_ms,
@@ -51,7 +52,8 @@ class Client:
     Each call takes at most `timeout_ms`, and raises NotCommitted or Unknown if the cluster can't
     answer, OSError if there is no socket to be had. A command takes effect once, however many
     copies of it are sent; after Unknown one may go on: once the next command is done, a late
-    copy does nothing. Commands of several tasks wait for each other.
+    copy does nothing. Commands of several tasks wait for each other, and that counts as their
+    time. A call of several requests gives each the same `began`, which it has from `opened`.
 
     With `wait`, a call outlasts any outage. It then raises NotCommitted only if it is refused, and
     Unknown only if the cluster has dropped the session while a copy of the command was under way.
@@ -64,7 +66,6 @@ class Client:
         self.timeout_ms = timeout_ms
         self.node = node
         self._line = []  # of the tasks that have a command, the first of which is sent
-        self._is_patient = False  # whether the first of them has `wait`
         self.session = self.number = 0
         self.used = ticks_ms()
         self.in_doubt = False
@@ -131,15 +132,17 @@ class Client:
 
     # What any state machine is asked (machines.py)
 
-    async def query(self, payload, wait=False):
+    async def query(self, payload, wait=False, began=None):
         """The answer (bytes) to a query."""
         if IS_CLIENT:
-            return await self.node.ask_leader(payload, self.timeout_ms, False, wait)
-        await self.opened()
-        node, began = self.node, ticks_ms()
+            return await self.node.ask_leader(payload, self.timeout_ms, False, wait, began)
+        began = await self.opened(began)
+        node = self.node
         answers = []
         is_asked = False
         while wait or ticks_diff(ticks_ms(), began) < self.timeout_ms:
+            if not SMALL_HEAP and requests.has_ended(node):
+                raise NotCommitted(requests.STOPPED)
             if not is_asked and node.core.leader:
                 is_asked = True
                 client = (answers, id(answers), None)  # see Service
@@ -155,47 +158,59 @@ class Client:
                 is_asked = False
         raise requests.outage(NO_LEADER)
 
-    async def command(self, payload, wait=False):
+    async def command(self, payload, wait=False, began=None):
         """The result (bytes) of a command. Raises ValueError if it is malformed, or too long."""
         if IS_CLIENT:
-            return await self.node.ask_leader(payload, self.timeout_ms, True, wait)
+            return await self.node.ask_leader(payload, self.timeout_ms, True, wait, began)
         is_valid = self.node.sessions.machine.is_valid
         if payload[: len(EXPIRING)] == EXPIRING:
             await self.opened()
             self.node.do(is_valid, payload)  # may load code: as the node's step, not the app's
         if len(payload) > MAX_PAYLOAD or not is_valid(payload):
             raise ValueError("malformed, or too long: %r" % payload[:20])
-        await self.opened()
-        line, task, began = self._line, asyncio.current_task(), ticks_ms()
+        began = await self.opened(began)
+        line, task = self._line, asyncio.current_task()
         line.append(task)
         try:
             while line[0] is not task:
                 # The calls share one session, so that a late copy can't overtake a later write.
-                is_blocked = self._is_patient and not wait
-                if is_blocked and ticks_diff(ticks_ms(), began) >= self.timeout_ms:
+                if not wait and ticks_diff(ticks_ms(), began) >= self.timeout_ms:
                     raise requests.outage(NO_LEADER)
                 await sleep_ms(LISTEN_MS)
-            self._is_patient = wait
-            return await self._send(payload, wait)
+            return await self._send(payload, wait, ticks_ms() if wait else began)
         finally:
             line.remove(task)
 
-    async def opened(self):
-        """Wait until the node is open: beside `node.serve()` an app may ask before that."""
+    async def opened(self, began=None):
+        """Wait until the node is open: beside `node.serve()` an app may ask before that.
+
+        Returns the ticks from which the call's time counts: `began`, or else the present ones.
+        """
+        if not SMALL_HEAP:
+            called = ticks_ms()
         await sleep_ms(0)  # a cluster of one commits at once: a loop of writes must still yield
         while not self.node.core or self.node.is_offline:
             if self.node.is_stopped():
                 raise NotCommitted("the node has failed to start")
+            if not SMALL_HEAP and not getattr(self.node, "supervisor", True):
+                if ticks_diff(ticks_ms(), called) >= self.timeout_ms:
+                    raise RuntimeError("node.serve() isn't running: await it, or make a task of it")
             await sleep_ms(RESEND_MS)
+        if not SMALL_HEAP and began is None:
+            requests.require_running(self.node)
+        return began or ticks_ms()
 
-    async def _send(self, payload, wait: bool):
+    async def _send(self, payload, wait: bool, began):
         node = self.node
         sessions = node.sessions
-        began = first_began = ticks_ms()
-        passed_ms = due_ms = 0
+        first_began = began
+        passed_ms = due_ms = ticks_diff(ticks_ms(), began)
         data = None  # of its log entry; not sent yet
         refusal, goal = "", messages.MAX_NUMBER
         while passed_ms < self.timeout_ms:
+            if not SMALL_HEAP and requests.has_ended(node):
+                refusal = requests.STOPPED
+                break
             is_whole = node.compaction.restored  # the node's copy, by which all is judged
             # Not beside a long log that is being applied: to open a session takes 4 KB of heap for
             # a moment, and so may that.
@@ -255,7 +270,7 @@ class Client:
     async def _begin(self, payload, began):
         """The next command of a session that lives, as its log entry has it."""
         sessions = self.node.sessions
-        while not sessions.is_alive(self.session, ticks_diff(began, self.used)):
+        while not sessions.is_alive(self.session, abs(ticks_diff(began, self.used))):
             from raft.api.session import renew
 
             await renew(self, began, min(OPENING_MS, self.timeout_ms // 3))

@@ -30,6 +30,7 @@ class Machine:
         has failed. wait: see `client.Client`.
         """
         command = self._head + payload
+        began = await self._node.client().opened()
         if not self._is_known:
             if self._guarded and not self._guarded.is_valid(payload):
                 raise ValueError("malformed: %r" % payload[:20])
@@ -37,11 +38,10 @@ class Machine:
             # that does says so to clients alone.
             from raft.api.opening import check
 
-            await self._node.client().opened()
             await check(self._node, command, wait)
             self._is_known = True
         try:
-            result = await self._node.client().command(command, wait)
+            result = await self._node.client().command(command, wait, began)
         except NotCommitted as e:
             problem = not e.is_outage and self._guarded and self._guarded.problem
             raise NotCommitted(problem) if problem else e

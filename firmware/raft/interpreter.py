@@ -175,11 +175,11 @@ if sys.implementation.name == "micropython":
         """How many bytes were read into `buf`; None if none wait."""
         return sock.readinto(buf)
 
-    def sync(file):
+    def sync(file) -> None:
         """Make what was written durable. On the Unix port, `flush` calls fsync(2)."""
         file.flush()
 
-    def sync_folder(path):
+    def sync_folder(path) -> None:
         """The same for the names in a folder. A board's file systems do that at each change."""
         try:
             with open(path, "rb") as folder:
@@ -246,11 +246,29 @@ else:
             ended = loop.create_future()
             number = endpoint.socket.fileno()
             endpoint.on_reopen = functools.partial(loop.call_soon, _end, ended)
-            loop.add_reader(number, _handle, handle, ended)
+            try:
+                loop.add_reader(number, _handle, handle, ended)
+            except NotImplementedError:
+                break
+            # On Windows, a closed socket that is still registered would end the event loop.
+            endpoint.before_close = functools.partial(loop.remove_reader, number)
             try:
                 await ended
             finally:
-                loop.remove_reader(number)
+                if vars(endpoint).pop("before_close", None):
+                    loop.remove_reader(number)
+        await _serve_by_thread(loop, endpoint, handle)
+
+    async def _serve_by_thread(loop, endpoint, handle):
+        """Windows' default event loop can't wait until a socket is readable, so a thread does."""
+        from concurrent.futures import ThreadPoolExecutor
+        from select import select
+
+        with ThreadPoolExecutor(1) as thread:  # it notices a cancellation within its timeout
+            while True:
+                ready = await loop.run_in_executor(thread, select, [endpoint.socket], [], [], 0.05)
+                if ready[0]:
+                    handle()
 
     def _handle(handle, ended):
         if ended.done():
@@ -273,7 +291,7 @@ else:
         except BlockingIOError:
             return None
 
-    def sync(file):
+    def sync(file) -> None:
         """Make what was written durable."""
         file.flush()
         os.fsync(file.fileno())
@@ -285,7 +303,7 @@ else:
             except OSError:
                 pass  # a network share has no such call
 
-    def sync_folder(path):
+    def sync_folder(path) -> None:
         """The same for the names in a folder. Windows has no call for that."""
         if sys.platform != "win32":
             folder = os.open(path, os.O_RDONLY)

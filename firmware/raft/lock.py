@@ -9,6 +9,7 @@ should refuse a number below one that it has seen, because that comes from a boa
 
 import asyncio
 
+from raft.interpreter import SMALL_HEAP
 from raft.jobs.job import REASON_CHARACTERS, hold, job_of  # noqa: F401
 from raft.jobs.job import GiveWay as GiveWay
 from raft.jobs.locking import (  # noqa: F401
@@ -29,7 +30,7 @@ from raft.jobs.locking import (  # noqa: F401
     Taking,
 )
 from raft.jobs.locking import LockLost as LockLost
-from raft.requests import ClusterError  # noqa: F401
+from raft.requests import STOPPED, ClusterError  # noqa: F401
 
 
 class Lock:
@@ -51,6 +52,9 @@ class Lock:
     async def __aenter__(self) -> int:
         taking = self._make()
         self.number = await taking.__aenter__()
+        if not SMALL_HEAP and taking.node.is_stopped() and not taking.node.supervisor:
+            await taking.leave_lock(None)  # nothing would renew the lock
+            raise RuntimeError(STOPPED)
         self._inside.append(taking)
         return self.number
 

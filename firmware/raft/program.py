@@ -16,6 +16,7 @@ from raft.interpreter import (
     MAY_ADD_MACHINE,
     MAY_DECLARE,
     MAY_USE_CLOCK,
+    SMALL_HEAP,
     sleep_ms,
     ticks_diff,
     ticks_ms,
@@ -155,6 +156,11 @@ class Node(Driver):
         """
         from raft.jobs.job import hold, job_of
 
+        if not SMALL_HEAP:
+            from raft.jobs.locking import Taking
+
+            Taking(self, _checked(name).encode(), ttl_s)  # refuses a bad name or ttl_s now
+
         def start(function):
             if rotate:
                 job_of(self, _checked(name).encode()).rotates = True
@@ -233,6 +239,10 @@ class Node(Driver):
         if self._client is None:
             if not (self.runner or self.is_served):
                 raise RuntimeError("the cluster can't be used before node.run()")
+            if not SMALL_HEAP and not (
+                type(self.timeout_ms) in (int, float) and self.timeout_ms > 0
+            ):
+                raise ValueError("timeout_ms is a positive number: wait=True waits without a limit")
             from raft.client import Client
 
             self._client = Client(self, self.timeout_ms)
@@ -278,6 +288,8 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("members")
+        if not SMALL_HEAP:
+            _require_started(self)
         from raft.api.roster import roster
 
         return roster(self.core)
@@ -286,6 +298,8 @@ class Node(Driver):
         """What the node knows of itself, as `raftctl status --json` tells it (dict)."""
         if IS_CLIENT:
             return self.describe()
+        if not SMALL_HEAP:
+            _require_started(self)
         from raft.server.status import status
 
         return status(self)
@@ -315,6 +329,8 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("on_role")
+        if not SMALL_HEAP:
+            _require_function(call)
         self.beside("on_role", self._tell_program, call)
         return call
 
@@ -327,6 +343,8 @@ class Node(Driver):
         """
         if IS_CLIENT:
             raise _only_on_nodes("leader_only")
+        if not SMALL_HEAP:
+            _require_function(function)
         self.beside("leader_only", self._while_leading, function)
         return function
 
@@ -413,6 +431,8 @@ def _standalone():
 
 
 def _checked(name):
+    if not SMALL_HEAP and name and not isinstance(name, str):
+        raise TypeError("a name is a str, not %r" % (name,))
     if not name or "/" in name:
         raise ValueError("a name can't be empty or have '/': %r" % name)
     return name
@@ -425,5 +445,17 @@ def _only_on_nodes(method: str) -> RuntimeError:
     )
 
 
+def _require_started(node) -> None:
+    if not node.core:
+        raise RuntimeError("the node hasn't started yet: ask it in a task")
+
+
+def _require_function(function) -> None:
+    if not callable(function):
+        raise TypeError("give a function, without calling it, and not %r" % (function,))
+
+
 def _name(function):
+    if not SMALL_HEAP:
+        _require_function(function)
     return getattr(function, "__name__", "task")

@@ -28,6 +28,7 @@ from raft.values.records import BROKEN, NO_NAME
 from raft.wire import messages
 
 MAX_TTL_S = 0xFFFF
+STOPPED = "this node has stopped: make a new one"
 ANY_EPOCH = b"\0\0\0\0"
 
 
@@ -63,6 +64,20 @@ def outage(text: str) -> NotCommitted:
     error = NotCommitted(text)
     error.is_outage = True
     return error
+
+
+def has_ended(node) -> bool:
+    """Whether the program has outlived its node (api/standalone.py).
+
+    A deployed board restarts instead, so callers leave this check out of a small heap.
+    """
+    return getattr(node, "has_ended", False)
+
+
+def require_running(node) -> None:
+    """Each wait without a deadline calls this, so that it ends with the node."""
+    if has_ended(node):
+        raise RuntimeError(STOPPED)
 
 
 def put(key, value, ttl_s=None):

@@ -82,7 +82,7 @@ class Dict:
 
     async def get(self, key, default=None):
         """The value of `key` at some time during the call, or `default` if there was none."""
-        value = await self._get(key, False)
+        value = await self._get(key, False, None)
         return default if value is None else decoded(value)
 
     async def set(self, key, value, ttl_s=None, wait=False):
@@ -97,34 +97,36 @@ class Dict:
 
     async def cas(self, key, expected, new, wait=False):
         """Store `new` if the value of `key` is `expected` (None: there is none); whether it was."""
+        began = await self._node.client().opened()
         # Equal values can be spelled differently, so the command names the bytes that are stored.
         value = None if IS_CLIENT else requests.own_value(self._node, self._key(key))
         if IS_CLIENT or (value and decoded(value)) != expected:
-            value = await self._get(key, wait)
+            value = await self._get(key, wait, began)
         if (None if value is None else decoded(value)) != expected:
             value = None if expected is None else encoded(expected)
-        return await self._cas(key, value, new, wait)
+        return await self._cas(key, value, new, wait, began)
 
     async def update(self, key, function, default=None, wait=False):
         """Store `function(value)`, of `default` if there is no value; what was stored.
 
         When others change the value meanwhile, `function` is called again.
         """
+        began = await self._node.client().opened()
         while True:
-            value = await self._get(key, wait)
+            value = await self._get(key, wait, began)
             new = function(default if value is None else decoded(value))
-            if await self._cas(key, value, new, wait):
+            if await self._cas(key, value, new, wait, began):
                 return new
 
-    async def _get(self, key, wait: bool):
+    async def _get(self, key, wait: bool, began):
         query = requests.get_query(self._key(key))
-        return requests.get_answer(await self._node.client().query(query, wait))
+        return requests.get_answer(await self._node.client().query(query, wait, began))
 
-    async def _cas(self, key, value, new, wait):
+    async def _cas(self, key, value, new, wait, began):
         if MAY_DECLARE:
             new = self._admitted(key, new)
         command = requests.cas(self._key(key), value, encoded(new))
-        return await self._node.client().command(command, wait) == b"\1"
+        return await self._node.client().command(command, wait, began) == b"\1"
 
     def _admitted(self, key, value):
         """The value as a declared setting takes it. Raises ValueError."""

@@ -1,5 +1,6 @@
 """`node.health()`: requests each member's status, as raftctl does, and applies verdict.py."""
 
+import asyncio
 import json
 
 from raft import requests
@@ -26,6 +27,8 @@ _callers: dict = {}
 async def survey(node) -> dict:
     """See `program.Node.health`."""
     while not node.core:
+        if not SMALL_HEAP:
+            requests.require_running(node)
         await sleep_ms(POLL_MS)
     if IS_CLIENT:
         await node.connection.find(WAIT_MS, True)
@@ -34,8 +37,14 @@ async def survey(node) -> dict:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
     summaries, busy, newest, last = {}, {}, (0, 0), 0
+    if not SMALL_HEAP and not node.supervisor:  # a computer has the sockets to ask all at once
+        statuses = await asyncio.gather(*[_status(node, member) for member in pending])
+        requests.require_running(node)
     for member in pending:
-        status = await _status(node, member)
+        if not SMALL_HEAP and not node.supervisor:
+            status = statuses.pop(0)
+        else:
+            status = await _status(node, member)
         if isinstance(status, str):
             busy[member] = status
         elif status:
@@ -112,6 +121,8 @@ async def _request(node, member: int, address):
             sent, reply = ticks_ms(), None
             while not reply and ticks_diff(ticks_ms(), sent) < WAIT_MS:
                 await sleep_ms(POLL_MS)
+                if not SMALL_HEAP and requests.has_ended(node):
+                    return None
                 frame = endpoint.receive()
                 reply = frame and caller.read(frame)
             if reply and reply[:3] == (member, number, OK):

@@ -1,7 +1,7 @@
 """The changes of some keys, for a program on a board: see `client.Client.watch`."""
 
-from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.requests import Gone
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, sleep_ms
+from raft.requests import Gone, require_running
 
 WATCH_MS = 50  # between two looks for changes
 
@@ -10,6 +10,8 @@ class Watch:
     """See `Client.watch`. after: the index up to which all changes were told."""
 
     def __init__(self, node, prefix, after):
+        if not SMALL_HEAP and not isinstance(prefix, (bytes, bytearray, memoryview)):
+            raise TypeError("a prefix is bytes, not %r" % (prefix,))
         self.after = after
         self._node = node
         self._prefix = prefix
@@ -48,5 +50,7 @@ class Watch:
                 raise Gone(changes.floor)
             self._found = changes.since(self.after, self._prefix)
             if not self._found:
+                if not SMALL_HEAP:
+                    require_running(self._node)
                 self.after = max(self.after, self._node.applied)
                 await sleep_ms(WATCH_MS)

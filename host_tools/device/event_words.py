@@ -54,6 +54,7 @@ TROUBLES = {
     "flash_fault": "it skips {left_out} of {of} flash sectors, which have failed",
     "stuck": "it gives up leading: {cause}",
     "damage": "its log is unreadable after entry {sound}",
+    "log_created": "it has created an empty log in {path}",
     "wiped": "its log was wiped, and now has the identity {identity}",
     "swapped": "its flash was replaced, and now has the identity {identity}",
     "learner": "it has no vote until it has caught up from entry {last}",

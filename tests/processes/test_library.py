@@ -280,7 +280,112 @@ def test_no_call_waits_for_a_node_that_has_ended(tmp_path):
     ]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_every_type_of_call_ends_with_its_node(tmp_path, interpreter):
+    program = """
+    from raft.wire.udp import with_port
+
+    node = Node.from_addresses(1, {1: ADDRESSES[1], 2: ADDRESSES[1][:-1] + "2"}, KEY)
+    node.timeout_ms = 600_000
+
+    async def follow(changes):
+        async for change in changes:
+            pass
+
+    async def hold():
+        async with node.lock("door"):
+            pass
+
+    async def main():
+        serving, d = asyncio.create_task(node.serve()), node.dict("d")
+        while not node.core:
+            await asyncio.sleep(0.01)
+        node.clients[2] = with_port(node.clients[1], 7202)  # as if it had died after a handshake
+        calls = [
+            d.get("k"), d.set("k", 1), d.set("k", 2, wait=True), node.job_control("j").stop(),
+            follow(d.changes()), follow(node.client().watch()), hold(), node.health(),
+        ]
+        tasks = [asyncio.create_task(call) for call in calls]
+        await asyncio.sleep(0.3)
+        node.stop()
+        ends = await asyncio.gather(*tasks, return_exceptions=True)
+        print("result:", *[type(error).__name__ for error in ends])
+
+    asyncio.run(main())
+    """
+    expected = "result:" + " NotCommitted" * 4 + " RuntimeError" * 4
+
+    assert expected in output_of(tmp_path, program, interpreter)
+
+
+@pytest.mark.slow
+def test_an_update_that_always_conflicts_ends_and_a_logger_gets_all_output(tmp_path):
+    program = """
+    import logging, pathlib
+    from raft.requests import put
+
+    logging.basicConfig(filename="events", level=logging.INFO)
+    pathlib.Path("real").mkdir()
+    pathlib.Path("link").symlink_to("real")
+    node = Node.from_addresses(1, ADDRESSES, KEY, "link", logger=logging.getLogger("raft"))
+    node.timeout_ms, d = 300, node.dict("d")
+
+    def disturb(value):
+        node.sessions.machine.apply(put(b"d/k", b"%d" % (value + 1)), 0)
+
+    @node.task
+    async def update():
+        await d.set("k", 0, wait=True)
+        try:
+            await d.update("k", disturb)
+        finally:
+            node.stop()
+
+    node.run()
+    """
+    assert output_of(tmp_path, program) == ""
+
+    logged = (tmp_path / "events").read_text("utf-8")
+    assert re.search(r"INFO:raft:.* log_created path=/.*/link", logged)
+    assert "ERROR:raft:The task update" in logged and "raft.requests." in logged
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_sigterm_gives_the_locks_back(tmp_path, interpreter):
+    program = """
+    node = Node.from_addresses(1, ADDRESSES, KEY)
+
+    @node.exclusive("job", ttl_s=3600)
+    async def job(number):
+        print("holds")
+        await asyncio.Event().wait()
+
+    node.run()
+    """
+    command = command_in(tmp_path, interpreter)
+    (tmp_path / "app.py").write_text(HEAD + textwrap.dedent(program), encoding="utf-8")
+    for _ in range(2):
+        process = Process([*command, "app.py"], tmp_path)
+        try:
+            process.until(lambda lines=process.lines: "holds" in lines)
+        finally:
+            status = process.end(signal.SIGTERM)
+        assert status == 0 and "Traceback" not in str(process.lines)
+
+
 MISTAKES = {
+    "Node.from_addresses(1, ['pi:7000'], KEY)": "a dict by id",
+    "Node.from_addresses(1, {1: '[::1]:7000'}, KEY)": "no IPv4 address",
+    "Node.from_addresses(1, {1: 'udp://pi:7000'}, KEY)": "no IPv4 address",
+    "Node.from_addresses(1, ADDRESSES, KEY, logger='raft')": "logging.getLogger",
+    "Node.from_addresses(1, ADDRESSES, KEY, clock={'zone': [3600]})": "in minutes",
+    "Node(config).task(None)": "give a function",
+    "Node(config).exclusive(print)": "a name is a str",
+    "Node(config).exclusive('job', 2.5)": "whole seconds",
+    "Node(config).lock('x' * 65)": "use 1 to 64",
+    "Node(config).members()": "hasn't started",
     "Node.from_addresses(1, ADDRESSES, KEY).output(4, 'pump')": "needs board/",
     "Node.from_addresses('1', ADDRESSES, KEY)": "ids are whole numbers",
     "Node.from_addresses(2, ADDRESSES, KEY)": "use one of [1]",
@@ -297,7 +402,7 @@ MISTAKES = {
     "Node(config).dict('d').local('k')": "isn't loaded before node.run()",
     "Node(config, device=5).run()": "a folder's path, or a block device",
     "Node(config, device='app.py').run()": "must be a folder",
-    "open('flash.bin', 'w').close(), Node(config).run()": "run it with `raftctl node`",
+    "open('raft.flash', 'w').close(), Node(config).run()": "run it with `raftctl node`",
     "(first := Node(config)).open(FileDevice('log', 64)), Node(config).run()": "run already?",
 }
 

@@ -141,3 +141,35 @@ def test_a_copy_is_infinitely_old_until_its_board_has_heard_a_leader(tmp_path):
         pump.simulation.run(10)
 
         assert pump.boards[0].node.local_age_s() == float("inf")
+
+
+@BOARDS
+def test_calls_that_queue_end_by_one_deadline(tmp_path, nodes, has_client):
+    program = """
+    import time
+    from raft.requests import ClusterError
+
+    lane = node.dict("lane")
+
+    async def timed(call):
+        began = time.ticks_ms()
+        try:
+            await call
+        except ClusterError:
+            print("took", time.ticks_diff(time.ticks_ms(), began))
+
+    @node.task
+    async def write():
+        await lane.set("first", 1, wait=True)
+        print("ready")
+        await asyncio.sleep(3)
+        for call in lane.set("a", 1), lane.delete("b"), lane.cas("c", 1, 2), lane.set("d", 1):
+            asyncio.create_task(timed(call))
+            await asyncio.sleep(0.5)
+    """
+    with running(tmp_path, program, nodes, has_client) as pump:
+        until(pump, lambda: len(said(pump, "ready")) == len(pump.boards))
+        pump.boards[-1].lose_link(60_000)
+
+        until(pump, lambda: len(numbers(pump, "took")) == 4, 40)
+        assert all(5000 <= ms < 5200 for ms in numbers(pump, "took"))

@@ -15,6 +15,7 @@ EXAMPLES: dict = {
     "founders": [1, 2, 3], "heartbeat_ms": 100, "lease": False, "listen": "0.0.0.0",
     "secrecy": False, "session_s": 3600, "state_kb": 24, "watch_kb": 4,
 }  # fmt: skip
+MAX_OFFSET = 24 * 60  # of a time zone, in minutes
 LENGTHS = {"election_ms": (2,), "server": (2,), "zone": (1, 6)}  # of lists; others need one item
 
 
@@ -22,9 +23,12 @@ def config_of(node_id: int, addresses: dict, key: str, options: dict) -> dict:
     """Raises ConfigError."""
     for name, value in options.items():
         if name not in EXAMPLES:
-            raise ConfigError("there is no option %s: use %s" % (name, ", ".join(sorted(EXAMPLES))))
+            names = ", ".join(sorted(list(EXAMPLES) + ["logger"]))
+            raise ConfigError("there is no option %s: use %s" % (name, names))
         if not _is_like(value, EXAMPLES[name], name):
             raise ConfigError("%s=%.40r: give a value like %r" % (name, value, EXAMPLES[name]))
+    if not hasattr(addresses, "items"):
+        raise ConfigError('addresses are a dict by id, such as {1: "192.168.1.11:7101"}')
     if not all([type(number) is int for number in list(addresses) + [node_id]]):
         raise ConfigError("ids are whole numbers, such as int(sys.argv[1])")
     if node_id not in addresses:
@@ -35,6 +39,8 @@ def config_of(node_id: int, addresses: dict, key: str, options: dict) -> dict:
     founders = options.get("founders", addresses)
     if not all([founder in addresses for founder in founders]):
         raise ConfigError("each of the founders needs an address, even if it has been removed")
+    if abs(options.get("clock", {}).get("zone", [0])[0]) > MAX_OFFSET:
+        raise ConfigError("the clock's zone is an offset in minutes, such as [60]")
     config: dict = {"id": node_id, "keys": [key], "nodes": _nodes(addresses, founders)}
     config.update(DEFAULTS)
     config.update(options)
@@ -56,6 +62,13 @@ def _is_like(value, example, name: str) -> bool:
     return type(value) is not int or value > 0 or name == "zone"
 
 
+def _is_host(host: str) -> bool:
+    labels = host.rstrip(".").split(".")
+    if all([label.isdigit() for label in labels]):
+        return len(labels) <= 4 and max([int(label) for label in labels]) < 256
+    return all(labels) and not any([character in host for character in ":/[]@, \t\r\n"])
+
+
 def _nodes(addresses: dict, founders) -> dict:
     nodes, taken = {}, []
     for node_id, address in addresses.items():
@@ -63,6 +76,8 @@ def _nodes(addresses: dict, founders) -> dict:
         port = int(digits) if digits.isdigit() else 0
         if not host or not 0 < port < 65536 - CLIENT_PORTS:
             raise ConfigError('node %d: an address is "HOST:PORT", not %r' % (node_id, address))
+        if not _is_host(host):
+            raise ConfigError("node %d: %r is no IPv4 address and no host name" % (node_id, host))
         for place in (host, port), (host, port + CLIENT_PORTS):
             if place in taken and host != AUTO:
                 raise ConfigError("two nodes need port %d of %s: choose others" % (place[1], host))

@@ -4,7 +4,8 @@ from binascii import crc32
 
 from raft.consensus.rpc import MAX_NUMBER
 from raft.fsm.changes import has_prefix
-from raft.interpreter import IS_CLIENT, sleep_ms
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, sleep_ms
+from raft.requests import require_running
 
 LOOK_MS = 50  # between two looks for changes
 START_LOOKS = 60  # in which a starting node may catch up, before its stale copy is reported
@@ -53,6 +54,8 @@ class Feed:
             self._found = []
             self._look()
             if not self._found:
+                if not SMALL_HEAP:
+                    require_running(self._node)
                 await sleep_ms(LOOK_MS)
 
     async def call_each(self, call) -> None:

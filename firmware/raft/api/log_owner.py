@@ -5,8 +5,9 @@ import os
 
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
-
-FILE = "owner.json"
+from raft.storage.files import COUNT, OWNER_FILE, FileDevice
+from raft.storage.recovery import _VOTE_UNKNOWN
+from raft.storage.store import Store
 
 
 class Owner:
@@ -18,7 +19,8 @@ class Owner:
     def __init__(self, folder: str, node_id: int, cluster: str, founders: list) -> None:
         self._folder = folder
         self._fields: dict = {"id": node_id, "cluster": cluster, "founders": founders}
-        stored = self._stored() if FILE in os.listdir(folder) else dict(self._fields, identity=0)
+        is_known = OWNER_FILE in os.listdir(folder or "/")
+        stored = self._stored() if is_known else dict(self._fields, ring=0, sectors=0)
         if (stored["id"], stored["cluster"]) != (node_id, cluster):
             raise StoreError(
                 "%s is the log of node %s of the cluster %s: give each node its own folder"
@@ -30,23 +32,48 @@ class Owner:
                 "%s is of a cluster that began with the nodes %s: make only those its founders, "
                 "on all nodes, and add others with `raftctl add`" % (folder, stored["founders"])
             )
-        self._identity = stored["identity"]
+        self._identity = stored["ring"]
+        self._sectors = stored["sectors"]  # 0 in log folder 1, whose files may be short
+
+    def check_files(self, files: FileDevice) -> list:
+        """Call it before the log is opened. Returns the sectors whose files have been cut short.
+
+        Those may have held entries and a vote, so the node is untrusted then. Raises StoreError.
+        """
+        was_whole, sectors = self._sectors > 0, files.ioctl(COUNT, 0)
+        if was_whole and sectors != self._sectors:
+            raise StoreError("%s is no whole log: it has lost or gained files" % self._folder)
+        lost = [sector for sector, _ in files.short_files()] if was_whole else []
+        if lost:
+            store = Store(files, self._fields["id"])
+            store.append(True, store.term, store.vote or _VOTE_UNKNOWN, 0, (), store.ALL)
+        if lost or not was_whole:
+            files.extend_files()
+        self._sectors = sectors
+        if self._identity and not was_whole:
+            self.save(self._identity)
+        return lost
 
     def load(self) -> int:
         return self._identity
 
     def save(self, identity: int) -> None:
-        path = "%s/%s" % (self._folder, FILE)
+        path = "%s/%s" % (self._folder, OWNER_FILE)
+        # Version 0.4.0 shortens files. An `identity` of 0 makes it rewrite this record without
+        # `sectors`, so its short files aren't taken for damage after a rollback.
+        fields = dict(self._fields, identity=0, ring=identity, sectors=self._sectors)
         with open(path + ".new", "wb") as file:
-            file.write(json.dumps(dict(self._fields, identity=identity)).encode())
+            file.write(json.dumps(fields).encode())
             sync(file)
         getattr(os, "replace", os.rename)(path + ".new", path)  # Windows' rename won't overwrite
         sync_folder(self._folder)
 
     def _stored(self) -> dict:
         try:
-            with open("%s/%s" % (self._folder, FILE), "rb") as file:
+            with open("%s/%s" % (self._folder, OWNER_FILE), "rb") as file:
                 stored = json.loads(file.read())
-            return {name: stored[name] for name in ("id", "cluster", "founders", "identity")}
+            if "ring" not in stored:
+                stored = dict(stored, ring=stored["identity"], sectors=0)
+            return {name: stored[name] for name in ("id", "cluster", "founders", "ring", "sectors")}
         except (KeyError, TypeError, ValueError):
             raise StoreError("the log %s is damaged: replace its node by a new one" % self._folder)

@@ -8,7 +8,7 @@ import struct
 
 from raft import requests
 from raft.fsm.sessions import OPEN, command
-from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
 from raft.refusals import Refused
 from raft.wire.messages import OK, STALE, WRITE
 from raft.wire.udp import Endpoint
@@ -30,6 +30,9 @@ async def release(node) -> None:
         for lock in node.takings:
             if lock not in locks:
                 locks.append(lock)
+                if not SMALL_HEAP and node.is_stopped() and not node.supervisor:
+                    if not getattr(lock, "number", 0):
+                        continue  # the program goes on, so a task that only waits gets an error
                 lock.disarm()
                 if lock.holder:
                     lock.holder.cancel()

@@ -13,7 +13,7 @@ from raft.interpreter import (
     ticks_ms,
 )
 from raft.limits import OPENING_BYTES
-from raft.requests import outage
+from raft.requests import STOPPED, NotCommitted, has_ended, outage
 from raft.wire.messages import MAX_NUMBER
 
 POLL_MS = 5
@@ -26,7 +26,8 @@ async def renew(client, began, limit_ms: int) -> None:
 
     began: the ticks at the start of its call. limit_ms: how long to wait for the log.
     """
-    opened = await _submit(client.node, limit_ms)
+    left_ms = client.timeout_ms - ticks_diff(ticks_ms(), began)
+    opened = await _submit(client.node, min(limit_ms, left_ms))
     if not opened:
         return await _request(client, began)
     client.used = began
@@ -44,6 +45,8 @@ async def _submit(node, limit_ms: int) -> int:
     begun = ticks_ms()
     try:
         while passed_ms < limit_ms and not sessions.wanted[wanted]:
+            if not SMALL_HEAP and has_ended(node):
+                raise NotCommitted(STOPPED)
             if passed_ms >= due_ms:
                 node.do(node.core.submit, entry(0, wanted, life_s))
                 due_ms = passed_ms + min(passed_ms + RESEND_MS, MAX_RESEND_MS)

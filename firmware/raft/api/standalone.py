@@ -9,17 +9,20 @@ import sys
 
 from raft.api.addresses import config_of
 from raft.api.log_owner import Owner
-from raft.api.runner import Runner
+from raft.api.logged import LoggedEvents, runner_for, warn
+from raft.api.signals import SIGINT, defer_signals
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
+from raft.requests import STOPPED
 from raft.server.events import Events
 from raft.storage.compaction import sectors_needed
-from raft.storage.files import FileDevice
+from raft.storage.files import LOCAL_FLASH, FileDevice
+from raft.storage.folder import FolderLock, make_folder
+from raft.wakeup import wake_all
 from raft.wire.udp import ANY, Endpoint, loopback_of
 
 BOARD_KEYS = "board", "deployed", "wifi"  # of a configuration; only board/ acts on them
-LOCAL_FLASH = "flash.bin"  # the log of a node that `raftctl node` runs
-MIN_SECTORS = 64
+MIN_SECTORS, MAX_SECTORS = 64, 65528  # the journal counts them in 16 bits
 HINT_MS = 15000  # until a node says that it lacks a leader, or the time of day
 POLL_MS = 50
 EXIT_STATUS = 70  # of a process whose job has outlived its lock
@@ -38,8 +41,15 @@ def from_config(node_class):
 
 def from_addresses(node_class, node_id: int, addresses: dict, key: str, device, options: dict):
     """See `Node.from_addresses`."""
+    logger = options.pop("logger", None)
+    if logger is not None and not hasattr(logger, "exception"):
+        raise ConfigError('logger=%.40r: give one like logging.getLogger("raft")' % (logger,))
     node = node_class(config_of(node_id, addresses, key, options))
-    node.log_device, node.events = device, Events(node_id, _print_unless_routine)
+    node.log_device = device
+    if logger:
+        node.events = LoggedEvents(node_id, logger)
+    else:
+        node.events = Events(node_id, _print_unless_routine)
     return node
 
 
@@ -54,15 +64,36 @@ def make_output(*arguments) -> None:
 
 
 def run_node(node, serve) -> None:
-    """Run the node and its tasks. serve: the driver's method. Ctrl-C gives the locks back."""
+    """Run the node and its tasks. serve: the driver's method. A signal gives the locks back."""
     if node.is_served:
         raise RuntimeError("this node has been started already: make a new one")
+    if IS_CPYTHON and asyncio._get_running_loop():  # type: ignore[attr-defined, unused-ignore]
+        raise RuntimeError("an event loop is running already: use `await node.serve()`")
+    signals = defer_signals()
     try:
-        asyncio.run(host(node, serve))
+        asyncio.run(_until_signal(node, host(node, serve), signals))
+        number = signals.deferred()
     except KeyboardInterrupt:
         if node.runner and not IS_CPYTHON:  # which has cancelled the tasks itself
             asyncio.run(_stop(node))
         raise
+    finally:
+        signals.stop_deferring()
+    if number:
+        raise KeyboardInterrupt() if number == SIGINT else SystemExit(0)
+
+
+async def _until_signal(node, serving, signals) -> None:
+    async def stop_at_signal() -> None:
+        while not signals.deferred():
+            await sleep_ms(POLL_MS)
+        await _stop(node)
+
+    watcher = asyncio.create_task(stop_at_signal())
+    try:
+        await serving
+    finally:
+        watcher.cancel()
 
 
 def host(node, serve):
@@ -72,12 +103,15 @@ def host(node, serve):
 
 
 async def _serve(node, serve) -> None:
-    runner = Runner(node.events)
-    runner.node, files = node, None
+    runner = runner_for(node.events)
+    runner.node, files, lock = node, None, None
     try:
         if not node.core:
             _check(node)
-            files = _files(node)
+            if path := _folder(node):
+                make_folder(path)
+                lock = FolderLock(path)
+                files = FileDevice(path, _sectors(node))
             node.open(files or node.log_device, files and _owner(node, files))
         node.begin(runner)
         runner.start("hints", _print_hints, node)
@@ -87,22 +121,30 @@ async def _serve(node, serve) -> None:
             node.failed("start", e)
         raise
     finally:
-        await runner.stop()
-        node.do = _refuse_calls  # another node may open its log now
-        if files:
-            files.close()
+        try:
+            await runner.stop()
+        finally:  # also if it is cancelled again meanwhile
+            node.has_ended = True
+            node.do = _refuse_calls  # another node may open its log now
+            node._begin_step()  # which never ends, so `leave` can't reach the log either
+            if node.service:
+                wake_all(node.service.sleepers)
+            if files:
+                files.close()
+            if lock:
+                lock.unlock_folder()
         await _end_jobs(node)
 
 
 def _refuse_calls(*arguments) -> None:
-    raise RuntimeError("this node has stopped: make a new one")
+    raise RuntimeError(STOPPED)
 
 
 async def _end_jobs(node) -> None:
     """A task that ignores its cancellation can't be ended alone, so the program ends with it."""
-    while inside := [one for one in node.takings if one.holder and one.number]:
+    while inside := [one for one in node.takings if one.holder and getattr(one, "number", 0)]:
         if not all([taking.left_ms() for taking in inside]):
-            print("A job outlives its lock, so the program ends: let CancelledError pass.")
+            warn(node, "A job outlives its lock, so the program ends: let CancelledError pass.")
             if IS_CPYTHON:  # which would wait for the task for ever, and run it meanwhile
                 sys.stdout.flush()
                 os._exit(EXIT_STATUS)  # type: ignore[attr-defined, unused-ignore]
@@ -137,12 +179,13 @@ def _check(node) -> None:
             Endpoint(port, host=listen).close()
         except OSError as e:
             raise ConfigError(
-                "port %d can't be used: does node %d run already? %r" % (port, node.id, e)
+                "port %d of %s can't be used: is that this computer, and does node %d run "
+                "already? %r" % (port, listen, node.id, e)
             )
 
 
-def _files(node) -> "FileDevice | None":
-    """None if it was given a block device. Raises ConfigError, StoreError, OSError."""
+def _folder(node) -> str:
+    """The log's absolute path; empty if the node has a block device. Raises ConfigError."""
     path = node.log_device
     if path is None:
         # A node that starts again with an empty log breaks the promises in its old one.
@@ -150,26 +193,47 @@ def _files(node) -> "FileDevice | None":
             raise ConfigError("this folder has a log of raftctl's: run it with `raftctl node`")
         path = "raft-log-%d" % node.id
     if hasattr(path, "readblocks"):
-        return None
+        return ""
     if not (path and isinstance(path, str) or hasattr(path, "__fspath__")):
         raise ConfigError("device=%.40r: give a folder's path, or a block device" % (path,))
-    path = str(path)
+    path = path if isinstance(path, str) else path.__fspath__()
     if IS_CPYTHON:  # the app may change the working directory
         path = os.path.abspath(path)  # type: ignore[attr-defined, unused-ignore]
     elif path[:1] != "/":
         path = os.getcwd().rstrip("/") + "/" + path
-    return FileDevice(path, max(MIN_SECTORS, 2 * sectors_needed(node.sessions.max_bytes)))
+    return path
+
+
+def _sectors(node) -> int:
+    needed = sectors_needed(node.sessions.max_bytes)
+    if 2 * needed > MAX_SECTORS:
+        raise ConfigError("no log can hold that much: lower state_kb, or a machine's max_bytes")
+    return max(MIN_SECTORS, 2 * needed)
 
 
 def _owner(node, files: FileDevice) -> Owner:
     peers = node._given[2]
     founders = sorted([peer for peer in peers if not peers[peer].get("join")])
-    return Owner(files.path, node.id, node.cluster, founders)
+    owner = Owner(files.path, node.id, node.cluster, founders)
+    if files.is_new:
+        node.events("log_created", path=files.path)
+    if lost := owner.check_files(files):
+        warn(node, "The log %s is damaged: %d of its files are short." % (files.path, len(lost)))
+    return owner
 
 
 async def _print_hints(node) -> None:
     await sleep_ms(HINT_MS)
+    for peer in node.others():
+        if not node.addresses.get(peer):
+            warn(node, "Node %d hasn't answered yet: check that it runs, and its address." % peer)
     if not node.core.leader:
-        print("No leader yet: check that most nodes run, with the same addresses, key and cluster.")
+        warn(
+            node,
+            "No leader yet: check that most nodes run, with the same addresses, key and cluster.",
+        )
     elif node.time_of_day and not node.time_of_day.set_at:
-        print("The time of day is unknown, so at= schedules wait: see clock= and node.set_time().")
+        warn(
+            node,
+            "The time of day is unknown, so at= schedules wait: see clock= and node.set_time().",
+        )

@@ -17,7 +17,7 @@ from raft.jobs.ledger import (
     RESULT,
     pack,
 )
-from raft.requests import NotCommitted
+from raft.requests import NotCommitted, cas
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
@@ -108,11 +108,13 @@ def _text(padded: bytes) -> str:
 async def change(handle, command, *arguments) -> None:
     """Apply one of the commands above to the record. handle: a controller.Control."""
     client = handle.node.client()
+    began = await client.opened()
     for _ in range(ATTEMPTS):
-        value, record = await handle.read_record()
+        value, record = await handle.read_record(began)
         command(record, *arguments)
-        if is_old_holder(await client.get(handle.key)):
+        if is_old_holder(await handle.read_key(b"", began)):
             raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
-        if await client.cas(PREFIX + handle.key, value, pack(record)):
+        swap = cas(PREFIX + handle.key, value, pack(record))
+        if await client.command(swap, False, began) == b"\1":
             return
     raise NotCommitted("the schedule's record keeps changing: try again")

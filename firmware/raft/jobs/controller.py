@@ -1,5 +1,6 @@
 """An app's handle on a schedule. It loads the commands of control.py when one is given."""
 
+from raft import requests
 from raft.jobs.history import PREFIX as HISTORY_PREFIX
 from raft.jobs.ledger import (
     ASKED,
@@ -35,8 +36,8 @@ class Control:
 
     async def history(self) -> list:
         """See `runs` in control.py."""
-        client = self.node.client()
-        values = await client.get(HISTORY_PREFIX + self.key), await client.get(self.key)
+        began = await self.node.client().opened()
+        values = await self.read_key(HISTORY_PREFIX, began), await self.read_key(b"", began)
         from raft.jobs.control import runs
 
         return runs(*values)
@@ -62,8 +63,12 @@ class Control:
 
         await change(self, unpause)
 
-    async def read_record(self) -> tuple:
-        value = await self.node.client().get(PREFIX + self.key)
+    async def read_key(self, prefix: bytes, began):
+        query = requests.get_query(prefix + self.key)
+        return requests.get_answer(await self.node.client().query(query, False, began))
+
+    async def read_record(self, began=None) -> tuple:
+        value = await self.read_key(PREFIX, began)
         record = unpack(value)
         if not record:
             raise ValueError("no board has started the schedule %s" % self.key.decode())

@@ -21,7 +21,7 @@ No state leads back to HELD, so a late renewal can't revive a lost lock.
 import asyncio
 
 from raft import requests
-from raft.interpreter import IS_CLIENT, draw, sleep_ms, ticks_diff, ticks_ms, uncancel
+from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms, uncancel
 from raft.requests import ClusterError
 
 WAITING, ASKING, HELD, LOST, LEAVING = 0, 1, 2, 3, 4
@@ -66,6 +66,10 @@ class Taking:
     def __init__(self, node, key: bytes, ttl_s: int, observer=None) -> None:
         if not MIN_TTL_S <= ttl_s <= MAX_TTL_S:
             raise ValueError("a lock's ttl_s is %d to %d: %r" % (MIN_TTL_S, MAX_TTL_S, ttl_s))
+        if not SMALL_HEAP:
+            if not isinstance(ttl_s, int):
+                raise ValueError("a lock's ttl_s is whole seconds: %r" % ttl_s)
+            requests.get_query(key)  # refuses a name that is too long
         self.node = node
         self.key = key
         self.ttl_s = ttl_s
@@ -180,6 +184,8 @@ class Taking:
         """seconds: until it expires, by the last reply. To ask earlier would cost an entry."""
         seen, began = b"", ticks_ms()
         while True:
+            if not SMALL_HEAP:
+                requests.require_running(self.node)
             value = await self.look()
             if value != seen:
                 if self.observer:

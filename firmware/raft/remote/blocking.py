@@ -15,6 +15,7 @@ from raft.wire import messages  # noqa: F401
 
 # isort: split
 from raft import requests
+from raft.interpreter import ticks_ms
 from raft.remote.connection import Connection
 from raft.values.listing import keys_answer, keys_query
 
@@ -36,21 +37,28 @@ class Client:
 
     def get(self, key: "str | bytes") -> "bytes | None":
         """The value, or None."""
-        return requests.get_answer(self.query(requests.get_query(_bytes(key))))
+        return self._get(_bytes(key), ticks_ms())
+
+    def _get(self, key: bytes, began):
+        return requests.get_answer(self.query(requests.get_query(key), began))
 
     def keys(self, prefix: "str | bytes" = b"") -> "list[bytes]":
         """The keys (bytes) that begin with `prefix`, in order."""
+        return self._keys(prefix, ticks_ms())
+
+    def _keys(self, prefix, began) -> list:
         found: list = []
         has_more = True
         while has_more:
             query = keys_query(_bytes(prefix), found[-1] if found else b"")
-            page, has_more = keys_answer(self.query(query))
+            page, has_more = keys_answer(self.query(query, began))
             found += page
         return found
 
     def put(self, key: "str | bytes", value: "str | bytes", ttl_s: "int | None" = None) -> None:
         """ttl_s: delete the key after so many seconds of cluster time."""
-        self.command(requests.put(_bytes(key), self._admitted(key, value), ttl_s))
+        began = ticks_ms()
+        self.command(requests.put(_bytes(key), self._admitted(key, value, began), ttl_s), began)
 
     def delete(self, key: "str | bytes") -> bool:
         """Whether the key existed."""
@@ -58,8 +66,9 @@ class Client:
 
     def cas(self, key: "str | bytes", expected: "str | bytes | None", new: "str | bytes") -> bool:
         """Store `new` if the value is `expected` (None: there is none); whether it was."""
-        new = self._admitted(key, new)
-        return self.command(requests.cas(_bytes(key), _bytes(expected), new)) == b"\1"
+        began = ticks_ms()
+        new = self._admitted(key, new, began)
+        return self.command(requests.cas(_bytes(key), _bytes(expected), new), began) == b"\1"
 
     def add(self, key: "str | bytes", delta: int = 1) -> int:
         """Add to a counter; the sum."""
@@ -73,24 +82,24 @@ class Client:
         """Whether `owner` held the lock."""
         return self.command(requests.unlock(_bytes(key), _bytes(owner))) == b"\1"
 
-    def query(self, payload: bytes) -> bytes:
-        return _result(self._connection.query(payload, self.timeout_ms))
+    def query(self, payload: bytes, began=None) -> bytes:
+        return _result(self._connection.query(payload, self.timeout_ms, False, began))
 
-    def command(self, payload: bytes) -> bytes:
-        return _result(self._connection.command(payload, self.timeout_ms))
+    def command(self, payload: bytes, began=None) -> bytes:
+        return _result(self._connection.command(payload, self.timeout_ms, False, began))
 
     def close(self) -> None:
         self._connection.endpoint.close()
 
-    def _admitted(self, key, value) -> bytes:
+    def _admitted(self, key, value, began) -> bytes:
         """The value as the apps' declarations take it (settings/rules.py). Raises ValueError."""
         key, value = _bytes(key), _bytes(value)
-        if key.startswith(b"settings/") and self.get(b"_settings") == b"1":
+        if key.startswith(b"settings/") and self._get(b"_settings", began) == b"1":
             from raft.settings.entry import entered, stored
             from raft.values.json_text import read_value
 
-            for page in self.keys(b"_settings/"):
-                for row in read_value(self.get(page) or b"[]")[1:]:
+            for page in self._keys(b"_settings/", began):
+                for row in read_value(self._get(page, began) or b"[]")[1:]:
                     if key == b"settings/" + row[0].encode():
                         value = stored(entered(row, value))
         return value

@@ -61,24 +61,23 @@ class Cache:
     def has(self, key: bytes) -> bool:
         return any([key.startswith(prefix) for prefix in self._prefixes])
 
-    async def catch_up(self, wait: bool) -> None:
+    async def catch_up(self, wait: bool, began, timeout_ms: int) -> None:
         """Wait until the cache has a write that was just acknowledged. Raises Unknown."""
         while True:
             try:
-                return await self._catch_up()
+                return await self._catch_up(ticks_ms() if wait else began, timeout_ms)
             except ClusterError:
                 if not wait:
                     raise Unknown("the write has happened, but this board's copy may still lack it")
                 await sleep_ms(RETRY_MS)
 
-    async def _catch_up(self) -> None:
-        began = ticks_ms()
-        index, epoch = await self._leaders_position()
+    async def _catch_up(self, began, timeout_ms: int) -> None:
+        index, epoch = await self._leaders_position(began, timeout_ms)
         while not self._has_failed:
             is_same_log = epoch == self._epoch or not (any(epoch) and any(self._epoch))
             if self.is_current and is_same_log and self.index >= index:
                 return
-            if ticks_diff(ticks_ms(), began) >= TIMEOUT_MS:
+            if ticks_diff(ticks_ms(), began) >= timeout_ms:
                 raise ClusterError
             await sleep_ms(POLL_MS)
 
@@ -119,7 +118,7 @@ class Cache:
                 for after in keys:
                     value = requests.get_answer(await self._query(requests.get_query(after)))
                     _keep(store, after, value)
-        end, epoch = await self._leaders_position()
+        end, epoch = await self._leaders_position(ticks_ms(), TIMEOUT_MS)
         while index < end:
             index = await self._watch(store, index)
         if any(epoch) and epoch != self._epoch:
@@ -176,24 +175,24 @@ class Cache:
     async def _query(self, query: bytes) -> bytes:
         return await self._connection.query(query, TIMEOUT_MS)
 
-    async def _leaders_position(self) -> tuple:
+    async def _leaders_position(self, began, timeout_ms: int) -> tuple:
         """(index, epoch or empty), no earlier than any reply that the connection has had."""
-        began = ticks_ms()
-        reply = await self._ask_position(began)
-        if ticks_diff(ticks_ms(), began) >= FIRST_WAIT_MS:
+        asked = ticks_ms()
+        reply = await self._ask_position(began, timeout_ms)
+        if ticks_diff(ticks_ms(), asked) >= FIRST_WAIT_MS:
             # Another node may have replied. After a read, it has applied all that is committed.
-            await self._query(requests.get_query(b"?"))
-            reply = await self._ask_position(began)
+            await self._connection.query(requests.get_query(b"?"), timeout_ms, False, began)
+            reply = await self._ask_position(began, timeout_ms)
         return struct.unpack_from("<I", reply)[0], reply[4:]
 
-    async def _ask_position(self, began) -> bytes:
+    async def _ask_position(self, began, timeout_ms: int) -> bytes:
         call = self._connection.call
         try:
             return await call(
-                messages.WATCH, requests.watch(None, b"", ANY_EPOCH), began, TIMEOUT_MS
+                messages.WATCH, requests.watch(None, b"", ANY_EPOCH), began, timeout_ms
             )
         except NotCommitted:  # the leader may run an earlier version
-            return await call(messages.WATCH, requests.watch(None), began, TIMEOUT_MS)
+            return await call(messages.WATCH, requests.watch(None), began, timeout_ms)
 
 
 def _keep(store, key: bytes, value) -> None:

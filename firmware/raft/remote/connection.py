@@ -42,24 +42,27 @@ class Session:
     def __init__(self, connection) -> None:
         self._connection = connection
         self._queue: list = []  # a session has one command under way: the first of these
-        self._is_patient = False  # whether that command has `wait`
         self.id = self.number = self.usable_ms = self.renewals = 0
         self.used = ticks_ms()
         self.in_doubt = False  # whether the last command may still take effect
 
-    async def command(self, payload: bytes, timeout_ms: int = TIMEOUT_MS, wait=False) -> bytes:
+    async def command(
+        self, payload: bytes, timeout_ms: int = TIMEOUT_MS, wait=False, began=None
+    ) -> bytes:
         """Apply a command once, and return its result. Raises NotCommitted or Unknown.
 
         wait: an outage doesn't end the call. See `client.Client`.
         """
-        ticket, began = object(), ticks_ms()
+        ticket, began = object(), began or ticks_ms()
         self._queue.append(ticket)
         try:
             while self._queue[0] is not ticket:
-                if self._is_patient and not wait and ticks_diff(ticks_ms(), began) >= timeout_ms:
+                if not wait and ticks_diff(ticks_ms(), began) >= timeout_ms:
                     raise outage(NO_LEADER)
                 await self._connection.pause(POLL_MS)
-            began, result, self._is_patient = ticks_ms(), None, wait
+            if wait:
+                began = ticks_ms()
+            result = None
             while result is None:
                 result = await self._try_command(payload, began, None if wait else timeout_ms)
             return result
@@ -68,7 +71,7 @@ class Session:
 
     async def _try_command(self, payload: bytes, began, timeout_ms: "int | None"):
         """The result; None if the session has expired, and the command has had no effect."""
-        is_old = not 0 <= ticks_diff(began, self.used) < self.usable_ms
+        is_old = abs(ticks_diff(began, self.used)) >= self.usable_ms
         # A command in doubt can take effect until a later one of the same session is done.
         if not self.id or is_old and not self.in_doubt:
             opened = await self._connection.call(messages.WRITE, OPEN, began, timeout_ms)
@@ -146,15 +149,15 @@ class Connection:
             if not self.leader or node == self.leader:
                 self.leader = reply[3]
 
-    async def query(self, payload: bytes, timeout_ms: int, wait=False) -> bytes:
+    async def query(self, payload: bytes, timeout_ms: int, wait=False, began=None) -> bytes:
         """A linearizable read. Raises NotCommitted."""
         return await self.call(
-            messages.READ, read(payload), ticks_ms(), None if wait else timeout_ms
+            messages.READ, read(payload), began or ticks_ms(), None if wait else timeout_ms
         )
 
-    def command(self, payload: bytes, timeout_ms: int, wait=False):
+    def command(self, payload: bytes, timeout_ms: int, wait=False, began=None):
         """Await it: see `Session.command`."""
-        return self.session.command(payload, timeout_ms, wait)
+        return self.session.command(payload, timeout_ms, wait, began)
 
     async def call(self, kind: int, payload: bytes, began, timeout_ms: "int | None", doubts=None):
         """The leader's result (bytes). Raises NotCommitted.
@@ -165,6 +168,8 @@ class Connection:
         why, is_refused = NO_LEADER, False
         wait_ms, unanswered, number = FIRST_WAIT_MS, 0, 0
         while timeout_ms is None or ticks_diff(ticks_ms(), began) < timeout_ms:
+            if timeout_ms:
+                wait_ms = min(wait_ms, timeout_ms - ticks_diff(ticks_ms(), began))
             leader = self.leader
             if leader not in self.addresses:
                 await self.find(wait_ms)

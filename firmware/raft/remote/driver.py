@@ -133,15 +133,18 @@ class Driver:
             raise RuntimeError("a client that sleeps has no local copy: use the awaited calls")
         return self.cache
 
-    async def ask_leader(self, payload: bytes, timeout_ms: int, is_command: bool, wait: bool):
-        """A command's result, or a query's (bytes). wait: see `client.Client`."""
+    async def ask_leader(
+        self, payload: bytes, timeout_ms: int, is_command: bool, wait: bool, began
+    ):
+        """A command's result, or a query's (bytes). wait, began: see `client.Client`."""
         if len(payload) > MAX_COMMAND:
             raise ValueError("too long: %r" % payload[:20])
         while not self.core or self.is_offline:
             await sleep_ms(TICK_MS // 5)
+        began = began or ticks_ms()
         if not is_command:
-            return await self.connection.query(payload, timeout_ms, wait)
-        result = await self.connection.command(payload, timeout_ms, wait)
+            return await self.connection.query(payload, timeout_ms, wait, began)
+        result = await self.connection.command(payload, timeout_ms, wait, began)
         # As on a node, the local copy has a write when that returns (see kv.py for the bytes).
         if payload.startswith(EXPIRING):
             payload = b"\0" + payload[len(EXPIRING) + SECONDS_BYTES :]
@@ -149,7 +152,7 @@ class Driver:
         if cache and len(payload) > 3 and not payload[0] and cache.has(payload[3 : 3 + payload[2]]):
             # A deletion may find nothing, because an earlier one of unknown outcome has worked.
             if result != b"\0" or payload[1] == DELETE and cache.store.record(payload[2:]):
-                await cache.catch_up(wait)
+                await cache.catch_up(wait, began, timeout_ms)
         return result
 
     async def read_when_current(self, key: bytes, is_urgent=None):
@@ -161,7 +164,9 @@ class Driver:
         replies = 0
         while replies * TICK_MS < CACHE_MS:
             try:
-                reply = await self.ask_leader(requests.get_query(key), TIMEOUT_MS, False, False)
+                reply = await self.ask_leader(
+                    requests.get_query(key), TIMEOUT_MS, False, False, None
+                )
                 if not self.cache or self.cache.is_current or is_urgent and is_urgent(reply):
                     return requests.get_answer(reply)
                 replies += 1

@@ -1,14 +1,16 @@
 """A block device for the log, in a folder of any file system (manual/library.md).
 
-Each sector is a file, and whatever lies beyond its end reads as erased. The layout suits littlefs,
-which copies all of a file that follows the place of a write, and pauses for seconds to compact a
-folder that has many files. So sector 19 is the file `2/3`.
+Each sector is a file that has its full size from the start. So a write needs no new space, and a
+short file is never the result of a power cut. The layout suits littlefs, which copies all of a file
+that follows the place of a write, and pauses for seconds to compact a folder that has many files.
+So sector 19 is the file `2/3`.
 """
 
 import os
 
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
+from raft.storage.folder import exists, make_folder
 from raft.storage.sector import SECTOR_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -17,31 +19,36 @@ if TYPE_CHECKING:
 
 COUNT, SIZE, ERASE = 4, 5, 6  # operations of `ioctl`
 GROUP = 8  # sectors in one subfolder
-UNFINISHED = ".new"  # behind the folder's name, until it has all its files
+UNFINISHED = "raft.unfinished"  # this file is in the folder until all sectors are
+OWNER_FILE = "owner.json"  # see api/log_owner.py
+LOCAL_FLASH = "raft.flash"  # the log of a node that `raftctl node` runs
+ERASED = b"\xff" * SECTOR_BYTES
 
 
 class FileDevice:
     """Has the methods that store.py names. A write is durable when it returns.
 
-    path: of the folder. sectors: that it gets at least, if it is new or empty.
-    Raises OSError, StoreError.
+    path: of the folder. sectors: that it gets at least, if it has no log yet.
+    is_new: whether the log was created now. Raises OSError, StoreError.
     """
 
     def __init__(self, path: str, sectors: int) -> None:
         self.path = path = path.rstrip("/")
-        self._sectors = GROUP * (_count_groups(path) or _create(path, -(-sectors // GROUP)))
+        make_folder(path or "/")
+        self.is_new = not _has_log(path)
+        if self.is_new:
+            try:
+                _create(path, -(-sectors // GROUP))
+            except OSError as e:
+                raise self._unwritable(e)
+        self._sectors = GROUP * _count_groups(path)
         # To open a file takes littlefs hundreds of reads, so the last one stays open.
         self._sector = -1
         self._file: Any = None
 
     def ioctl(self, operation: int, sector: int) -> int:
-        try:
-            if operation == ERASE and self._opened(sector).seek(0, 2):
-                self.close()
-                with open(self._name(sector), "wb") as file:
-                    sync(file)
-        except OSError as e:
-            raise self._unwritable(e)
+        if operation == ERASE:
+            self.writeblocks(sector, ERASED)
         return {COUNT: self._sectors, SIZE: SECTOR_BYTES}.get(operation, 0)
 
     def readblocks(self, sector: int, buffer, offset: int = 0) -> None:
@@ -63,6 +70,15 @@ class FileDevice:
         except OSError as e:
             raise self._unwritable(e)
 
+    def short_files(self) -> list:
+        """(sector, size) of each file that lacks its end. Raises StoreError if one is read-only."""
+        sizes = [self._opened(sector).seek(0, 2) for sector in range(self._sectors)]
+        return [(sector, size) for sector, size in enumerate(sizes) if size < SECTOR_BYTES]
+
+    def extend_files(self) -> None:
+        for sector, size in self.short_files():
+            self.writeblocks(sector, ERASED[size:], size)
+
     def close(self) -> None:
         """The next call opens a file again."""
         file, self._file, self._sector = self._file, None, -1
@@ -74,7 +90,9 @@ class FileDevice:
 
     def _unwritable(self, error: OSError) -> StoreError:
         """The store would take an OSError for a worn sector, and go on to the next."""
-        return StoreError("the log %s can't be written: is its disk full? %r" % (self.path, error))
+        return StoreError(
+            "the log %s can't be written: is its disk full, or read-only? %r" % (self.path, error)
+        )
 
     def _opened(self, sector: int):
         if sector != self._sector:
@@ -90,13 +108,25 @@ class FileDevice:
         return "%s/%d/%d" % (self.path, sector // GROUP, sector % GROUP)
 
 
+def _has_log(path: str) -> bool:
+    """Whether any part of a log is there. Other files, such as `lost+found`, are ignored."""
+    names = _names(path)
+    if OWNER_FILE in names:
+        return True
+    if UNFINISHED in names:
+        return False
+    if any([name.isdigit() for name in names]):
+        return True
+    # The node would start with an empty log beside the one that was probably meant.
+    if LOCAL_FLASH in names:
+        raise StoreError("%s has a log of raftctl's: run it with `raftctl node`" % path)
+    for name in names:
+        if exists("%s/%s/0/0" % (path, name)):
+            raise StoreError("%s is no whole log, but has one in %s: name that" % (path, name))
+    return False
+
+
 def _count_groups(path: str) -> int:
-    """0 if there is no such folder, or it was empty."""
-    if not _exists(path):
-        return 0
-    if not _names(path):
-        os.rmdir(path)
-        return 0
     groups = _count(path)
     if not groups or any([_count("%s/%d" % (path, group)) != GROUP for group in range(groups)]):
         raise StoreError("%s is no whole log: it is another folder, or has lost files" % path)
@@ -111,34 +141,24 @@ def _count(path: str) -> int:
 
 def _names(path: str) -> list:
     try:
-        return os.listdir(path)
+        return os.listdir(path or "/")
     except OSError as e:
         raise StoreError("%s, of the log, must be a folder that can be read: %r" % (path, e))
 
 
-def _create(path: str, groups: int) -> int:
-    """The folder appears with all its files at once, because their count is the ring's size."""
-    unfinished = path + UNFINISHED
-    folders = ["%s/%d" % (unfinished, group) for group in range(groups)]
-    try:
-        for folder in [unfinished] + folders:
-            if not _exists(folder):
-                os.mkdir(folder)
-    except OSError as e:
-        raise StoreError("the log %s can't be made: can you write to its parent? %r" % (path, e))
-    for folder in folders:
+def _create(path: str, groups: int) -> None:
+    """The folder is filled in place, because a mount point or a link can't be replaced."""
+    marker = "%s/%s" % (path, UNFINISHED)
+    open(marker, "ab").close()
+    sync_folder(path + "/")
+    for group in range(max(groups, _count(path))):  # an interrupted attempt may have had more
+        folder = "%s/%d" % (path, group)
+        make_folder(folder)
         for number in range(GROUP):
-            open("%s/%d" % (folder, number), "ab").close()
+            with open("%s/%d" % (folder, number), "wb") as file:
+                if file.write(ERASED) != SECTOR_BYTES:
+                    raise OSError("a write was cut short")
+                sync(file)
         sync_folder(folder)
-    sync_folder(unfinished)
-    os.rename(unfinished, path)
-    sync_folder(path + "/..")
-    return _count(path)
-
-
-def _exists(path: str) -> bool:
-    try:
-        os.stat(path)
-    except OSError:
-        return False
-    return True
+    os.remove(marker)
+    sync_folder(path + "/")

@@ -5,7 +5,7 @@ import socket
 import struct
 
 from raft import interpreter
-from raft.interpreter import SMALL_HEAP
+from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.wire.messages import MAX_DATAGRAM, frame_bytes, next_frame
 
 AUTO = "auto"  # a host that is to be found (handshake.py)
@@ -171,6 +171,8 @@ class Endpoint:
             else:
                 found = self.socket.recvfrom(most)
         except OSError as e:
+            if IS_CPYTHON and type(e).__name__ == "BlockingIOError":
+                return None  # Windows has another number for it
             if e.errno != errno.EAGAIN:
                 self.errors += 1
             return None
@@ -210,6 +212,8 @@ class Endpoint:
             self.errors += 1
 
     def close(self):
+        if IS_CPYTHON and "before_close" in self.__dict__:  # see interpreter.serve
+            self.__dict__.pop("before_close")()
         self.socket.close()
 
     def _reopen(self):

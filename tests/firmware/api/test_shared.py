@@ -31,10 +31,13 @@ class Cluster:
 
     # A client
 
-    async def query(self, payload, wait=False):
+    async def opened(self):
+        return 1
+
+    async def query(self, payload, wait=False, began=None):
         return self.local(payload)
 
-    async def command(self, payload, wait=False):
+    async def command(self, payload, wait=False, began=None):
         return self.store.apply(payload, 0)
 
     def put(self, key, value):

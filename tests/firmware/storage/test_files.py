@@ -1,11 +1,15 @@
 """The log in a folder of files."""
 
 import os
+import sys
 
+from raft.api.log_owner import Owner
 from raft.refusals import StoreError
 from raft.storage.files import FileDevice
+from raft.storage.folder import FolderLock, make_folder
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
+from tests.support.asserts import raises
 
 PORTABLE = True
 SECTORS = 16
@@ -82,15 +86,17 @@ def test_a_store_finds_its_term_vote_and_entries_again():
         assert not again.damage and not again.torn
 
 
-def test_an_interrupted_creation_is_completed_and_an_empty_folder_is_used():
+def test_an_interrupted_creation_is_completed_in_place():
     with Folder() as folder:
-        os.mkdir(folder + "/log")
-        os.mkdir(folder + "/log.new")
-        os.mkdir(folder + "/log.new/0")
-        open(folder + "/log.new/0/0", "wb").close()
+        os.mkdir(folder + "/lost+found")
+        os.mkdir(folder + "/0")
+        for name in "/raft.unfinished", "/0/0":
+            open(folder + name, "wb").close()
 
-        assert FileDevice(folder + "/log", SECTORS).ioctl(4, 0) == SECTORS
-        assert os.listdir(folder) == ["log"]
+        device = opened(folder, SECTORS)
+
+        assert device.ioctl(4, 0) == SECTORS and not device.short_files()
+        assert sorted(os.listdir(folder)) == ["0", "1", "lost+found"]
 
 
 def test_what_is_no_log_is_refused_and_left_alone():
@@ -105,3 +111,71 @@ def test_what_is_no_log_is_refused_and_left_alone():
         assert "must be a folder" in refusal(folder + "/log/0/0")
         assert "its parent" in refusal(folder + "/none/log")
         assert os.listdir(folder) == ["log"]
+
+
+def owner_of(path):
+    return Owner(path, 1, "test", [1])
+
+
+def written(path):
+    """A log with one entry, as a node leaves it."""
+    device, owner = opened(path, SECTORS), owner_of(path)
+    owner.check_files(device)
+    Store(device, 1).append(True, 7, 2, 1, [(7, COMMAND, b"a" * 100)])
+    owner.save(77)
+    device.close()
+    return device
+
+
+def shorten(path, size):
+    with open(path, "rb") as file:
+        data = file.read(size)
+    with open(path, "wb") as file:
+        file.write(data)
+
+
+def test_a_node_whose_newest_file_was_cut_short_stays_untrusted():
+    for size in 0, 48, 100:
+        with Folder() as folder:
+            device = written(folder)
+            shorten(folder + "/0/0", size)
+
+            assert owner_of(folder).check_files(device) == [0]
+            assert owner_of(folder).check_files(device) == []
+            assert Store(device, 1).doubt == Store.ALL
+
+
+def test_the_short_files_of_log_folder_1_are_no_damage():
+    with Folder() as folder:
+        device = written(folder)
+        shorten(folder + "/0/0", 400)
+        with open(folder + "/owner.json", "wb") as file:
+            file.write(b'{"id": 1, "cluster": "test", "founders": [1], "identity": 77}')
+
+        assert owner_of(folder).check_files(device) == []
+        store = Store(device, 1)
+        assert (store.last, store.doubt, owner_of(folder).load()) == (1, 0, 77)
+        device.close()
+        shorten(folder + "/0/0", 400)
+        assert owner_of(folder).check_files(device) == [0]
+
+
+def test_the_loss_of_the_last_subfolder_or_of_all_is_refused():
+    with Folder() as folder:
+        written(folder)
+        remove(folder + "/1")
+        raises(StoreError, owner_of(folder).check_files, opened(folder, SECTORS))
+        remove(folder + "/0")
+        assert "no whole log" in refusal(folder)
+
+
+def test_a_new_folder_is_private_and_has_one_user_by_whichever_name():
+    with Folder() as folder:
+        make_folder(folder + "/log")
+        lock = FolderLock(folder + "/log")
+        raises(StoreError, FolderLock, folder + "/log")
+        if sys.platform in ("linux", "darwin"):  # WebAssembly has neither locks nor modes
+            raises(StoreError, FolderLock, folder + "/./log")
+            assert os.stat(folder + "/log")[0] & 0o777 == 0o700
+        lock.unlock_folder()
+        FolderLock(folder + "/log").unlock_folder()

@@ -41,3 +41,21 @@ def test_a_read_past_the_end_of_a_sector_leaves_it_erased():
     done = subprocess.run(command, cwd=FIRMWARE, capture_output=True, text=True, timeout=60)
 
     assert done.stdout + done.stderr == "b'a'\n"
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not micropython.interpreters(), reason="there is no MicroPython")
+@pytest.mark.parametrize("system", ["VfsFat", "VfsLfs2"])
+@pytest.mark.parametrize("run", ["cut_creation", "cut_life"])
+def test_a_power_cut_at_any_write_of_the_file_system_loses_nothing(system, run):
+    script = (
+        "import sys; sys.path.append('firmware')\n"
+        f"from tests.firmware.storage.on_file_systems import {run}\nprint({run}({system!r}))"
+    )
+    command = [*launcher.interpreter_command("micropython"), "-X", "heapsize=128M", "-c", script]
+
+    done = subprocess.run(command, cwd=FIRMWARE.parent, capture_output=True, text=True, timeout=300)
+
+    assert done.returncode == 0, done.stdout + done.stderr
+    print("power cuts:", done.stdout)
+    assert int(done.stdout) > 100
