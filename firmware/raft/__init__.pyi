@@ -84,7 +84,7 @@ class Node:
         addresses: builtins.dict[int, str],
         key: str,
         device: _Device | None = None,
-        **options: Any,
+        **options: Unpack[_types.Options],
     ) -> Self:
         """Make a node of a cluster that runs without raftctl.
 
@@ -214,7 +214,8 @@ class Node:
     def machine(self, name: str, machine: _types.StateMachine) -> _types.Machine:
         """Add a state machine. Its name has 1 to 16 bytes, and is the same on all nodes.
 
-        Raises ValueError, and RuntimeError after `run` or on a client board.
+        Raises ValueError for a bad name, TypeError if the machine lacks a member, and RuntimeError
+        after `run` or on a client board.
         """
     def client(self) -> _types.Client:
         """Return the raw key-value store. Raises RuntimeError before `run` or `serve`."""

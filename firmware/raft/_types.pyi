@@ -4,7 +4,7 @@ Requests raise two subclasses of `raft.requests.ClusterError`: NotCommitted if t
 and Unknown if they may have one.
 """
 
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from typing import Any, Generic, Protocol, TypeVar, overload
 
 from typing_extensions import Never, Self, TypedDict
@@ -16,7 +16,8 @@ class Dict:
     """A shared dict from strings to JSON values. "NAME/key" has at most 64 bytes, a value 1024.
 
     Awaited calls go through the leader. The others read the local copy, which may be stale; they
-    raise RuntimeError before `node.run()`, and on a client board that sleeps.
+    raise RuntimeError before `node.run()`, and on a client board that sleeps. A write raises
+    TypeError for a value that JSON can't hold.
     """
 
     def __getitem__(self, key: str) -> Any:
@@ -267,24 +268,25 @@ class Machine:
         """Query the local copy; None if that is malformed. Raises RuntimeError before `run`."""
 
 class StateMachine(Protocol):
-    """What `node.machine` needs of an app's own state machine."""
+    """What `node.machine` needs of an app's own state machine (manual/state-machines.md).
+
+    It may also have `query(payload)`, which returns the reply, or None for a malformed query.
+    """
 
     @property
     def max_bytes(self) -> int:
         """The maximum size of all chunks of a snapshot, plus 20 bytes for each."""
-    def apply(self, payload: Any, now: int, /) -> bytes:
+    def apply(self, payload: memoryview, now: int, /) -> bytes | bytearray | str | None:
         """Apply a command deterministically. `now` is the cluster's time in seconds."""
-    def is_valid(self, payload: Any, /) -> object:
+    def is_valid(self, payload: bytes, /) -> object:
         """Return whether a command is well-formed."""
-    def room_for(self, payload: Any, /) -> object:
+    def room_for(self, payload: bytes, /) -> object:
         """Return whether a command's effect fits."""
-    def query(self, payload: Any, /) -> bytes | None:
-        """Return the reply, or None if the query is malformed."""
-    def snapshot(self) -> Iterable[bytes]:
+    def snapshot(self) -> Iterable[bytes | bytearray | str]:
         """Return the chunks of the state at the time of the call."""
     def reset(self) -> object:
         """Clear the state."""
-    def restore(self, chunk: Any, /) -> object:
+    def restore(self, chunk: bytes, /) -> object:
         """Load the next chunk of a snapshot."""
 
 class BlockDevice(Protocol):
@@ -305,6 +307,31 @@ class Events(Protocol):
         """Print the event `what`, with these fields."""
     def uptime(self) -> int:
         """Return the milliseconds since the start."""
+
+class Logger(Protocol):
+    """What a node needs of a `logging.Logger`."""
+
+    def log(self, level: int, message: str, /, *args: Any) -> None: ...
+    def exception(self, message: str, /, *args: Any, exc_info: Any) -> None: ...
+
+class Options(TypedDict, total=False):
+    """The options of `Node.from_addresses` (manual/library.md). A name ends with its unit."""
+
+    app: dict[str, Any]
+    broadcast: Sequence[str]
+    clock: dict[str, Any]
+    cluster: str
+    dead: dict[str, Any]
+    election_ms: Sequence[int]
+    founders: Sequence[int]
+    heartbeat_ms: int
+    lease: bool
+    listen: str
+    logger: Logger | None
+    secrecy: bool
+    session_s: int
+    state_kb: int
+    watch_kb: int
 
 class Member(TypedDict):
     """A member of the cluster. Its role is "voter", "standby", "learner" or "dead"."""

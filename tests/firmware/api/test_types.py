@@ -11,6 +11,7 @@ from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from host_tools.testing import Project
 from host_tools.toolchain.firmware import features
 from raft import Node
+from raft.api.addresses import EXAMPLES
 from tests.support import projects
 
 # The app notes each result under the name of the member whose type it must have.
@@ -153,6 +154,13 @@ def test_a_part_has_the_same_members_for_editors_as_for_the_linker(name):
     part = features.PARTS[name]
 
     assert {n for n in declared if n[0] != "_"} == {*part.attributes.split(), *part.asking.split()}
+
+
+def test_every_option_of_a_library_node_has_its_type():
+    hints = TYPES.Options.__annotations__
+
+    assert hints.keys() == {*EXAMPLES, "logger"}
+    assert [name for name, value in EXAMPLES.items() if not fits(value, hints[name])] == []
 
 
 def test_the_node_has_all_that_the_manual_names():

@@ -23,6 +23,8 @@ ignore_missing_imports = True
 """
 # mypy reports each of these comments unless it finds that very mistake.
 MISTAKES = """
+import logging
+
 from host_tools import aio, client, testing
 from raft import Nod  # type: ignore[attr-defined]
 from raft import Node
@@ -31,6 +33,8 @@ from raft.lock import GiveWay, LockLost
 from raft.remote.blocking import Client
 from raft.requests import Gone
 
+Node.from_addresses(1, {}, "key", logger=logging.getLogger(), election_ms=[500, 900])
+Node.from_addresses(1, {}, "key", heartbeat=50)  # type: ignore[call-arg]
 node = Node.from_config()
 node.countr("visits")  # type: ignore[attr-defined]
 node.output(26, "pump", max_on=5)  # type: ignore[call-arg]
