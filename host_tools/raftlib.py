@@ -22,7 +22,7 @@ from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
-from raft.values import listing, records
+from raft.values import listing, records, summaries
 from raft.wire import access, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles
@@ -71,6 +71,7 @@ __all__ = [
     "setting_rules",
     "shared",
     "spelling",
+    "summaries",
     "sync",
     "sync_folder",
     "timetable",

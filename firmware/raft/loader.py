@@ -43,6 +43,8 @@ ON_DEMAND = (
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.contract raft.fsm.expiry "
+    "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
+    "raft.founding.screening "
     "raft.jobs.backoff raft.jobs.control raft.jobs.declare raft.jobs.history raft.jobs.readings "
     "raft.jobs.recorder raft.jobs.replan raft.jobs.replay raft.jobs.sntp_query raft.jobs.spelling "
     "raft.remote.agent "

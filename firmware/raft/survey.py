@@ -9,7 +9,14 @@ from raft.jobs.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
 from raft.server.memory import make_room
-from raft.values.summaries import UNREACHABLE, schedule_names, summary
+from raft.values.summaries import (
+    FOREIGN,
+    UNREACHABLE,
+    foreign_among,
+    schedule_names,
+    standing,
+    summary,
+)
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
 from raft.wire.udp import Endpoint
@@ -36,10 +43,10 @@ async def survey(node) -> dict:
     else:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
-    summaries, busy, newest, last = {}, {}, (0, 0), 0
     if not SMALL_HEAP and not node.supervisor:  # a computer has the sockets to ask all at once
         statuses = await asyncio.gather(*[_status(node, member) for member in pending])
         requests.require_running(node)
+    summaries, busy, standings, terms, known, last = {}, {}, {}, {0: (0, 0)}, (False, -1), 0
     for member in pending:
         if not SMALL_HEAP and not node.supervisor:
             status = statuses.pop(0)
@@ -50,11 +57,15 @@ async def survey(node) -> dict:
         elif status:
             summaries[member] = summary(status)
             last = max(last, status["last"])
-            newest = max(newest, (status["term"], member * (status["role"] == "leader")))
-            if status["members"]["index"] > members["index"]:
+            standings[member] = standing(status)
+            terms[member] = status["term"], member * (status["role"] == "leader")
+            if (bool(status["leader"]), status["members"]["index"]) > known:
                 members = status["members"]
+                known = bool(status["leader"]), members["index"]
         status = None  # freed before the next one arrives
-    leader = node.core.leader if node.core.leader in busy else newest[1]
+    for member in foreign_among(standings):
+        summaries[member], terms[member] = FOREIGN, (0, 0)
+    leader = node.core.leader if node.core.leader in busy else max(terms.values())[1]
     for member in busy:
         summaries[member] = (busy[member], leader) + UNREACHABLE[2:]
     if busy and members["index"] < 0:

@@ -15,6 +15,8 @@ PHRASES = {
     "unreachable": "doesn't answer",
     "busy": "is too busy to send its status",
     "damaged": "can't trust its flash",
+    "empty": "has an empty log, and no vote until it has caught up",
+    "foreign": "has the log of another founding",
     "overfull": "is overfull",
     "lagging": "doesn't keep up",
     "disabled": "has disabled its app or a task",
@@ -61,7 +63,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         if leader and not follows:
             fault = fault or "lagging"
         if board in voters:
-            voting += fault not in ("unreachable", "damaged")
+            voting += fault not in ("unreachable", "damaged", "empty", "foreign")
             fit += not fault
         subject = ("client %d" if board in clients else "node %d") % board
         if fault:

@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from host_tools.raftlib import summaries
+
 ENDURANCE = 100_000  # erases that a sector takes at least (W25Q32 datasheet, "Features")
 LEAST_UPTIME_MS = 60_000  # what a node has done in less tells nothing of years
 MS_PER_YEAR = 365.25 * 24 * 3600 * 1000
@@ -58,8 +60,20 @@ def _years_left(flash: Mapping[str, Any], uptime_ms: int) -> float | None:
 NO_MEMBERS: dict[str, Any] = {"index": 0, "voters": [], "standby": [], "learners": [], "dead": []}
 
 
+def foreign_of(statuses: Mapping[int, Mapping[str, Any]]) -> list[int]:
+    """The nodes whose logs are of another founding than the cluster's."""
+    return summaries.foreign_among({node: summaries.standing(s) for node, s in statuses.items()})
+
+
+def rightful(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, Mapping[str, Any]]:
+    """The statuses that describe the cluster: a foreign node's terms and indexes don't compare."""
+    foreign = foreign_of(statuses)
+    return {node: status for node, status in statuses.items() if node not in foreign}
+
+
 def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
     """The node that leads in the newest term of those that answer; 0: none."""
+    statuses = rightful(statuses)
     leaders = {s["term"]: node for node, s in statuses.items() if s["role"] == "leader"}
     newest = max((s["term"] for s in statuses.values()), default=0)
     return leaders.get(newest, 0)
@@ -67,7 +81,7 @@ def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
 
 def members_of(statuses: Mapping[int, Mapping[str, Any]]) -> dict[str, Any]:
     """The newest configuration of those that nodes know: ids by `voters`, `standby`..."""
-    known: list[dict[str, Any]] = [status["members"] for status in statuses.values()]
+    known: list[dict[str, Any]] = [status["members"] for status in rightful(statuses).values()]
     return max(known, key=lambda members: members["index"], default=NO_MEMBERS)
 
 
@@ -106,5 +120,5 @@ def usage_of(statuses: Mapping[int, Mapping[str, Any]]) -> Usage | None:
 
 def _fullest(statuses: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any] | None:
     """The status with the newest state; of equals, the one with the lowest limit."""
-    told = [status for status in statuses.values() if "state" in status]
+    told = [status for status in rightful(statuses).values() if "state" in status]
     return max(told, key=lambda status: (status["applied"], -status["state"][1]), default=None)

@@ -57,6 +57,8 @@ TROUBLES = {
     "log_created": "it has created an empty log in {path}",
     "wiped": "its log was wiped, and now has the identity {identity}",
     "swapped": "its flash was replaced, and now has the identity {identity}",
+    "foreign": "it refuses node {peer}, whose log is of another founding",
+    "old_copy": "its log is an older copy: it ends at entry {last}, and node {peer} has seen more",
     "learner": "it has no vote until it has caught up from entry {last}",
     "out": "it is no member of the cluster as of entry {index}",
     "alarm": "node {peer} claims that entry {claims} is committed, which is impossible",

@@ -12,7 +12,7 @@ from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
-from host_tools.ops import health, verdict
+from host_tools.ops import foundings, health, verdict
 from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure, overfull, shortages
 from host_tools.ops.remote_logs import NETWORK
@@ -113,6 +113,7 @@ def findings(
     measured = [] if link == ESPNOW else pairs(ours)  # probes go by UDP
     statuses = statuses or {}
     found += _room(statuses)
+    found += [Finding(ERROR, *trouble) for trouble in foundings.troubles(statuses)]
     found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
     found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy or {})]
     found += _cluster(ours, described, statuses, busy or {})
@@ -420,7 +421,7 @@ def _cluster(
     without = [board for board in boards if board.runs in (LEARNER, OUT)]
     damage = health.damaged_majority(statuses, busy)
     for board in without:
-        if board.asked.node in voters and not damage:
+        if board.asked.node in voters and not (damage or any(foundings.troubles(statuses))):
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
     standing -= {node for node in busy if busy[node].get("doubt")}

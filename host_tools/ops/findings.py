@@ -28,11 +28,7 @@ def doubts(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
         if status["doubt"] == Store.ALL:
             why = "its flash was wiped, replaced or damaged, and may have lost a vote"
         elif status["doubt"]:
-            why = f"its flash was damaged, and may have lost entries up to {status['doubt']}"
-            if node not in members_of(statuses)["voters"]:
-                why = (
-                    f"it is new or its flash was damaged: it needs entries up to {status['doubt']}"
-                )
+            why = f"it is new or its flash was damaged: it needs entries up to {status['doubt']}"
             until = f"these are committed, or {until}"
         if why:
             found.append(f"node {node} has no vote: {why}; it has one again when {until}")

@@ -8,10 +8,11 @@ from typing import Any
 
 from host_tools.client import schedules
 from host_tools.client.busy import HEAP_REMEDY, detailed, newest
-from host_tools.client.status import leader_of, members_of
+from host_tools.client.status import foreign_of, leader_of, members_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.health import DAMAGE_MANUAL, Statuses, Trouble
+from host_tools.raftlib import summaries as summary_rules
 from host_tools.raftlib import verdict as rules
 
 
@@ -44,6 +45,7 @@ def judge(
     jobs = schedules.jobs({**nodes, **clients}, records or {})
     runs = {job.name: (job.result or "", job.problem) for job in jobs}
     summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
+    summaries |= dict.fromkeys(foreign_of(nodes), summary_rules.FOREIGN)
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
     for node, short in busy.items():
         fault = "damaged" if short.get("doubt") else "busy"

@@ -27,7 +27,7 @@ STYLES = {
     **dict.fromkeys(("alarm", "crash", "damage", "flash_fault", "reset", "restarted"), "red"),
     **dict.fromkeys(("blocked", "failure", "handover", "heal"), "yellow"),
     "blamed": "red",
-    **dict.fromkeys(("out", "swapped", "wiped"), "red"),
+    **dict.fromkeys(("out", "swapped", "wiped", "foreign", "old_copy"), "red"),
     "killed": "bold red",  # said by the demo
     "voted": "yellow",
 }

@@ -170,6 +170,9 @@ class SimNode(Node):
         finally:
             for name in real:
                 setattr(wiring, name, real[name])
+        # All logs are of one founding. tests/product simulates how nodes agree on it.
+        self.store.founding = b""
+        self.core.put_off_campaign(0)
         self.store.forgets = world.plan.forgets  # type: ignore[attr-defined]
         self.compaction.eager_at = world.plan.eager_at  # type: ignore[attr-defined]
         self.core.uncommitted_bytes = world.plan.uncommitted_bytes

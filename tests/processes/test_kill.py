@@ -58,6 +58,7 @@ def test_no_acknowledged_write_is_lost_or_applied_twice(
     with Processes(cluster, interpreter, note) as processes:
         for node in cluster.nodes:
             processes.start(node)
+        settled_commit(cluster)  # A founder that is late has no vote until it has caught up.
 
         with writing(writers):
             kill_at_random(processes, kills, life_s, writers, enough, random.Random(kills))
@@ -74,4 +75,5 @@ def test_no_acknowledged_write_is_lost_or_applied_twice(
         # the comparison covers every command, or as many as a small flash still has
         assert (replayed.base > 0) == ("flash_kb" in desk)
     words = ("alarm", "damage", "wiped", "swapped", "learner", "crash", "flash_fault")
+    words += "foreign", "old_copy"
     assert not [line for line in lines if any(f" {word} " in line for word in words)]

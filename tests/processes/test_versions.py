@@ -215,6 +215,24 @@ def test_a_rolling_upgrade_loses_and_doubles_no_write(cluster, release):
         check_expiry(nodes)
 
 
+@each_release
+def test_a_rolling_rollback_and_the_next_upgrade_refuse_no_member(cluster, release):
+    with cluster(3) as nodes:
+        nodes.run(1, 2, 3)
+        nodes.client.put("mode", "kept")
+        for node in 1, 2, 3:
+            nodes.run(node, version=release)
+            nodes.lead(node)
+        with suppress(Unknown):  # the release doesn't know the translated id of the session
+            nodes.client.delete("none")
+        nodes.compact(2)  # which drops the record of the founding
+        for node in 1, 2, 3:
+            nodes.run(node)
+            nodes.lead(node)
+
+        assert {nodes.client.get("mode", node) for node in nodes.nodes} == {b"kept"}
+
+
 def test_an_announcement_outlives_the_snapshots_of_nodes_that_skip_it(cluster):
     with cluster(3) as nodes:
         # given that the smallest node is upgraded first, and the others then compact their logs

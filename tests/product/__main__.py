@@ -40,6 +40,7 @@ def arguments():
     apps.add_argument("--pump", action="store_true", help="simulate pump.py instead")
     apps.add_argument("--generated", action="store_true", help="generate an app for each seed")
     parser.add_argument("--schedule", action="store_true", help="give every seed a schedule")
+    parser.add_argument("--slips", action="store_true", help="give every seed slips with logs")
     mutants = MUTANTS | PUMP_MUTANTS | GENERATED_MUTANTS
     parser.add_argument("--mutant", choices=mutants, help="put that fault back")
     parser.add_argument("--firmware", type=Path, default=FIRMWARE, help="of another checkout")
@@ -54,7 +55,7 @@ def arguments():
 
 
 def results(options):
-    whole = partial(seeds.simulate, has_schedule=options.schedule)
+    whole = partial(seeds.simulate, has_schedule=options.schedule, has_slips=options.slips)
     simulate = pump_seeds.simulate if options.pump else whole
     simulate = generated_seeds.simulate if options.generated else simulate
     one = partial(simulate, firmware=options.firmware.resolve(), mutant=options.mutant)
@@ -86,6 +87,7 @@ def main():
         if result.failure:
             more = " --pump" * options.pump + f" --mutant {options.mutant}" * bool(options.mutant)
             more += " --schedule" * options.schedule + " --generated" * options.generated
+            more += " --slips" * options.slips
             print(f"seed {result.seed} failed {result.failure}")
             print(f"replay: python -m tests.product --seed {result.seed} --trace{more}", flush=True)
             if not options.keep_going:

@@ -156,7 +156,7 @@ def restore(run):
     run.wait(run.simulation.random.uniform(0, 3))
     number = run.job.number
     with run.disturbing():
-        _wipe(run)
+        wipe(run)
         if not run.plan.is_old:
             _wipe_under_idle_clients(run)
         if _import(run, file) and b"pump" in file.entries:
@@ -165,7 +165,7 @@ def restore(run):
                 run.fail(f"after the import the lock is {now}, and {number} was issued before")
 
 
-def _wipe(run):
+def wipe(run, but=None):
     began = run.simulation.now / 1000
     for board in run.nodes():
         run.uninstall(board)
@@ -177,7 +177,8 @@ def _wipe(run):
     run.job.forget()
     run.history.reset({}, began, run.simulation.now / 1000)
     for id in run.plan.founders:
-        run.install(run.simulation.boards[id])
+        if run.simulation.boards[id] is not but:
+            run.install(run.simulation.boards[id])
     run.count("clusters wiped")
 
 
@@ -187,7 +188,7 @@ def _wipe_under_idle_clients(run):
         clients = [stack.enter_context(run.computer.client(2)) for _ in range(8)]
         for client in clients[:4]:
             attempt(run, client.delete, b"idle")
-        _wipe(run)
+        wipe(run)
         for client in clients[4:] * 2:
             attempt(run, client.delete, b"idle")
         for number, client in enumerate(clients[:4]):

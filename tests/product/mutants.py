@@ -40,7 +40,14 @@ class Mutant:
         """Its own first. A change of the firmware may move the one that fails."""
         for seed in range(self.seed, self.seed + SEARCHED):
             plan = Plan(Random(seed))
-            if self.needs in ("", plan.sickness, *plan.events, *plan.calls, *plan.scheduling):
+            if self.needs in (
+                "",
+                plan.sickness,
+                *plan.events,
+                *plan.slips,
+                *plan.calls,
+                *plan.scheduling,
+            ):
                 yield seed
 
     def on_host(self):
@@ -60,6 +67,21 @@ class Mutant:
 MUTANTS = {
     "chunks-of-an-app-not-copied": Mutant(
         1, "the app's machine", (("raft.guarded", "chunk = _reply(chunk)", "pass"),)
+    ),
+    "foundings-unchecked": Mutant(
+        1,
+        "another founding",
+        (("raft.founding.meeting", "    return is_same", "    return True"),),
+        needs="old_log",
+    ),
+    "empty-founder-votes": Mutant(
+        1,
+        "",
+        (
+            ("raft.founding.adoption", "theirs.stage == LEADING", "theirs.stage >= WRITTEN"),
+            ("raft.founding.adoption", "withhold_vote(True)", "withhold_vote(False)"),
+        ),
+        needs="empty_log",
     ),
     "sessions-without-epoch": Mutant(
         19,

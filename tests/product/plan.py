@@ -22,6 +22,8 @@ EVENTS = {
     "transfer": 0.2, "update": 0.15, "upgrade": 0.15, "remove": 0.15, "reimport": 0.1,
     "restore": 0.2, "shrink": 0.15, "recover": 0.1,
 }  # fmt: skip
+# The owner's slips with logs, which come before those (slips.py)
+SLIPS = {"interrupted_founding": 0.4, "old_log": 0.6, "empty_log": 0.6, "old_copy": 0.3}
 # What a minority keeps suffering from when all other faults have ended (liveness.py)
 SICKNESSES = (
     "is_dead", "is_deaf", "is_mute", "misses_one_peer", "receives_no_long_datagrams",
@@ -33,7 +35,7 @@ SCHEDULES = (8, 5, False), (8, 2, False), (40, 32, True)  # see runs.Timing
 
 
 class Plan:
-    def __init__(self, random, has_schedule=False):
+    def __init__(self, random, has_schedule=False, has_slips=False):
         def some(choices, share=0.5):
             return [choice for choice in choices if random.random() < share]
 
@@ -89,6 +91,11 @@ class Plan:
             self.timing = Timing(random.random() < 0.5, *random.choice(SCHEDULES))
             self.storm_s += 20
             self.meets_last_index = False  # that jump goes back to an earlier state
+        self.slips = []
+        if random.random() < 0.15 or has_slips:
+            self.slips = [slip for slip, share in SLIPS.items() if random.random() < share]
+            if len(self.founders) == 1 or not self.slips:
+                self.slips = ["interrupted_founding"]
 
     def __str__(self):
         return "\n".join(f"{name}: {_in_order(value)}" for name, value in vars(self).items())

@@ -26,6 +26,7 @@ SITUATIONS = (
     # The administrator
     "members added", "members removed", "transfers", "updates rolled back", "trials finished",
     "outages during an update", "imports", "clusters wiped", "clusters recovered",
+    "foundings interrupted", "old logs refused", "empty logs caught up", "old copies noticed",
     # Liveness
     "calm periods", "leaders stuck",
     *(f"a minority {sickness.replace('_', ' ')}" for sickness in SICKNESSES),

@@ -35,6 +35,7 @@ class Replicas:
     def __init__(self, fail, count):
         self.logs = [Log()]
         self.renewed_at = 0  # when the latest change of the job's lock was first applied
+        self.strays = set()  # the ids of the nodes whose logs are of an earlier founding
         self.on_record = None  # see runs.Runs.recorded
         self._fail = fail
         self._count = count
@@ -51,6 +52,8 @@ class Replicas:
             self._fail(f"term {term} has two leaders")
 
     def watch(self, board, node):
+        if board.id in self.strays:
+            return
         apply_one, restore, apply = node._apply_one, node._restore, node.sessions.apply
 
         def modelled_apply(index, data):

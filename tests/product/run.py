@@ -23,12 +23,12 @@ APP = Path(__file__).with_name("apps") / "mixed.py"
 # Events that no fault of this simulation may lead to
 TROUBLE = "alarm", "blamed", "safe_mode", "swapped"
 # The same, except on a board whose flash was damaged. None stands for a line of a traceback.
-AFTER_DAMAGE = None, "crash", "damage", "failure", "reset", "restarted"
+AFTER_DAMAGE = None, "crash", "damage", "failure", "old_copy", "reset", "restarted"
 RESTART_MS = 1000
 COUNTED = {
     "overfull": "nodes overfull", "reclaimed": "rings reclaimed", "repaired": "bits repaired",
     "damage": "damage reported", "trusted": "nodes trusted again", "lock_lost": "locks lost",
-    "stuck": "leaders stuck",
+    "stuck": "leaders stuck", "old_copy": "old copies noticed",
 }  # fmt: skip
 
 

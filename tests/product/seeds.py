@@ -9,7 +9,7 @@ from random import Random
 from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
 from host_tools.simulation import Simulation
-from tests.product import events, hardships, healing
+from tests.product import events, hardships, healing, slips
 from tests.product.mutants import MUTANTS, edited
 from tests.product.plan import Plan
 from tests.product.run import Run, Violation
@@ -26,9 +26,9 @@ class Result:
     happened: Counter = field(default_factory=Counter)
 
 
-def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None, has_schedule=False):
+def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None, has_schedule=False, has_slips=False):
     """firmware: the folder of the boards' sources. mutant: the name of one, or None."""
-    plan = Plan(Random(seed), has_schedule)
+    plan = Plan(Random(seed), has_schedule, has_slips)
     if not mutant:
         return _simulate(seed, plan, trace, firmware, None)
     with MUTANTS[mutant].on_host():
@@ -61,6 +61,10 @@ def _simulate(seed, plan, trace, firmware, edit):
 def _live(run):
     plan = run.plan
     run.start()
+    for slip in plan.slips:
+        run.wait(2)
+        run.note(f"next: {slip}")
+        getattr(slips, slip)(run)
     for event in plan.events:
         run.wait(plan.storm_s / (len(plan.events) + 1))
         run.note(f"next: {event}")

@@ -101,7 +101,7 @@ class Target:
 
     def frame(self, m: Any) -> bytes:
         """The datagram of a message from one of its peers, or from a stranger."""
-        if m.src not in self.codecs:
+        if m.src not in self.codecs or m.src not in self.node.seal.sessions:
             self.codecs[m.src] = sealing.codec_to(self.node, m.src)
         codec = self.codecs[m.src]
         return bytes(codec.frame(codec.encode(m)))

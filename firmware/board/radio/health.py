@@ -64,7 +64,7 @@ class Health:
             received = node.connection.endpoint.received
             expected: int = not node.connection.leader  # then it keeps asking all nodes
         else:
-            received = node.endpoint.received - node.dropped
+            received = node.endpoint.received - node.dropped + node.greeter.refused
             expected = len(node.others())
         self.is_alone = expected and self.wifi.is_up and received == self._received
         self._received = received

@@ -7,7 +7,7 @@ DEBUG, INFO, WARNING, ERROR = 10, 20, 30, 40  # as in `logging`, which MicroPyth
 ERRORS = "alarm", "crash", "failure", "machine_fault"
 WARNINGS = (
     "damage", "flash_fault", "learner", "lock_failed", "lock_kept", "lock_lost", "out", "overfull",
-    "stuck", "swapped", "wiped",
+    "foreign", "old_copy", "stuck", "swapped", "wiped",
 )  # fmt: skip
 
 

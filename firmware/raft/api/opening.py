@@ -7,8 +7,8 @@ long as that takes (client.py).
 import struct
 
 from raft.fsm.sessions import OPEN, command
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.requests import NotCommitted, outage
+from raft.interpreter import SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
+from raft.requests import STOPPED, NotCommitted, has_ended, outage
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BAD, OK, STALE, STATE_FULL, WRITE
 from raft.wire.udp import Endpoint
@@ -53,6 +53,8 @@ async def _ask(node, request, began, timeout_ms, is_check=False):
     sent_at, wait_ms = began, 0
     try:
         while True:
+            if not SMALL_HEAP and has_ended(node):
+                raise NotCommitted(STOPPED)
             _check_time(began, timeout_ms)
             leader = node.core.leader
             if is_check and _is_known_to_agree(node, leader):

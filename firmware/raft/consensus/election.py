@@ -72,7 +72,7 @@ class Voting(State):
             self._ask()  # whether it is a member still
 
     def _may_stand(self):
-        return self._is_voter() and not self.doubt and not self.is_out and not self.log.installed
+        return self._is_voter() and self._has_vote() and not self.is_out and not self.log.installed
 
     def _stand(self, role, is_sent=False):
         self.role = role
@@ -144,9 +144,6 @@ class Voting(State):
         if self.leading:
             return True
         return self._heard not in (NOBODY, asking) and self.silence_ms < self.election_low
-
-    def _has_vote(self):
-        return not self.doubt and not self._is_new
 
     def _up_to_date(self, m):
         """Whether the log described in `m` holds at least what this one holds (5.4.1)."""

@@ -65,6 +65,10 @@ class Following(Voting):
             # is here, too, it is in doubt. What else the message says comes again.
             self._doubt_number = self._doubt_number or self._draw(1, MAX_NUMBER)
             self.doubt = max(1, self.doubt, m.index)
+            if self.members.ids:
+                # A founder may have lost a log. Only a later commit shows that this leader hasn't
+                # been replaced with the help of that log.
+                self.doubt = max(self.doubt, m.index + 1, m.commit + 1)
             return False
         return True
 
@@ -212,6 +216,26 @@ class Following(Voting):
         self.log.restart_behind(self.log.snapshot())
         self.members_index = 0
         self._take_members()
+
+    def withhold_vote(self, is_withheld: bool) -> None:
+        """Set whether a node with an empty log has no vote until it has caught up."""
+        self._is_new = is_withheld
+        if is_withheld:
+            self._follow(self.term, NOBODY)
+
+    def distrust_log(self) -> None:
+        """The log is an older copy, so the node may have lost any vote and any entry."""
+        self.doubt = MAX_NUMBER
+        self._doubt_number = self._draw(1, MAX_NUMBER)
+        self._follow(self.term, NOBODY)
+
+    def durable_at(self, peer: int) -> tuple:
+        """(term, index) that the peer is known to have had in its flash."""
+        if peer in self.peers and self.peers[peer].match:
+            return self.term, self.peers[peer].match
+        if peer == self._heard and self._told_commit < MAX_NUMBER:
+            return self._told_term, self._told_commit
+        return self.term if peer == self.vote else 0, 0
 
     def _tell_held(self, m, held: int) -> None:
         reply = self.new(self.after, SNAPSHOT_REPLY, m.src)

@@ -248,10 +248,20 @@ class Leading(Reconfiguring):
             return
         for voter in self._voters:
             if voter != m.src and self._answered(voter) <= peer.doubt_round:
+                is_missing = self._checked_ms and not self.peers[voter].steady
+                if is_missing and self.log.last == peer.doubt_last:
+                    self._log_nothing()
                 return
         trust = self.core.new(self.core.after, TRUST, m.src)
         trust.index = peer.doubt_last
         trust.ctx = peer.doubt_number
+
+    def _log_nothing(self) -> None:
+        """A late founder that not all voters can vouch for waits for one more commit."""
+        try:
+            self.propose(NOOP, b"")
+        except Refused:
+            pass  # again at its next reply
 
     def _learn_commit(self, src, commit):
         """Take over a higher commit index that another node knows. Returns whether it can be true.

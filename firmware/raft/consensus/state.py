@@ -148,9 +148,12 @@ class State:
         """Its role, as people are told it: one of ROLES, or "learner" without a vote, or "out"."""
         if self.is_out:
             return "out"
-        if self.role == FOLLOWER and (self.doubt or self.node not in self.members.voters):
+        if self.role == FOLLOWER and not (self._has_vote() and self.node in self.members.voters):
             return "learner"
         return ROLES[self.role]
+
+    def _has_vote(self):
+        return not self.doubt and not self._is_new
 
     # Members
 

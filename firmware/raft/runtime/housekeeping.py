@@ -117,6 +117,22 @@ class Housekeeping(Pacing):
             if peer not in self.seal.sessions:
                 self.greeter.meet(peer)
 
+    def claim_for(self, peer: int) -> bytes:
+        """What this node says about its log in a hello to that peer."""
+        from raft.founding.claims import packed_claim
+
+        return packed_claim(self, peer)
+
+    def admits(self, key, peer: int, incarnation: bytes, claim: bytes) -> bool:
+        """Whether a peer that has answered a hello belongs to this node's founding."""
+        if not claim:
+            from raft.founding.screening import admit_earlier
+
+            return admit_earlier(self, key, peer, incarnation)
+        from raft.founding.meeting import admit_claim
+
+        return admit_claim(self, peer, claim)
+
     def met(self, peer: int, incarnation: bytes) -> None:
         """A peer has started: perhaps with another version, and with gaps in its table."""
         self.published = 0

@@ -149,6 +149,10 @@ class Wiring:
         )  # fmt: skip
         if CHECKS_DRIVER:
             self.core.is_checked = False  # so that it runs as in linked firmware
+        if not self.store.last:
+            from raft.founding.first_id import prepare
+
+            prepare(self)
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]

@@ -38,6 +38,8 @@ def serve(service, core, client, order):
     if order == bytes((COMPACT,)):
         service.node.compaction.wanted = service.node.applied
         return service.reply(client, OK)
+    if _repeats_recovery(service.node, order):  # The first one is answered when it is applied.
+        return core.members_index <= service.node.applied and service.reply(client, OK)
     try:
         index = execute(core, order)
     except Senseless:
@@ -46,10 +48,8 @@ def serve(service, core, client, order):
         return service.reply(client, BUSY)
     except Refused as e:
         return service.refuse(client, e)
-    if order[0] == RECOVER and service.node.sessions.machine.default is service.node.own_kv:
-        from raft.server.publisher import renew_epoch
-
-        renew_epoch(service.node)
+    if order[0] == RECOVER:
+        _found_again(service.node)
     if order[0] == ADD:
         service.node.published = 0  # the table lacks the new member's version
     if core.leading and core.leading.successor:
@@ -60,6 +60,24 @@ def serve(service, core, client, order):
         service.reply(client, BUSY)  # somebody else waits for the same
     else:
         service.wait_for(index, client)
+
+
+def _repeats_recovery(node, order: bytes) -> bool:
+    """Whether the order is a copy of the RECOVER by which this node leads."""
+    core = node.core
+    is_same = order[:1] == bytes((RECOVER,)) and tuple(sorted(order[1:])) == core.members.ids
+    return is_same and bool(core.leading) and node.recovered_in == core.term
+
+
+def _found_again(node) -> None:
+    from raft.founding.adoption import refound
+
+    node.recovered_in = node.core.term
+    refound(node)
+    if node.sessions.machine.default is node.own_kv:
+        from raft.server.publisher import renew_epoch
+
+        renew_epoch(node)
 
 
 def execute(core, order):

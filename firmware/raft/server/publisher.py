@@ -51,7 +51,6 @@ def publish(node) -> bool:
 
 def renew_epoch(node) -> None:
     """Call it right after `Core.recover`: both entries then reach the flash together."""
-    node.recovered_in = node.core.term
     node.epoch = b""
     table = _with_epoch(node, node.own_kv.get(TABLE), False)
     node.core.leading.append(NOOP, TABLE + table)

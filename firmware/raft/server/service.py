@@ -147,6 +147,12 @@ class Service:
             self._write(client, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
             self._tell(client, kind)
+        elif (
+            kind != messages.ADMIN
+            and not self._core.leader
+            and any(self.node.greeter.foreign.values())
+        ):
+            self.reply(client, messages.NOT_LEADER)  # Another founding has taken over.
         elif kind == messages.READ:
             self.read(client, bytes(payload))
         elif kind == messages.WATCH:

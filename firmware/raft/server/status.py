@@ -139,6 +139,10 @@ def _trouble(node) -> dict:
         found["behind"] = core.goal() - core.commit
     if node.stuck and not node.store.has_room(MAX_DATA):
         found["log_full"] = True
+    if core._is_new and core.members.ids:
+        found["empty"] = True
+    if node.greeter.foreign:
+        found["foreign"] = sorted(node.greeter.foreign)
     return found
 
 

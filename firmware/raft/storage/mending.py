@@ -44,7 +44,10 @@ def _reclaim(store, device, first: int) -> None:
     from raft.storage.reclaim import reclaim
 
     if store.damage is None and reclaim(store, device, first):
+        founding = store.founding
         _recover(store, device)
+        if store.founding != founding:  # A merge keeps only the entries.
+            store.save_founding(founding)
 
 
 def _recover(store, device) -> None:

@@ -25,6 +25,7 @@ from raft.storage.sector import (
     DATA,
     DROP,
     ENTRY,
+    FOUNDING,
     HEADER_BYTES,
     JOURNAL_MAGIC,
     NONE,
@@ -53,6 +54,7 @@ def identify(store, memory, draw):
     if known:
         what = "swapped" if store.identity else "wiped"
         _begin_anew(store)
+        store.founding = b""
         store.doubt = store.ALL
         store.vote = store.vote or _VOTE_UNKNOWN
     store.identity = store.identity or known or draw(1, NONE - 1)
@@ -271,6 +273,8 @@ class Recovery:
                 self._take_state(term, size, index)
             elif type == ENTRY:
                 self._take_entry(sequence, kind, index, term)
+            elif kind == FOUNDING:
+                self.store.founding = bytes(reader.data_view(at, size))
             elif kind == BEGIN:
                 self._take_begin(sequence, index, term, at)
             elif kind == DATA:

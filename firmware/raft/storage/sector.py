@@ -34,6 +34,8 @@ A sector, little endian:
 
 A snapshot counts once its end is there, and all that it says: see `recovery.py`. With an end of
 kind 2 the entries behind the snapshot go on from it, with one of kind 3 the log begins anew.
+
+A record of type 3 and kind 4, with index and term 0, names the log's founding (founding/claims.py).
 """
 
 import struct
@@ -64,6 +66,7 @@ BEGIN = 0
 DATA = 1
 KEEP = 2  # its end; the log goes on behind it
 DROP = 3  # its end; the log begins anew
+FOUNDING = 4  # no part of a snapshot; versions before 0.5.0 skip a record of this type and kind
 
 NONE = 0x3FFFFFFF  # in place of an index: there is none
 

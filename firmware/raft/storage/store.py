@@ -28,6 +28,7 @@ from raft.storage.sector import (
     DROP,
     ENTRY,
     FIRST,
+    FOUNDING,
     HEADER_BYTES,
     KEEP,
     LOOK_BYTES,
@@ -66,6 +67,8 @@ class Store(Ring):
     program, which should be none. bad: sectors left out; faults: how often one was.
     snapshot_sectors: how many a snapshot may take; commands may not use them.
     configurations: indexes of the last two configurations in the log, as found at this start.
+    founding: the record of the log's founding (founding/claims.py), or empty. It is written with
+    the first vote or entry, and again with each snapshot, so that a needed sector always has it.
     """
 
     ALL = NONE
@@ -81,6 +84,7 @@ class Store(Ring):
         super().__init__(reader or Reader(device), sectors)
         self.node = node
         self.term = self.vote = self.doubt = self.identity = 0
+        self.founding = b""
         self.coming = None
         self.configurations = []
         self.damage = None
@@ -135,6 +139,8 @@ class Store(Ring):
         then a part of it may be durable, nothing of it may be told to anyone, and the store
         must be made anew.
         """
+        if not self.last:
+            self._put_founding()
         if save:
             self.term = term
             self.vote = vote
@@ -177,6 +183,8 @@ class Store(Ring):
         self._program()
         self.coming = Snapshot(index, term, size, crc)
         self.coming.first = self.newest
+        self._put_founding()
+        self._program()
 
     def add_to_snapshot(self, data):
         """Write the next of its data (bytes, at most 512)."""
@@ -288,6 +296,17 @@ class Store(Ring):
     def _at(self):
         """Where the next record goes in the newest sector."""
         return (self.end or HEADER_BYTES) + self._fill - HEADER_BYTES
+
+    def save_founding(self, record: bytes) -> None:
+        """An empty log gets it with its next write, and a full ring with its next snapshot."""
+        self.founding = record
+        if self.last and self.newest - self.safe + 2 < self.sectors:
+            self._put_founding()
+            self._program()
+
+    def _put_founding(self) -> None:
+        if self.founding:
+            self._put(SNAPSHOT, FOUNDING, len(self.founding), 0, 0, self.founding)
 
     def _put_state(self):
         self._put(STATE, 0, self.vote, self.doubt, self.term, b"")

@@ -3,6 +3,7 @@
 from raft.interpreter import MAY_ADD_MACHINE
 
 UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
+FOREIGN: tuple = ("foreign",) + UNREACHABLE[1:]
 
 
 def summary(status) -> tuple:
@@ -14,6 +15,8 @@ def summary(status) -> tuple:
     fault = ""
     if status.get("doubt"):
         fault = "damaged"
+    elif status.get("empty"):
+        fault = "empty"
     elif status.get("overfull"):
         fault = "overfull"
     elif status.get("behind") or status.get("log_full"):
@@ -25,6 +28,27 @@ def summary(status) -> tuple:
     if MAY_ADD_MACHINE and "machines" in status:
         return found + ([status["applied"]] + status["machines"],)
     return found
+
+
+def standing(status) -> tuple:
+    """What `foreign_among` needs of a status."""
+    refused = status.get("foreign", [])
+    return (
+        bool(status.get("last")),
+        bool(status.get("leader")),
+        bool(refused),
+        -len(refused),
+        refused,
+    )
+
+
+def foreign_among(standings: dict) -> list:
+    """The nodes whose logs aren't the cluster's. standings: by id, of the nodes that have replied.
+
+    The cluster is the founding that has a leader, or else the one that refuses the fewest nodes.
+    """
+    refused = max(standings.values())[-1] if standings else ()
+    return [node for node in refused if node in standings and standings[node][0]]
 
 
 def schedule_names(summaries) -> set:

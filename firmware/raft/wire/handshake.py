@@ -8,7 +8,8 @@ which every frame begins (messages.py; `to` is 0 for whoever hears it):
     16      8     question: a nonce to be given back; zeros ask nothing
     24      8     answer: the question that this answers; zeros answer none
     32      2     the sender's port for other nodes
-    34      16    tag
+    34      n     in an answer to a node that reads it: the claim (founding/claims.py)
+    34 + n  16    tag
 
 Whoever hears a question answers it, to where it came from. Neither incarnation nor address are ever
 taken from a question, which somebody may have kept and sent again, from elsewhere: only from the
@@ -31,7 +32,7 @@ import struct
 
 from raft.wire import udp
 from raft.wire.messages import HEADER_BYTES, HELLO, MARK
-from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce
+from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce, reads_claims
 from raft.wire.udp import AUTO, BROADCAST, resolve, with_port
 
 ALONE_MS = 1000  # without a leader: longer than an election takes
@@ -52,12 +53,18 @@ class Greeter:
     configuration has them, itself included. addresses: of all others that it has heard of, id ->
     address of a node's port, None while it isn't known; clients: the same of its port for clients.
     asked: whoever hasn't answered yet -> the latest question to it. forged: hellos that were
-    refused. broadcast: the hosts at which it looks for "auto" nodes.
+    dropped. broadcast: the hosts at which it looks for "auto" nodes. refused: answers of peers that
+    weren't admitted.
+
+    raft/founding/ keeps the next two. foreign: for each peer with entries of another founding,
+    whether it leads. survivors: after `recover`, the former id of each peer that lacks the new one.
     """
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}
-        self.forged = 0
+        self.forged = self.refused = 0
+        self.foreign = {}
+        self.survivors = {}
         self._node = node
         self._seal = seal
         self._endpoint = endpoint
@@ -83,6 +90,11 @@ class Greeter:
         if peer in self._addresses and peer not in self.asked:
             self.asked[peer] = NOTHING
             self._begin()
+
+    def ask_later(self, peer: int) -> None:
+        """Ask that peer in the next round, without shortening the pause."""
+        if peer in self._addresses:
+            self.asked.setdefault(peer, NOTHING)
 
     def _begin(self):
         self._pause_ms = FIRST_PAUSE_MS
@@ -170,7 +182,7 @@ class Greeter:
 
     def hear(self, frame, sender):
         """Take in a hello that came from the address `sender`; False: it is none."""
-        if len(frame) != HELLO_BYTES or frame[0] != MARK or frame[1] != HELLO:
+        if len(frame) < HELLO_BYTES or frame[0] != MARK or frame[1] != HELLO:
             return False
         key = self._seal.key(frame[4] | frame[5] << 8)
         if key is None or frame[3] not in (self._node.id, EVERYBODY) or not key.is_hello(frame):
@@ -179,7 +191,7 @@ class Greeter:
         if frame[2] != self._node.id:  # else its own broadcast has come back
             from raft.wire import hellos
 
-            hellos.receive(self, key, frame, sender)
+            hellos.receive(self, key, bytes(frame), sender)
         return True
 
     def _take_hello(self, key, frame, sender):
@@ -189,18 +201,31 @@ class Greeter:
         answer = frame[at + 16 : at + 24]
         address = with_port(sender, struct.unpack_from("<H", frame, at + 24)[0])
         if answer != NOTHING and self.asked.get(peer) == answer:
+            back = NOTHING
+            self._take_address(peer, address, sender)
+            self._take_answer(key, peer, incarnation, frame[_BYTES:-TAG_BYTES])
+        else:
+            back = self._question_back(peer, incarnation, address)
+        if question != NOTHING:
+            claim = self._node.claim_for(peer) if reads_claims(incarnation) else b""
+            self._send(key, peer, back, question, sender, claim)
+
+    def _take_address(self, peer: int, address, sender) -> None:
+        self._clients[peer] = sender
+        before = self._addresses.get(peer)
+        if before != address:
+            self._addresses[peer] = address
+            self._node.events("moved" if before else "found", peer=peer, ip=udp.host_of(address))
+
+    def _take_answer(self, key, peer: int, incarnation: bytes, claim: bytes) -> None:
+        """A peer that isn't admitted is asked again like one that doesn't answer."""
+        self.asked[peer] = NOTHING
+        if self._node.admits(key, peer, incarnation, claim):
             del self.asked[peer]
             if self._seal.meet(key, peer, incarnation):
                 self._node.met(peer, incarnation)
-            self._clients[peer] = sender
-            before = self._addresses.get(peer)
-            if before != address:
-                self._addresses[peer] = address
-                what = "moved" if before else "found"
-                self._node.events(what, peer=peer, ip=udp.host_of(address))
-        back = self._question_back(peer, incarnation, address)
-        if question != NOTHING:
-            self._send(key, peer, back, question, sender)
+        else:
+            self.refused += 1
 
     def _question_back(self, peer, incarnation, address):
         """What to ask a node that was heard like this; NOTHING if it is known."""
@@ -216,18 +241,19 @@ class Greeter:
             self.asked[peer] = nonce(self._node.draw)
         return self.asked[peer]
 
-    def _send(self, key, peer, question, answer, address):
+    def _send(self, key, peer, question, answer, address, claim=b""):
         codec = self._node.codec  # its buffer is free whenever a task has its turn
-        n = write(
-            codec, key, peer, self._seal.incarnation, question, answer, self._places[codec.node][1]
-        )
+        port = self._places[codec.node][1]
+        n = write(codec, key, peer, self._seal.incarnation, question, answer, port, claim)
         self._endpoint.send(codec.frame(n), address)
 
 
-def write(codec, key, to, incarnation, question, answer, port):
+def write(codec, key, to, incarnation, question, answer, port, claim=b""):
     """A hello into the buffer of the codec; returns the frame's bytes."""
     struct.pack_into(
-        _HELLO, codec.buf, 0, MARK, HELLO, codec.node, to, key.number, HELLO_BYTES,
+        _HELLO, codec.buf, 0, MARK, HELLO, codec.node, to, key.number, HELLO_BYTES + len(claim),
         incarnation, question, answer, port,
     )  # fmt: skip
-    return key.close_hello(codec.buf, codec.view, _BYTES)
+    end = _BYTES + len(claim)
+    codec.buf[_BYTES:end] = claim
+    return key.close_hello(codec.buf, codec.view, end)

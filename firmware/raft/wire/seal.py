@@ -37,6 +37,9 @@ SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
 # while it may be rolled back. Before state 4 the byte was random: from 0xC0 on with epochs, and
 # else below 0x40. So it also reveals a member that was downgraded (server/publisher.py).
 VERSIONED, ON_TRIAL, EPOCH_MARK = 0x80, 0x20, 0xC0
+# In the fourth byte of an incarnation: its node reads claims (handshake.py). Versions before 0.5.0
+# leave this bit 0.
+CLAIMS = 0x80
 NONCE_BYTES = 8
 # Datagrams of one incarnation to one peer, about: two years of 16 a second. Then their numbers
 # are no small integers any more, and after four times as many there are none.
@@ -271,8 +274,10 @@ class Seal:
 
     def begin(self, is_on_trial=False):
         """Draw an incarnation. All peers have to be met again."""
-        mark = VERSIONED + STATE_VERSION + ON_TRIAL * is_on_trial
-        self.incarnation = nonce(self._draw)[:-1] + bytes((mark,))
+        drawn = bytearray(nonce(self._draw))
+        drawn[3] |= CLAIMS
+        drawn[-1] = VERSIONED + STATE_VERSION + ON_TRIAL * is_on_trial
+        self.incarnation = bytes(drawn)
         self.sessions.clear()
 
     def renew(self):
@@ -319,6 +324,10 @@ def _key(keys, number):
 def nonce(draw):
     """60 random bits (8 bytes), never all zero."""
     return struct.pack("<II", draw(1, MAX_SENT), draw(0, MAX_SENT))
+
+
+def reads_claims(incarnation: bytes) -> int:
+    return incarnation[3] & CLAIMS
 
 
 def version_in(incarnation: bytes) -> int:

@@ -14,8 +14,8 @@ from host_tools.device.repl import ReplError
 from host_tools.terminal import is_somebody_there
 
 REJOIN = (
-    "If it was a voter and the other nodes keep their logs, it needs a new id, because its old one "
-    "may undo committed writes: run `raftctl remove OLD`, `raftctl add NEW` and `raftctl up NEW`."
+    "`raftctl up` makes it a node again, which has no vote until a leader has brought it up to "
+    "date. So erase one voter at a time, unless you want to start afresh."
 )
 LOST = (
     "MicroPython, all files, the raft log and its identity will be gone. "
@@ -34,16 +34,9 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
     MicroPython, all files, the raft log and its identity are lost. The command names the board and
     asks for confirmation first.
 
-    An erased voter forgets its votes and can't detect the loss, so with its old id it may undo
-    committed writes. Remove the old id, which would still count as a voter, and add a new one:
-
-    \b
-      raftctl remove OLD
-      raftctl add NEW
-      raftctl up NEW
-
-    That needs a majority of the old voters, so of two voters, remove one before you erase it. To
-    empty only the log, which is safe and keeps the id, use `raftctl flash --wipe`.
+    After `raftctl up`, an erased voter has no vote until a leader has brought it up to date. That
+    needs a majority of the other voters, so erase one at a time, and of two voters, remove one
+    before you erase it. To empty only the log, use `raftctl flash --wipe`.
 
     Before you erase a cluster's boards, save its keys and values with `raftctl export`.
     """
@@ -70,4 +63,4 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
         if is_whole
         else f", except the flash beyond {REACHED_BYTES >> 20} MB, which no node uses"
     )
-    click.echo(f"{which}: erased{rest}. {REJOIN} Otherwise, run `raftctl up`.")
+    click.echo(f"{which}: erased{rest}. {REJOIN}")

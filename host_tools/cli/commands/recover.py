@@ -19,7 +19,7 @@ from host_tools.client import Client, Refused
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
-from host_tools.ops import health, key_rotation, quorum, verdict
+from host_tools.ops import foundings, health, key_rotation, quorum, verdict
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -53,6 +53,9 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         _check_unled(leader_of(statuses))
         if busy := next(verdict.busy_troubles(client.short_statuses), None):  # else left out
             raise Failure(busy.line, NOT_COMMITTED)
+        if slip := next(foundings.troubles(statuses), None):
+            advice = "Only nodes with the log that you want to keep may run during `recover`."
+            raise Failure(f"{slip.line}. {advice}", NOT_POSSIBLE)
         _check_majority(statuses, told)
         survivors = [node for node in statuses if node in told.nodes]
         best = max(survivors, key=lambda node: _log(statuses[node]))

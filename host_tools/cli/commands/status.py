@@ -19,12 +19,12 @@ from host_tools.cli.options import (
 )
 from host_tools.client import Client, ClusterError, schedules, settings
 from host_tools.client.jobs import holder_of
-from host_tools.client.status import leader_of, wear
+from host_tools.client.status import leader_of, rightful, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import client_boards, health, jobs, page, time_of_day, verdict
+from host_tools.ops import client_boards, foundings, health, jobs, page, time_of_day, verdict
 from host_tools.ops.findings import (
     bad_settings,
     doubted_times,
@@ -154,7 +154,7 @@ def _show(
     everyone = {**statuses, **heard}
     for sentence in (*bad_settings(everyone), *doubted_times(everyone)):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
-    ghosts = verdict.ghosts(cluster, statuses, busy)
+    ghosts = *foundings.troubles(statuses), *verdict.ghosts(cluster, statuses, busy)
     for trouble in (*ghosts, *verdict.busy_troubles(busy), *health.troubles(statuses), *troubles):
         click.echo(trouble.line)
     for sentence in _time(cluster, {**statuses, **heard}):
@@ -172,10 +172,12 @@ def _require_service(client: Client, statuses: health.Statuses, busy: health.Sta
     leader = verdict.leader_among(statuses, busy)
     if not statuses and not busy:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
+    if not leader and (slip := next(foundings.troubles(statuses), None)):
+        raise Failure(slip.line, NOT_COMMITTED)
     if damage := health.damaged_majority(statuses, busy):
         raise Failure(f"{damage.what}: {damage.remedy}", NOT_COMMITTED)
     voters = verdict.members_among(statuses, busy, client.cluster.nodes)["voters"]
-    replies = {**busy, **statuses}
+    replies = {**busy, **rightful(statuses)}
     answering = [node for node in voters if node in replies and not replies[node].get("doubt")]
     needed = len(voters) // 2 + 1
     if len(answering) < needed:

@@ -7,8 +7,8 @@ was said before.
 from typing import Any
 
 from raft.wire.access import Gate
-from raft.wire.handshake import HELLO_BYTES, NOTHING
-from raft.wire.messages import HEADER_BYTES
+from raft.wire.handshake import NOTHING
+from raft.wire.messages import HEADER_BYTES, HELLO
 from raft.wire.seal import Seal, Session
 from tests.cluster.board import SimGreeter
 from tests.cluster.mutants.mutant import Mutant
@@ -60,7 +60,7 @@ class GreeterWhoseAnswersCountForEver(SimGreeter):
 
     def hear(self, frame: bytes, sender: Any) -> bool:
         answer = frame[24:32]
-        if len(frame) == HELLO_BYTES and answer != NOTHING and frame[2] != self._node.id:
+        if frame[1] == HELLO and answer != NOTHING and frame[2] != self._node.id:
             self.asked[frame[2]] = answer
         is_hello: bool = super().hear(frame, sender)
         return is_hello

@@ -19,6 +19,7 @@ def part(monkeypatch):
     monkeypatch.setattr(health, "esp32", SimpleNamespace(idf_heap_info=lambda _: REGIONS))
     node = SimpleNamespace(
         endpoint=SimpleNamespace(received=0), dropped=0, others=lambda: [2, 3, 4, 5],
+        greeter=SimpleNamespace(refused=0),
         said=[], events=lambda what, **facts: node.said.append((what, facts)),
         errors=[], failed=lambda name, error: node.errors.append(error),
     )  # fmt: skip

@@ -60,6 +60,7 @@ def second_of_three() -> Node:
     config = {"id": 2, "cluster": CLUSTER, "keys": [SECRET], "nodes": nodes}
     node = Node(config, events=lambda what, **facts: None)
     node.open(RamFlash(SECTORS))
+    node.core.put_off_campaign(0)  # Its peers send no hellos, so it would wait for them.
     offline(node)
     return node
 

@@ -155,6 +155,7 @@ class Victim:
         config = {"id": 1, "cluster": cluster, "keys": [SECRET], "nodes": nodes}
         self.node = node = Node(config, events=Events(1, write=lambda line: None))
         node.open(RamFlash(SECTORS))
+        node.store.founding = b""  # as that of its peers, whose hellos have no claim
         self.ports = [self._attach(node.endpoint), self._attach(node._clients)]
         self.heard: list[bytes] = []
         self.said: list[bytes] = []

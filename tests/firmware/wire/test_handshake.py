@@ -61,6 +61,12 @@ class Board:
     def events(self, what, **facts) -> None:  # type: ignore[no-untyped-def]
         self.told.append((what, facts["peer"], facts["ip"]))
 
+    def claim_for(self, peer):
+        return b""
+
+    def admits(self, key, peer, incarnation, claim):
+        return True
+
     def met(self, peer, incarnation):
         assert self.seal.knows(peer, incarnation)
 

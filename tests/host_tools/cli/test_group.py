@@ -229,7 +229,9 @@ def test_status_tells_why_a_learner_has_no_vote(file: Path, flash: tuple[str, ..
 
     assert result.exit_code == OK
     *_, two, three = result.stdout.splitlines()
-    assert two.startswith("node 2 has no vote: its flash was damaged, and may have lost entries")
+    assert two.startswith(
+        "node 2 has no vote: it is new or its flash was damaged: it needs entries"
+    )
     assert " up to 77; " in two
     assert three.startswith("node 3 has no vote: its flash was wiped, replaced or damaged")
     assert flash or [line.split()[1] for line in result.stdout.splitlines()[2:5]] == (

@@ -23,7 +23,8 @@ def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(pa
 
     assert not re.search(r"^#|^\||```|\]\(|\x1b", text, re.M)
     assert text.count("…") == source.count("…")  # no cell is cut off
-    for block in re.findall(r"\n\n((?:    \S.*\n)(?:    .*\n)*)", source):
+    unfenced = re.sub(r"```.*?```", "", source, flags=re.S)
+    for block in re.findall(r"\n\n((?:    \S.*\n)(?:    .*\n)*)", unfenced):
         assert block in text
     assert ".md` in the repository" not in manual.text(page)
     for target in re.findall(r"\(`raftctl manual (.+?)`\)", manual.text(page)):

@@ -1,0 +1,1 @@
+"""Keeps the logs of different foundings apart (manual/protocol.md, "Foundings")."""

@@ -1,0 +1,72 @@
+"""Judges a peer of a version before 0.5.0, whose hellos have no claim, by its Raft messages."""
+
+from raft.consensus.rpc import APPEND, PRE_VOTE, VOTE
+from raft.founding.claims import (
+    FRESH,
+    LEADING,
+    UNMARKED,
+    WRITTEN,
+    own_claim,
+    plain_claim,
+    record_of,
+)
+from raft.founding.meeting import admit_claim, note_foreign, note_present
+from raft.wire.messages import HEADER_BYTES, HIDDEN
+
+
+def admit_earlier(node, key, peer: int, incarnation: bytes) -> bool:
+    """Whether the peer is known to belong to this founding. If it isn't, it gets a `Screen`."""
+    own, members, sessions = own_claim(node), node.core.members, node.seal.sessions
+    # A member without a vote sends nothing by which it could be judged.
+    is_known = peer in members.voters and peer not in own.absent or peer in members.others
+    if own.id == UNMARKED or is_known and own.stage >= WRITTEN:
+        _let_in(node, peer)
+        return True
+    if node.seal.meet(key, peer, incarnation):
+        sessions[peer] = Screen(node, peer, sessions[peer])
+    if node.core.leader:
+        node.greeter.ask_later(node.core.leader)  # which may have seen the peer join
+    return not hasattr(sessions[peer], "screened")
+
+
+def _let_in(node, peer: int) -> None:
+    own, session = own_claim(node), node.seal.sessions.get(peer)
+    note_present(node, own, [id for id in own.absent if id != peer])
+    note_foreign(node, own, peer, 0)
+    if session and hasattr(session, "screened"):
+        node.seal.sessions[peer] = session.screened
+        node.met(peer, session.incarnation)
+
+
+class Screen:
+    """Takes the place of a session. It reads the peer's frames, and lets none pass either way."""
+
+    hides = None
+    sent = key_number = 0
+
+    def __init__(self, node, peer: int, session) -> None:
+        self.screened = session
+        self.incarnation = session.incarnation
+        self._node, self._peer, self._stage = node, peer, 0
+
+    def close(self, buf, view, n: int) -> int:
+        return 0
+
+    def was_there(self, frame, n: int) -> bool:
+        return self.screened.was_there(frame, n)
+
+    def open(self, frame, n: int) -> bool:
+        stage = _stage_in(frame) if self.screened.open(frame, n) else 0
+        if stage and stage != self._stage:
+            self._stage = stage
+            claim = plain_claim(record_of(UNMARKED, stage, b""))
+            if admit_claim(self._node, self._peer, claim) or stage == FRESH:
+                _let_in(self._node, self._peer)
+        return False
+
+
+def _stage_in(frame) -> int:
+    """Of the sender's log; 0 if this frame doesn't tell."""
+    if frame[1] in (PRE_VOTE, VOTE):
+        return WRITTEN if any(frame[HEADER_BYTES + 4 : HEADER_BYTES + 8]) else FRESH
+    return LEADING if frame[1] & ~HIDDEN == APPEND else 0

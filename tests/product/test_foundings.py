@@ -1,0 +1,283 @@
+"""Logs of different foundings never mix, and no rightful member is refused."""
+
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from host_tools.client import NotCommitted, Unknown
+from host_tools.config.cluster import Cluster, Member
+from host_tools.config.model import CLIENT_PORT, PORT
+from host_tools.folders import FIRMWARE
+from host_tools.ops import foundings, verdict
+from host_tools.simulation import Simulation
+from tests.support.release import checked_out
+
+# Earlier releases run only as processes: see tests/processes/test_versions.py.
+RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e"
+
+
+class Site:
+    def __init__(self, simulation, client):
+        self.simulation, self.client, self.boards = simulation, client, simulation.boards
+        self.lines = []
+        for board in self.boards.values():
+            board.on_line = lambda board, line, time: self.lines.append(line)
+
+    def start(self, *ids, firmware=FIRMWARE):
+        for id in ids:
+            self.boards[id].cut_power()
+            self.boards[id].deploy(self.simulation.config(id), None, firmware)
+            self.boards[id].restore_power()
+
+    def stop(self, *ids):
+        for id in ids:
+            self.boards[id].cut_power()
+
+    def erase(self, *ids):
+        self.stop(*ids)
+        for id in ids:
+            self.boards[id].erase()
+
+    def until(self, condition):
+        is_met = self.simulation.run(30, condition)
+        assert is_met, "\n".join([line for line in self.lines if " stat " not in line][-60:])
+
+    def votes(self, id):
+        core = self.boards[id].node and self.boards[id].node.core
+        return core and core.leader and core.commit and core.role_name() in ("leader", "follower")
+
+    def join(self, *ids, firmware=FIRMWARE):
+        self.start(*ids, firmware=firmware)
+        self.until(lambda: all(map(self.votes, ids)))
+
+    def put(self, key, value):
+        """A client's first write to another founding may end as Unknown, with its session."""
+        try:
+            self.client.put(key, value)
+        except Unknown:
+            self.client.put(key, value)
+
+    def compact(self, id):
+        node = self.boards[id].node
+        for _ in range(2):
+            before = node.store.snapshot
+            while node.store.snapshot is before:
+                self.put("filler", "f" * 1000)
+
+    def report(self):
+        """(the verdict's problems, the advice), once all nodes have had the time to meet."""
+        self.simulation.run(6)
+        statuses = self.client.statuses()
+        advice = "\n".join(trouble.line for trouble in foundings.troubles(statuses))
+        return verdict.judge(statuses, {}, (), {}).problems, advice
+
+
+@contextmanager
+def site_of(count=3, seed=1):
+    nodes = {id: Member(id, "", PORT, CLIENT_PORT) for id in range(1, count + 1)}
+    cluster = Cluster(Path("cluster.toml"), "site", nodes, heartbeat_ms=100, election_ms=(400, 800))
+    with Simulation(cluster, seed) as simulation, simulation.computer().client(3) as client:
+        yield Site(simulation, client)
+
+
+@pytest.fixture
+def site():
+    with site_of() as made:
+        yield made
+
+
+def begin_afresh(site, firmware=FIRMWARE):
+    """Node 3 is off, and keeps a log with a higher term than the new cluster's."""
+    for _ in range(3):
+        site.join(1, 2, 3, firmware=firmware)
+    site.put("mode", "first try")
+    site.simulation.run(1)
+    site.stop(3)
+    site.erase(1, 2)
+    site.join(1, 2)
+    site.put("mode", "for real")
+
+
+def test_an_old_log_is_named_and_the_advice_makes_the_cluster_whole(site):
+    begin_afresh(site)
+    site.start(3)
+
+    problems, advice = site.report()
+
+    assert problems == [("node 3", "foreign")] and "raftctl erase 3" in advice
+    site.erase(3)
+    site.join(3)
+    assert site.report() == ([], "") and site.client.get("mode") == b"for real"
+
+
+def test_an_old_log_makes_no_majority_and_keeps_its_data(site):
+    begin_afresh(site)
+    site.stop(2)
+    site.start(1, 3)
+
+    problems, advice = site.report()
+
+    assert problems[0] == ("cluster", "no_majority")
+    assert "either may have the data" in advice and "erase" not in advice
+    site.stop(1)
+    site.client.recover(3, [3])
+    assert site.client.get("mode") == b"first try"
+
+
+def test_the_id_outlasts_snapshots(site):
+    site.join(1, 2, 3)
+    before = site.boards[3].node.store.founding[:4]
+    site.compact(3)
+    site.stop(1, 2)
+    site.start(3)
+    site.until(lambda: site.boards[3].node)
+
+    assert site.boards[3].node.store.founding[:4] == before != bytes(4)
+
+
+def test_empty_founders_wait_while_a_peer_has_history(site):
+    site.join(1, 2, 3)
+    site.erase(1, 2)
+    site.simulation.run(3)
+    site.start(1, 2)
+
+    problems, advice = site.report()
+
+    assert problems == [("cluster", "no_majority"), ("node 1", "empty"), ("node 2", "empty")]
+    assert "raftctl recover" in advice
+    site.erase(3)
+    site.join(3)
+
+
+def test_late_founders_get_their_votes_while_another_never_comes():
+    with site_of(7) as site:
+        site.join(1, 2, 3, 4)
+        site.join(5, 6)
+        site.stop(1, 2)
+        site.simulation.run(3)
+
+        site.put("mode", "written")
+
+
+def test_an_erased_founder_gets_no_vote_from_a_founder_that_never_got_an_entry(site):
+    site.start(1, 2, 3)
+    site.until(lambda: any("precandidate" in line for line in site.lines))
+    hosts = [board.host for board in site.boards.values()]
+    site.simulation.network.cuts |= {pair for h in hosts for pair in [(h, hosts[2]), (hosts[2], h)]}
+    site.put("mode", "first try")
+    assert site.boards[3].node.store.founding[:4] == site.boards[1].node.store.founding[:4]
+    site.stop(1)
+    site.erase(2)
+    site.simulation.network.cuts.clear()
+    site.join(2)
+    site.start(1)
+
+    assert site.report()[0] == [("node 1", "foreign")]
+
+
+def test_recover_keeps_its_survivors_and_refuses_the_others():
+    with site_of(5) as site:
+        site.join(1, 2, 3, 4, 5)
+        site.stop(3, 4, 5)
+        site.simulation.run(3)
+        site.client.recover(1, [1, 2])
+        site.put("mode", "recovered")
+        site.join(1, 2)
+        for _ in range(4):
+            site.join(3, 4, 5)
+
+        assert {site.boards[id].node.core.leader for id in (1, 2)} in ({1}, {2})
+        site.stop(3, 4, 5)
+        assert site.client.get("mode") == b"recovered"
+
+
+def test_a_follower_notices_that_its_leader_returns_with_an_older_copy(site):
+    site.join(1, 2, 3)
+    leader = site.boards[site.boards[1].node.core.leader]
+    lagging = leader.id % 3 + 1
+    image = bytes(leader.flash.data)
+    site.stop(lagging)
+    site.put("mode", "kept")
+    site.simulation.run(1)
+    site.stop(leader.id)
+    leader.flash.data[:] = image
+    site.start(leader.id)
+
+    site.until(lambda: any(" old_copy " in line for line in site.lines))
+    with pytest.raises(NotCommitted):
+        site.client.get("mode")
+    site.join(lagging)
+    site.until(lambda: site.votes(leader.id))
+    assert site.client.get("mode") == b"kept"
+
+
+@pytest.mark.parametrize(
+    "seeds", [range(4), pytest.param(range(4, 200), marks=pytest.mark.slow)], ids=["few", "many"]
+)
+def test_a_founding_ends_with_all_founders_however_it_is_interrupted(seeds):
+    for seed in seeds:
+        with site_of((2, 3, 3, 4, 5, 7)[seed % 6], seed) as site:
+            random, network = site.simulation.random, site.simulation.network
+            network.lost, network.late = random.choice((0, 200)), random.choice((0, 200))
+            site.start(*site.boards)
+            for _ in range(8):
+                site.simulation.run(random.uniform(0, 0.6))
+                for board in site.boards.values():
+                    board.restore_power()
+                    if random.random() < 0.5:
+                        board.cut_power_in_a_write(random.randrange(3))
+            network.lost = network.late = 0
+            for board in site.boards.values():
+                board.restore_power()
+
+            site.lines.append(f"seed {seed}")
+            site.until(lambda: all(map(site.votes, site.boards)))
+
+
+@pytest.fixture(scope="module", params=RELEASES)
+def released(request, tmp_path_factory):
+    return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_founded_by_release", [True, False])
+def test_upgrades_and_rollbacks_refuse_no_member(site, released, is_founded_by_release):
+    versions = [released, FIRMWARE] if is_founded_by_release else [FIRMWARE, released]
+    site.join(1, 2, 3, firmware=versions[0])
+    site.put("mode", "kept")
+    for firmware in reversed(versions):
+        for id in 1, 2, 3:
+            site.join(id, firmware=firmware)
+            if id == 1:
+                site.compact(id)  # A release drops the record of the founding then.
+            other = site.boards[id % 3 + 1]
+            other.cut_power()
+            site.simulation.run(3)
+            assert site.client.get("mode") == b"kept"
+            other.restore_power()
+            site.until(lambda: all(map(site.votes, site.boards)))
+
+    assert not [line for line in site.lines if " foreign " in line or " old_copy " in line]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_upgraded", [True, False])
+def test_the_old_log_of_a_release_is_refused(site, released, is_upgraded):
+    begin_afresh(site, released)
+    site.start(3, firmware=FIRMWARE if is_upgraded else released)
+
+    assert site.report()[0] == [("node 3", "foreign")] and not site.votes(3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_release_late", [True, False])
+def test_a_late_founder_of_another_version_joins(site, released, is_release_late):
+    first, late = (FIRMWARE, released) if is_release_late else (released, FIRMWARE)
+    site.join(1, 2, firmware=first)
+    site.join(3, firmware=late)
+    site.simulation.run(5)
+    site.stop(site.boards[3].node.core.leader)
+    site.simulation.run(3)
+
+    site.put("mode", "written")
