@@ -323,7 +323,7 @@ class Options(TypedDict, total=False):
     cluster: str
     dead: dict[str, Any]
     election_ms: Sequence[int]
-    founders: Sequence[int]
+    founders: list[int] | tuple[int, ...]
     heartbeat_ms: int
     lease: bool
     listen: str

@@ -6,7 +6,7 @@ manual/state-machines.md has the contract, and says what follows from each mista
 import asyncio
 
 from raft.fsm.sessions import MAX_RESULT
-from raft.interpreter import print_exception
+from raft.interpreter import IS_CPYTHON, print_exception
 from raft.kv import KeyValue
 from raft.limits import MAX_SESSIONS
 from raft.refusals import Busy
@@ -102,7 +102,7 @@ class Guarded:
         if not self._is_halted:
             try:
                 _truth(self.machine.restore(bytes(chunk)))
-                self._restored_sum += _checksum(chunk)
+                self._restored_sum += _checksum(bytes(chunk))
             except _ERRORS as e:
                 self._halt("restore", e)
 
@@ -131,7 +131,10 @@ class Guarded:
     def _read(self, chunks) -> int:
         size = checksum = 0
         store = self._node.store
-        for chunk in self.machine.snapshot():
+        taken = self.machine.snapshot()
+        if isinstance(taken, (str, dict)):  # Either would pass for a list, and lose the state.
+            raise TypeError("it must give a list of bytes")
+        for chunk in taken:
             chunk = _reply(chunk)
             size += len(chunk) + CHUNK_OVERHEAD
             # The second condition ends an endless iterator.
@@ -168,6 +171,11 @@ class Guarded:
 
 def _checksum(chunk) -> int:
     """It ignores the order of chunks and of their bytes, because equal dicts differ in theirs."""
+    if IS_CPYTHON and chunk.isascii() and chunk.decode().isprintable():
+        import re
+
+        # A computer has the time to tell 19 from 91 as well.
+        return sum(chunk) + sum(map(int, re.findall(rb"\d{1,6}", chunk)))  # type: ignore[attr-defined, unused-ignore]
     return sum(chunk)
 
 

@@ -84,6 +84,9 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
             is_able = own[name][0] in ("running", "waiting") and not (fault or name in unable)
             able[name] = able.get(name, 0) + is_able
             jobs.setdefault(name, []).append(own[name])
+    for board in sorted(summaries):
+        if summaries[board][0] == "foreign" and board not in member_ids(members):
+            problems.append(("node %d" % board, "foreign"))
     if MAY_ADD_MACHINE:
         problems += _machine_problems(summaries)
     needed = len(voters) // 2 + 1

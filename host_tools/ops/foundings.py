@@ -20,6 +20,7 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
 def _foreign(statuses: Statuses) -> Iterator[Trouble]:
     foreign = sorted(foreign_of(statuses))
     is_clear = leader_of(statuses) and not any(statuses[node]["leader"] for node in foreign)
+    is_clear = is_clear and 2 * len(foreign) < len(statuses)
     for node in foreign:
         others = text.nodes([n for n in statuses if n not in foreign and statuses[n]["last"]])
         what = f"its log is of another founding than that of {others}, so they refuse each other"
@@ -48,7 +49,8 @@ def _without_majority(statuses: Statuses, empty: list[int]) -> str:
     written = sorted({peer for node in empty for peer in statuses[node].get("foreign", ())})
     holders = text.nodes(written) if written else "the others"
     return (
-        f"to keep the data of {holders}, switch off {text.nodes(empty)} and run `raftctl recover`, "
+        f"to keep the data of {holders}, start all nodes that have a log, "
+        f"switch off {text.nodes(empty)} and run `raftctl recover`, "
         f"or to start afresh, switch off {holders} and restart {text.nodes(empty)}"
     )
 

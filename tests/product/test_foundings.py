@@ -1,11 +1,12 @@
 """Logs of different foundings never mix, and no rightful member is refused."""
 
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from host_tools.client import NotCommitted, Unknown
+from host_tools.client import ClusterError, NotCommitted, Unknown
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import CLIENT_PORT, PORT
 from host_tools.folders import FIRMWARE
@@ -74,8 +75,10 @@ class Site:
 
 
 @contextmanager
-def site_of(count=3, seed=1):
-    nodes = {id: Member(id, "", PORT, CLIENT_PORT) for id in range(1, count + 1)}
+def site_of(count=3, seed=1, joining=()):
+    nodes = {
+        id: Member(id, "", PORT, CLIENT_PORT, join=id in joining) for id in range(1, count + 1)
+    }
     cluster = Cluster(Path("cluster.toml"), "site", nodes, heartbeat_ms=100, election_ms=(400, 800))
     with Simulation(cluster, seed) as simulation, simulation.computer().client(3) as client:
         yield Site(simulation, client)
@@ -192,6 +195,34 @@ def test_recover_keeps_its_survivors_and_refuses_the_others():
         assert site.client.get("mode") == b"recovered"
 
 
+def test_a_survivor_that_misses_its_recovery_joins_later():
+    with site_of(5) as site:
+        site.join(1, 2, 3, 4, 5)
+        site.stop(2, 3, 4, 5)
+        for _ in range(2):
+            site.simulation.run(3)
+            with suppress(ClusterError):
+                site.client.recover(1, [1, 2])
+
+        site.join(1, 2)
+
+
+def test_an_erased_lone_founder_is_not_taken_for_the_cluster():
+    with site_of(3, joining=(2, 3)) as site:
+        site.join(1)
+        for id in 2, 3:
+            site.client.add_member(site.boards[id].member)
+            site.join(id)
+        site.stop(2, 3)
+        site.erase(1)
+        site.join(1)
+        site.start(2)
+
+        problems, advice = site.report()
+
+        assert problems == [("node 2", "foreign")] and "raftctl erase" not in advice
+
+
 def test_a_follower_notices_that_its_leader_returns_with_an_older_copy(site):
     site.join(1, 2, 3)
     leader = site.boards[site.boards[1].node.core.leader]
@@ -281,3 +312,24 @@ def test_a_late_founder_of_another_version_joins(site, released, is_release_late
     site.simulation.run(3)
 
     site.put("mode", "written")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_upgraded", [True, False])
+@pytest.mark.parametrize("voter", [True, False])
+def test_an_added_node_of_a_release_joins_only_with_an_empty_log(released, is_upgraded, voter):
+    with site_of(4, joining=(4,)) as site:
+        added = site.boards[4]
+        for firmware in released, FIRMWARE:
+            site.erase(1, 2, 3)
+            site.join(1, 2, 3, firmware=firmware)
+            site.start(4, firmware=firmware if is_upgraded else released)
+            site.client.add_member(replace(added.member, voter=voter))
+            site.simulation.run(15)
+            assert bool(added.node.core.leader) == (firmware is released)
+            site.stop(4)
+        site.erase(4)
+
+        for firmware in released, FIRMWARE:
+            site.start(4, firmware=firmware)
+            site.until(lambda: added.node and added.node.core.leader and added.node.applied)

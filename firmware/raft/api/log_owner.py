@@ -43,7 +43,9 @@ class Owner:
         was_whole, sectors = self._sectors > 0, files.ioctl(COUNT, 0)
         if was_whole and sectors != self._sectors:
             raise StoreError("%s is no whole log: it has lost or gained files" % self._folder)
-        lost = [sector for sector, _ in files.short_files()] if was_whole else []
+        short = [sector for sector, _ in files.short_files()]
+        # Without an owner, a log has only whole files, or in log folder 1 only short ones.
+        lost = short if was_whole or not self._identity and len(short) < sectors else []
         if lost:
             store = Store(files, self._fields["id"])
             store.append(True, store.term, store.vote or _VOTE_UNKNOWN, 0, (), store.ALL)

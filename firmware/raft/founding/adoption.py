@@ -4,7 +4,7 @@ from raft.founding.claims import (
     FRESH,
     LATE,
     LEADING,
-    NO_ID,
+    MAX_ID,
     UNMARKED,
     WRITTEN,
     Claim,
@@ -19,12 +19,12 @@ def consider(node, own: Claim, peer: int, theirs: Claim) -> None:
     """The peer has another founding. Join that if it is safe."""
     core = node.core
     if own.stage >= WRITTEN:
-        if theirs.former == own.id:
-            _adopt(node, theirs.id, LATE, theirs.absent)
+        if theirs.vouches and own.id in (UNMARKED, theirs.former):
+            _adopt(node, theirs, LATE)
     elif theirs.stage == LEADING:
         if not core.leader:
             core.withhold_vote(True)
-            _adopt(node, theirs.id, LATE, theirs.absent)
+            _adopt(node, theirs, LATE)
     elif own.stage != LATE and LATE < theirs.stage < WRITTEN and not node.greeter.foreign:
         # The candidate that it has voted for may have won, unless that is this peer.
         if core.vote in (0, node.id, peer):
@@ -39,9 +39,10 @@ def _agree(node, own: Claim, peer: int, theirs: Claim) -> None:
     """
     if (theirs.stage, -theirs.id) > (own.stage, -own.id):
         if node.id in theirs.absent or not _may_renew(theirs):
-            _adopt(node, theirs.id, theirs.stage, theirs.absent)
+            _adopt(node, theirs, theirs.stage)
     elif _may_renew(own) and peer not in own.absent and peer in node.core.members.ids:
-        _adopt(node, max(1, own.id - node.draw(1, MAX_STEP)), own.stage, node.core.members.ids)
+        own.id, own.absent = max(1, own.id - node.draw(1, MAX_STEP)), node.core.members.ids
+        _adopt(node, own, FRESH)
 
 
 def _may_renew(claim: Claim) -> bool:
@@ -50,13 +51,16 @@ def _may_renew(claim: Claim) -> bool:
 
 def refound(node) -> None:
     """Call it right after `Core.recover`, so that the nodes that were left out become foreign."""
-    node.greeter.survivors = {peer: own_claim(node).id for peer in node.others()}
-    _adopt(node, node.draw(1, NO_ID - 1), LATE, b"")
+    own = own_claim(node)
+    own.id, own.former = node.draw(1, MAX_ID), own.id
+    own.joined = list(node.core.members.others)
+    _adopt(node, own, LATE)
 
 
-def _adopt(node, id: int, stage: int, absent) -> None:
+def _adopt(node, claim: Claim, stage: int) -> None:
     """A new incarnation ends all sessions, so each peer is checked against the new id."""
-    save(node, record_of(id, stage, [other for other in absent if other != node.id]))
+    claim.absent = [id for id in claim.absent if id != node.id]
+    save(node, claim, stage)
     if not node.core.log.last:
         node.core.give_way()  # The votes that it has collected are of the other founding.
     node.greeter.foreign.clear()
@@ -64,11 +68,11 @@ def _adopt(node, id: int, stage: int, absent) -> None:
     node.greeter.look()
 
 
-def save(node, record: bytes) -> None:
+def save(node, claim: Claim, stage: int) -> None:
     """Make that the record of the node's founding."""
     try:
-        node.store.save_founding(record)
+        node.store.save_founding(record_of(claim, stage))
     except MemoryError as e:  # The service would drop the hello, and go on with half a write.
         raise RuntimeError(repr(e))
-    if not (node.core.term or own_claim(node).absent):
+    if not (node.core.term or claim.absent):
         node.core.put_off_campaign(0)  # All founders have gathered: see first_id.py.

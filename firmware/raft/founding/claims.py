@@ -1,23 +1,23 @@
 """A *claim* is what a node says about its log in the reply to a hello, little endian:
 
     offset  size  what
-    0       4     the id of an earlier founding that the requester may exchange for this one
-    4       4     a term that the requester has had in its flash
-    8       4     an index that its log has reached in that term
-    12      4     the id of the founding; UNMARKED for a log that a version before 0.5.0 has begun
-    16      1     the stage of the log
-    17      n     the ids of the founders that aren't known to have joined this founding
+    0       1     1 if the requester is known to have joined this founding
+    1       4     a term that the requester has had in its flash
+    5       4     an index that its log has reached in that term
+    9       4     the id of the founding; UNMARKED for a log that a version before 0.5.0 has begun
+    13      4     the id before the last `recover`, or UNMARKED
+    17      1     the stage of the log
+    18      1     n
+    19      n     the ids of the founders that aren't known to have joined
+    19 + n        the ids of the nodes that have joined while they weren't voters
 
-The part from offset 12 on is also the record in the flash, `Store.founding`.
+The part from offset 9 on is also the record in the flash, `Store.founding`.
 """
 
 import struct
 
-from raft.consensus.rpc import MAX_NUMBER
-from raft.members import STANDBY
-
 UNMARKED = 0
-NO_ID = MAX_NUMBER
+MAX_ID = (1 << 30) - 1
 
 # The stages of a log. In the first three it is empty, and only those are stored.
 LATE = 0  # The node has no vote, and waits for a leader.
@@ -26,27 +26,29 @@ VOTING = 2  # An election has begun in this founding.
 WRITTEN = 3
 LEADING = 4
 
-_FORMAT = "<IIIIB"
-_ABSENT_AT = 17
+_RECORD_AT, _ABSENT_AT = 9, 19
 
 
 class Claim:
     def __init__(self, data: bytes) -> None:
-        self.former, self.term, self.index, self.id, self.stage = struct.unpack_from(_FORMAT, data)
-        self.absent = data[_ABSENT_AT:]
+        self.vouches, self.term, self.index = struct.unpack_from("<BII", data)
+        self.id, self.former, self.stage, count = struct.unpack_from("<IIBB", data, _RECORD_AT)
+        self.absent = list(data[_ABSENT_AT : _ABSENT_AT + count])
+        self.joined = list(data[_ABSENT_AT + count :])
 
 
-def record_of(id: int, stage: int, absent) -> bytes:
-    return struct.pack("<IB", id, stage) + bytes(absent)
+def record_of(claim: Claim, stage: int) -> bytes:
+    head = struct.pack("<IIBB", claim.id, claim.former, stage, len(claim.absent))
+    return head + bytes(claim.absent + claim.joined)
 
 
-def plain_claim(record: bytes) -> bytes:
-    """The claim of a node with that record that knows nothing of the requester."""
-    return struct.pack("<III", NO_ID, 0, 0) + (record or record_of(UNMARKED, LATE, b""))
+def claim_in(record: bytes) -> Claim:
+    """An empty record is that of an earlier version."""
+    return Claim(bytes(_RECORD_AT) + record if record else bytes(_ABSENT_AT))
 
 
 def own_claim(node) -> Claim:
-    core, claim = node.core, Claim(plain_claim(node.store.founding))
+    core, claim = node.core, claim_in(node.store.founding)
     if core.log.last:
         claim.stage = LEADING if core.leading else WRITTEN
     elif core.doubt:
@@ -58,16 +60,16 @@ def own_claim(node) -> Claim:
 
 def packed_claim(node, peer: int) -> bytes:
     own = own_claim(node)
-    head = struct.pack("<III", former_id(node, own, peer), *node.core.durable_at(peer))
-    return head + record_of(own.id, own.stage, own.absent)
+    head = struct.pack("<BII", has_joined(node, own, peer), *node.core.durable_at(peer))
+    return head + record_of(own, own.stage)
 
 
-def former_id(node, own: Claim, peer: int) -> int:
-    """The other id under which the peer may hold a log of this node's cluster, or NO_ID.
+def has_joined(node, own: Claim, peer: int) -> bool:
+    """Whether that member is known to have taken part in this founding.
 
-    A survivor has the id from before `recover`. A member that has taken part loses its id when an
-    earlier version compacts its log.
+    Its log may still lack the id: an earlier version drops that, and `recover` changes it. A voter
+    that is no founder has got its vote by catching up.
     """
-    if own.stage < WRITTEN or peer in own.absent or node.core.members.role(peer) in (0, STANDBY):
-        return NO_ID
-    return node.greeter.survivors.get(peer, UNMARKED)
+    members = node.core.members
+    is_known = peer in members.voters or peer in members.others and peer in own.joined
+    return is_known and peer not in own.absent and own.stage >= WRITTEN

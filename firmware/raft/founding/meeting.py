@@ -1,19 +1,16 @@
 """Decides whether a node exchanges Raft messages with a peer: only if both have one founding."""
 
-from raft.founding.claims import (
-    LATE,
-    LEADING,
-    WRITTEN,
-    Claim,
-    former_id,
-    own_claim,
-    record_of,
-)
+from raft.founding.claims import LATE, LEADING, UNMARKED, WRITTEN, Claim, has_joined, own_claim
+from raft.members import MAX_MEMBERS
 
 
 def admit_claim(node, peer: int, claim: bytes) -> bool:
+    return compare(node, peer, Claim(claim))
+
+
+def compare(node, peer: int, theirs: Claim) -> bool:
     """Act on the peer's claim. Returns whether the two have the same founding now."""
-    own, theirs = own_claim(node), Claim(claim)
+    own = own_claim(node)
     if own.id != theirs.id:
         from raft.founding.adoption import consider
 
@@ -21,20 +18,25 @@ def admit_claim(node, peer: int, claim: bytes) -> bool:
         own = own_claim(node)
     is_same = own.id == theirs.id
     if is_same:
-        node.greeter.survivors.pop(peer, None)
-        note_present(node, own, [id for id in own.absent if id != peer and id in theirs.absent])
+        note_present(node, own, peer, theirs)
         _check_age(node, peer, theirs)
-    is_foreign = theirs.stage >= WRITTEN and theirs.id not in (own.id, former_id(node, own, peer))
+    will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
+    is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
     note_foreign(node, own, peer, theirs.stage if is_foreign else 0)
     return is_same
 
 
-def note_present(node, own: Claim, absent: list) -> None:
-    """absent: those of `own.absent` that still are."""
-    if len(absent) < len(own.absent):
+def note_present(node, own: Claim, peer: int, theirs: Claim) -> None:
+    """Remember that the peer has joined, and so have all that it knows of."""
+    members = node.core.members
+    absent = [id for id in own.absent if id != peer and id in theirs.absent]
+    joined = {id for id in own.joined + theirs.joined + [peer] if id not in members.voters}
+    joined = {id for id in joined if len(joined) <= MAX_MEMBERS or id in members.ids}
+    if own.id != UNMARKED and (absent != own.absent or joined - set(own.joined)):
         from raft.founding.adoption import save
 
-        save(node, record_of(own.id, own.stage if own.stage < WRITTEN else LATE, absent))
+        own.absent, own.joined = absent, sorted(joined)
+        save(node, own, own.stage if own.stage < WRITTEN else LATE)
 
 
 def note_foreign(node, own: Claim, peer: int, stage: int) -> None:

@@ -1,37 +1,41 @@
 """Judges a peer of a version before 0.5.0, whose hellos have no claim, by its Raft messages."""
 
-from raft.consensus.rpc import APPEND, PRE_VOTE, VOTE
-from raft.founding.claims import (
-    FRESH,
-    LEADING,
-    UNMARKED,
-    WRITTEN,
-    own_claim,
-    plain_claim,
-    record_of,
-)
-from raft.founding.meeting import admit_claim, note_foreign, note_present
+from raft.consensus.rpc import APPEND, PRE_VOTE, PRE_VOTE_REPLY, VOTE
+from raft.founding.claims import FRESH, LEADING, UNMARKED, WRITTEN, claim_in, has_joined, own_claim
+from raft.founding.meeting import compare, note_foreign, note_present
 from raft.wire.messages import HEADER_BYTES, HIDDEN
 
 
 def admit_earlier(node, key, peer: int, incarnation: bytes) -> bool:
     """Whether the peer is known to belong to this founding. If it isn't, it gets a `Screen`."""
-    own, members, sessions = own_claim(node), node.core.members, node.seal.sessions
-    # A member without a vote sends nothing by which it could be judged.
-    is_known = peer in members.voters and peer not in own.absent or peer in members.others
-    if own.id == UNMARKED or is_known and own.stage >= WRITTEN:
+    own, sessions = own_claim(node), node.seal.sessions
+    if own.id == UNMARKED or has_joined(node, own, peer):
         _let_in(node, peer)
         return True
     if node.seal.meet(key, peer, incarnation):
         sessions[peer] = Screen(node, peer, sessions[peer])
+    if not hasattr(sessions[peer], "screened"):
+        return True
     if node.core.leader:
         node.greeter.ask_later(node.core.leader)  # which may have seen the peer join
-    return not hasattr(sessions[peer], "screened")
+        _probe(node, peer)
+    return False
+
+
+def _probe(node, peer: int) -> None:
+    """A new node is silent, but it answers a pre-vote, which changes nothing, in term 0."""
+    sessions, probe = node.seal.sessions, node.core.new([], PRE_VOTE, peer)
+    screen = sessions[peer]
+    probe.term, sessions[peer] = 1, screen.screened
+    try:
+        node._send([probe])
+    finally:
+        sessions[peer] = screen
 
 
 def _let_in(node, peer: int) -> None:
     own, session = own_claim(node), node.seal.sessions.get(peer)
-    note_present(node, own, [id for id in own.absent if id != peer])
+    note_present(node, own, peer, own)
     note_foreign(node, own, peer, 0)
     if session and hasattr(session, "screened"):
         node.seal.sessions[peer] = session.screened
@@ -58,15 +62,18 @@ class Screen:
     def open(self, frame, n: int) -> bool:
         stage = _stage_in(frame) if self.screened.open(frame, n) else 0
         if stage and stage != self._stage:
-            self._stage = stage
-            claim = plain_claim(record_of(UNMARKED, stage, b""))
-            if admit_claim(self._node, self._peer, claim) or stage == FRESH:
+            claim = claim_in(b"")
+            claim.stage = self._stage = stage
+            if compare(self._node, self._peer, claim) or stage == FRESH:
                 _let_in(self._node, self._peer)
         return False
 
 
 def _stage_in(frame) -> int:
     """Of the sender's log; 0 if this frame doesn't tell."""
+    if frame[1] == PRE_VOTE_REPLY:  # Only a node with an empty log grants the probe.
+        is_empty = frame[HEADER_BYTES + 4] or not any(frame[HEADER_BYTES : HEADER_BYTES + 4])
+        return FRESH if is_empty else 0
     if frame[1] in (PRE_VOTE, VOTE):
         return WRITTEN if any(frame[HEADER_BYTES + 4 : HEADER_BYTES + 8]) else FRESH
     return LEADING if frame[1] & ~HIDDEN == APPEND else 0

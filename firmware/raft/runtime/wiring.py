@@ -152,7 +152,7 @@ class Wiring:
         if not self.store.last:
             from raft.founding.first_id import prepare
 
-            prepare(self)
+            prepare(self, len(peers) > 1)
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]

@@ -40,6 +40,7 @@ def serve(service, core, client, order):
         return service.reply(client, OK)
     if _repeats_recovery(service.node, order):  # The first one is answered when it is applied.
         return core.members_index <= service.node.applied and service.reply(client, OK)
+    members = core.members.ids
     try:
         index = execute(core, order)
     except Senseless:
@@ -49,7 +50,7 @@ def serve(service, core, client, order):
     except Refused as e:
         return service.refuse(client, e)
     if order[0] == RECOVER:
-        _found_again(service.node)
+        _found_again(service.node, members != core.members.ids)
     if order[0] == ADD:
         service.node.published = 0  # the table lacks the new member's version
     if core.leading and core.leading.successor:
@@ -69,11 +70,12 @@ def _repeats_recovery(node, order: bytes) -> bool:
     return is_same and bool(core.leading) and node.recovered_in == core.term
 
 
-def _found_again(node) -> None:
+def _found_again(node, has_left_out: bool) -> None:
     from raft.founding.adoption import refound
 
     node.recovered_in = node.core.term
-    refound(node)
+    if has_left_out:  # Else it repeats a recovery, whose id the survivors may not have yet.
+        refound(node)
     if node.sessions.machine.default is node.own_kv:
         from raft.server.publisher import renew_epoch
 

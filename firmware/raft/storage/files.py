@@ -8,7 +8,7 @@ So sector 19 is the file `2/3`.
 
 import os
 
-from raft.interpreter import sync, sync_folder
+from raft.interpreter import IS_CPYTHON, sync, sync_folder
 from raft.refusals import StoreError
 from raft.storage.folder import exists, make_folder
 from raft.storage.sector import SECTOR_BYTES
@@ -67,6 +67,8 @@ class FileDevice:
             if file.write(data) != len(data):
                 raise OSError("a write was cut short")
             sync(file)
+            if IS_CPYTHON:  # There an open file outlives its deletion, and would take the write.
+                os.stat(self._name(sector))
         except OSError as e:
             raise self._unwritable(e)
 
@@ -91,7 +93,8 @@ class FileDevice:
     def _unwritable(self, error: OSError) -> StoreError:
         """The store would take an OSError for a worn sector, and go on to the next."""
         return StoreError(
-            "the log %s can't be written: is its disk full, or read-only? %r" % (self.path, error)
+            "the log %s can't be written: is its disk full, or read-only, or the folder gone? %r"
+            % (self.path, error)
         )
 
     def _opened(self, sector: int):

@@ -56,15 +56,13 @@ class Greeter:
     dropped. broadcast: the hosts at which it looks for "auto" nodes. refused: answers of peers that
     weren't admitted.
 
-    raft/founding/ keeps the next two. foreign: for each peer with entries of another founding,
-    whether it leads. survivors: after `recover`, the former id of each peer that lacks the new one.
+    foreign: for each peer with entries of another founding, whether it leads (raft/founding/).
     """
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}
         self.forged = self.refused = 0
         self.foreign = {}
-        self.survivors = {}
         self._node = node
         self._seal = seal
         self._endpoint = endpoint

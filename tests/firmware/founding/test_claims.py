@@ -1,11 +1,11 @@
 """A node's record of its founding survives in the flash; portable."""
 
-from raft.founding.claims import FRESH, UNMARKED, Claim, plain_claim, record_of
+from raft.founding.claims import FRESH, UNMARKED, claim_in, record_of
 from raft.storage.store import Store
 from tests.support.flash import RamFlash
 
 PORTABLE = True
-RECORD = record_of(0x2A00002A, FRESH, [2, 254])
+RECORD = b"*\0\0*\0\0\0\0\1\2\2\xfe\7"
 
 
 def test_the_record_is_durable_with_the_first_vote():
@@ -16,7 +16,8 @@ def test_the_record_is_durable_with_the_first_vote():
 
     store.append(True, 1, 2, 0, ())
 
-    claim = Claim(plain_claim(Store(flash, 1).founding))
+    claim = claim_in(Store(flash, 1).founding)
+    assert claim.joined == [7] and record_of(claim, FRESH) == RECORD
     assert (claim.id, claim.stage, list(claim.absent)) == (0x2A00002A, FRESH, [2, 254])
 
 
@@ -24,7 +25,7 @@ def test_a_log_with_entries_gets_a_new_record_at_once():
     flash = RamFlash(32)
     store = Store(flash, 1)
     store.append(True, 1, 2, 1, [(1, 0, b"")])
-    assert Claim(plain_claim(Store(flash, 1).founding)).id == UNMARKED
+    assert claim_in(Store(flash, 1).founding).id == UNMARKED
 
     store.save_founding(RECORD)
 
