@@ -10,10 +10,11 @@ sys.path.insert(0, str(FIRMWARE))
 
 from raft import interpreter, kv, limits, loader, members, requests, shared, verdict, version
 from raft.consensus.core import ROLES
+from raft.daytime import clock, spelling, timetable
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
-from raft.jobs import clock, control, history, ledger, schedule, spelling, timetable
+from raft.schedules import control, history, ledger, schedule
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form

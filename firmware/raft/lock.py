@@ -1,4 +1,4 @@
-"""Locks for apps (manual/locks.md). jobs/locking.py has their state machine.
+"""Locks for apps (manual/locks.md). locks/locking.py has their state machine.
 
     async with node.lock("pump", ttl_s=10) as number:
         ...
@@ -10,9 +10,9 @@ should refuse a number below one that it has seen, because that comes from a boa
 import asyncio
 
 from raft.interpreter import SMALL_HEAP
-from raft.jobs.job import REASON_CHARACTERS, hold, job_of  # noqa: F401
-from raft.jobs.job import GiveWay as GiveWay
-from raft.jobs.locking import (  # noqa: F401
+from raft.locks.job import REASON_CHARACTERS, hold, job_of  # noqa: F401
+from raft.locks.job import GiveWay as GiveWay
+from raft.locks.locking import (  # noqa: F401
     ASKING,
     CANCEL_MS,
     CANCELS,
@@ -29,7 +29,7 @@ from raft.jobs.locking import (  # noqa: F401
     WAITING,
     Taking,
 )
-from raft.jobs.locking import LockLost as LockLost
+from raft.locks.locking import LockLost as LockLost
 from raft.requests import STOPPED, ClusterError  # noqa: F401
 
 

@@ -80,7 +80,7 @@ class Node(Driver):
             self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
-        self.takings = []  # of locks, all that aren't over (jobs/locking.py)
+        self.takings = []  # of locks, all that aren't over (locks/locking.py)
         self.log_device = device
         self.supervisor = supervisor or Node.deployed_on
         self._guard = guard or Node.deployed_on
@@ -154,10 +154,10 @@ class Node(Driver):
         The function gets the fencing number, and is cancelled before another board can start it.
         rotate: when it returns, the next board calls it.
         """
-        from raft.jobs.job import hold, job_of
+        from raft.locks.job import hold, job_of
 
         if not SMALL_HEAP:
-            from raft.jobs.locking import Taking
+            from raft.locks.locking import Taking
 
             Taking(self, _checked(name).encode(), ttl_s)  # refuses a bad name or ttl_s now
 
@@ -177,26 +177,26 @@ class Node(Driver):
 
         manual/schedules.md describes the arguments. Raises ValueError for a bad one.
         """
-        from raft.jobs.declare import declare
+        from raft.schedules.declare import declare
 
         lock = _checked(lock or name)
         return declare(self, _checked(name), lock, at, days, every_s, resume, rotate, late_s, ttl_s)
 
     def job_control(self, name):
-        """Reads the runs of that schedule, and starts, stops and pauses them (jobs/control.py)."""
-        from raft.jobs.controller import Control
+        """Reads the runs of that schedule, and starts, stops and pauses them (schedules/control.py)."""
+        from raft.schedules.controller import Control
 
         return Control(self, _checked(name).encode())
 
     def utc(self):
         """The cluster's time of day in Unix seconds, or None while this board doesn't know it."""
-        from raft.jobs.clock import clock_of
+        from raft.daytime.clock import clock_of
 
         return clock_of(self).utc()
 
     def local_time(self):
         """The same as (year, month, day, hour, minute, second, weekday) in the cluster's zone."""
-        from raft.jobs.clock import clock_of
+        from raft.daytime.clock import clock_of
 
         return clock_of(self).in_zone()
 
@@ -206,7 +206,7 @@ class Node(Driver):
         utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC. Raises ValueError
         for a tuple of another length.
         """
-        from raft.jobs.clock import clock_of, seconds_of
+        from raft.daytime.clock import clock_of, seconds_of
 
         return clock_of(self).correct(1000 * seconds_of(utc) + 500, "app")
 

@@ -5,9 +5,9 @@ import json
 
 from raft import requests
 from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
+from raft.schedules.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
 from raft.server.memory import make_room
 from raft.values.summaries import (
     FOREIGN,

@@ -1,6 +1,6 @@
 """Reads jobs and their runs, and stops and pauses schedules: for the clients, raftctl and bridge.
 
-The commands themselves are the firmware's (raft/jobs/control.py). This adds the refusals that need
+The commands themselves are the firmware's (raft/schedules/control.py). This adds the refusals that need
 the boards' statuses.
 """
 

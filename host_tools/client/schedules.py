@@ -25,7 +25,7 @@ REMARKS = PROBLEMS | {WAITING: "a run waits for its shared lock, or for min_off_
 
 
 class Record(NamedTuple):
-    """The value of a key `_jobs/NAME`; firmware/raft/jobs/ledger.py describes the fields."""
+    """The value of a key `_jobs/NAME`; firmware/raft/schedules/ledger.py describes the fields."""
 
     format: int
     epoch: int

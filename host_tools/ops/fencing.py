@@ -13,7 +13,7 @@ MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go
 IMPORT_OWNER = b"raftctl-import"  # takes no lock, so its UNLOCK marks one and disturbs no holder
 
 _LOCK = re.compile(rb"(\d{1,9})(?: (.{1,32}) (\d{1,9}))?", re.DOTALL)
-# raft/jobs/locking.py: the node's id and 30 random bits. Earlier versions don't pad those to ten
+# raft/locks/locking.py: the node's id and 30 random bits. Earlier versions don't pad those to ten
 # digits, and have at least six in 9,999 of 10,000 cases.
 _APP_OWNER = re.compile(rb"([1-9]\d{0,2})-([1-9]\d{5,9}|0\d{9})")
 # locked_command.py: "HOST-", cut to 20 bytes, and 12 hex digits. Not a hash of 32 hex digits.

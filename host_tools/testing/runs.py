@@ -1,4 +1,4 @@
-"""Follows the runs of the apps' schedules (firmware/raft/jobs/schedule.py)."""
+"""Follows the runs of the apps' schedules (firmware/raft/schedules/schedule.py)."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
@@ -14,7 +14,7 @@ RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed
 SKIPPED, STOPPED = "skipped", "stopped"
 RESULTS = DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED
 POLL_MS = 1000
-MODULES = "locking", "job", "run"
+MODULES = "locks.locking", "locks.job", "schedules.run"
 MAX_MISSED = 10_000  # that are listed at a time
 
 Function = Callable[..., Awaitable[object]]
@@ -48,7 +48,7 @@ class Call:
 class Scheduled:
     """One schedule on all boards.
 
-    record: its latest (firmware/raft/jobs/ledger.py). jumped_s: the time that it has jumped over.
+    record: its latest (firmware/raft/schedules/ledger.py). jumped_s: the time that it has jumped over.
     """
 
     def __init__(
@@ -133,7 +133,7 @@ class Runs:
         schedule.add(boot, instance)
         if instance._shared:
             self.shared_locks.add(instance._shared._job.key.decode())
-        lock, jobs, run = (boot.importer.module(f"raft.jobs.{name}") for name in MODULES)
+        lock, jobs, run = (boot.importer.module(f"raft.{name}") for name in MODULES)
 
         @wraps(function)
         async def watched(argument: Any) -> None:

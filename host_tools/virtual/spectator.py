@@ -2,8 +2,8 @@
 
 import asyncio
 
-from raft.jobs.job import GiveWay
-from raft.jobs.locking import Taking
+from raft.locks.job import GiveWay
+from raft.locks.locking import Taking
 
 REASON = "this computer has no real pins"
 

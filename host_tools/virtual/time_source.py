@@ -1,4 +1,4 @@
-"""Shares this computer's clock through the key `_clock` (firmware/raft/jobs/clock.py).
+"""Shares this computer's clock through the key `_clock` (firmware/raft/daytime/clock.py).
 
 This runs in a local node, under either interpreter. It publishes a time only when a board asks. To
 refresh an old one it blanks the value: boards that still keep the time then ask again. A deleted
@@ -11,8 +11,8 @@ import time
 
 from raft import requests
 from raft.client import Client
-from raft.jobs import clock
-from raft.jobs.clock import ASKED, CONFIRMED, KEY, OFFERED
+from raft.daytime import clock
+from raft.daytime.clock import ASKED, CONFIRMED, KEY, OFFERED
 
 SOURCE = "computer"
 BLANK = clock.packed(CONFIRMED, 0, 0, "")

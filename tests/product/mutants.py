@@ -201,7 +201,7 @@ MUTANTS = {
         12, "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
     ),
     "late-renewals": Mutant(
-        1, "without any fault", (("raft.jobs.locking", "RENEWALS = 4", "RENEWALS = 1"),)
+        1, "without any fault", (("raft.locks.locking", "RENEWALS = 4", "RENEWALS = 1"),)
     ),
     # Written by a model that had not seen the simulation
     "vote-without-entries-is-not-written": Mutant(
@@ -345,7 +345,7 @@ MUTANTS = {
         ),
     ),
     "lease-is-counted-from-the-reply": Mutant(
-        1, "", (("raft.jobs.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
+        1, "", (("raft.locks.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
     ),
     "logged-expiry-deletes-a-renewed-key": Mutant(
         10,
@@ -388,7 +388,7 @@ MUTANTS = {
         "starts twice",
         (
             (
-                "raft.jobs.schedule",
+                "raft.schedules.schedule",
                 "is_asked = asked in (1, 1 + self.node.id)",
                 "is_asked = is_first",
             ),
@@ -398,13 +398,13 @@ MUTANTS = {
     "resumed-run-skips-nothing": Mutant(
         49,
         "on for too long",
-        (("raft.jobs.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
+        (("raft.schedules.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
         87,
         "neither started nor missed",
-        (("raft.jobs.daily", "record[MISSED] += 1", "pass"),),
+        (("raft.schedules.daily", "record[MISSED] += 1", "pass"),),
         needs="daily",
     ),
 }

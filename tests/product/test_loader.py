@@ -90,7 +90,9 @@ def test_code_that_runs_at_each_tick_is_loaded_once(project, monkeypatch):
 def test_the_import_for_a_resumed_run_is_not_reported_as_the_apps_blocking(project):
     boards, loaded = project._simulation.boards.values(), []
     for board in boards:
-        board.on_import["raft.jobs.replay"] = lambda boot, module: loaded.append(boot.block(600))
+        board.on_import["raft.schedules.replay"] = lambda boot, module: loaded.append(
+            boot.block(600)
+        )
     project.boards[project.runs()[0].boards[0]].restart()
     project.wait_for(lambda: loaded)
     project.run(seconds=5)

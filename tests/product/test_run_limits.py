@@ -145,11 +145,11 @@ def test_a_missed_run_counts_once_and_hides_no_move(tmp_path, after, runs):
 @pytest.mark.parametrize("delay_s", [0, 2])
 def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay_s):
     program = f"""
-    import raft.jobs.backoff
+    import raft.locks.backoff
     from raft import loader
 
-    loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.jobs.backoff ", "")  # so the change stays
-    raft.jobs.backoff.MAX_DECLINED_S = 4
+    loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.locks.backoff ", "")  # so the change stays
+    raft.locks.backoff.MAX_DECLINED_S = 4
     tries = []
 
     @node.exclusive("pump")

@@ -22,7 +22,7 @@ NOT_IMPORTED = {
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",
     "host_tools.virtual.library": "tests/host_tools/virtual/test_library.py",
     "host_tools.virtual.stubs": "tests/firmware/api/test_apps.py",
-    "raft.jobs": "tests/product/test_jobs.py",
+    "raft.locks": "tests/product/test_jobs.py",
     "raft.remote": "tests/product/test_pump.py::test_a_client_board",
 }
 

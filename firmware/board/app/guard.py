@@ -15,7 +15,7 @@ import machine
 from board.app.outputs import Output
 from board.supervision.watchdog import START_MS, Watchdog
 from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.locking import RENEWALS, Taking
+from raft.locks.locking import RENEWALS, Taking
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
 TIMER_MS = 100

@@ -5,7 +5,7 @@ import asyncio
 import machine
 
 from raft.interpreter import sleep_ms
-from raft.jobs.locking import LockLost
+from raft.locks.locking import LockLost
 
 POLL_MS = 100
 
@@ -13,7 +13,7 @@ POLL_MS = 100
 class Output:
     """Used like a `machine.Pin`.
 
-    job: whose lock guards it (raft/jobs/job.py). taking: of that lock, while a task is inside it.
+    job: whose lock guards it (raft/locks/job.py). taking: of that lock, while a task is inside it.
     former: the name that its lock had in the deployment before, if that was another (renamed.py).
     owners: the jobs that want it on. It goes off when the last of them ends its work.
     """
@@ -74,7 +74,7 @@ class Output:
         return [self.job]
 
     def _waits(self) -> bool:
-        """Whether a resumed run keeps it off for now (raft/jobs/replay.py)."""
+        """Whether a resumed run keeps it off for now (raft/schedules/replay.py)."""
         return all([job.run and job.run.defers(self) for job in self.owners])
 
     def switch_on(self) -> None:

@@ -7,7 +7,7 @@ no board can be driving the load.
 import machine
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.job import GiveWay
+from raft.locks.job import GiveWay
 from raft.requests import ClusterError
 
 NO_PROOF, STUCK = "no_proof", "stuck"

@@ -7,7 +7,7 @@ deployment, this board holds both locks.
 import asyncio
 
 from raft.interpreter import sleep_ms
-from raft.jobs.locking import LOST, Taking
+from raft.locks.locking import LOST, Taking
 
 POLL_MS = 100
 

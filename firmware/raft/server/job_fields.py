@@ -1,4 +1,4 @@
-"""What a board's status says of its jobs (jobs/job.py). A node loads this with its status."""
+"""What a board's status says of its jobs (locks/job.py). A node loads this with its status."""
 
 FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
 UNSTABLE_MS = 480000  # four changes of holders: see `Job.note_change`

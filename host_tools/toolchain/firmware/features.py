@@ -41,10 +41,10 @@ PARTS = {
     "counter": Part("raft.shared", "value", "get add", "delta wait"),
     "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
-    "exclusive": Part("raft.jobs.job", "", "", ""),
-    "schedule": Part("raft.jobs.schedule", "sleep skip number done_s", "", "seconds repeat reason"),
+    "exclusive": Part("raft.locks.job", "", "", ""),
+    "schedule": Part("raft.schedules.schedule", "sleep skip number done_s", "", "seconds repeat reason"),
     "job_control": Part(
-        "raft.jobs.controller", "", "state history run stop pause unpause", "on seconds"
+        "raft.schedules.controller", "", "state history run stop pause unpause", "on seconds"
     ),
     "output": Part("board.app.guard", "value on off rested", "", "level"),
     "machine": Part("raft.custom", "local", "command query", "payload wait"),

@@ -26,10 +26,10 @@ NODE = "raft.node"
 PROGRAM = "raft.program"
 INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
-LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.jobs.turns"
-TIME_OF_DAY, DAILY, SNTP = "raft.jobs.clock", "raft.jobs.daily", "raft.jobs.sntp"
-SHARING, READINGS = "raft.jobs.sharing", "raft.jobs.readings"
-RESUME = "raft.jobs.resume"
+LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.locks.turns"
+TIME_OF_DAY, DAILY, SNTP = "raft.daytime.clock", "raft.schedules.daily", "raft.daytime.sntp"
+SHARING, READINGS = "raft.schedules.sharing", "raft.daytime.readings"
+RESUME = "raft.schedules.resume"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
@@ -44,7 +44,7 @@ FOR_PROGRAMS = (
     "raft.api.feed", "raft.api.release", "raft.api.session",
     *(
         f"raft.{package}.{file.stem}"
-        for package in ("jobs", "settings")
+        for package in ("daytime", "locks", "schedules", "settings")
         for file in FIRMWARE.glob(f"raft/{package}/[a-z]*.py")
     ),
 )  # fmt: skip

@@ -16,7 +16,7 @@ NAMESAKES: Namesakes = {
     "raft.client:Client.command": ("connection", "session"),
     "raft.client:Client.query": ("connection", "machine", "store"),
     "raft.custom:Machine.command": ("client", "lock_session"),
-    "raft.jobs.controller:Control.pause": ("connection",),
+    "raft.schedules.controller:Control.pause": ("connection",),
     "raft.lock:Lock.disarm": ("super", "taking", "raft.api.release:lock"),
     "raft.lock:Lock.left_ms": ("former", "taking"),
     "raft.shared:Counter.value": ("button", "pin"),

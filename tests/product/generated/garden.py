@@ -138,7 +138,7 @@ class Garden(Pump):
                 return client._command(command)
 
     def command(self, name, function, *arguments):
-        """function: of raft/jobs/control.py."""
+        """function: of raft/schedules/control.py."""
         key = schedules.PREFIX + name.encode()
         self.happened[function.__name__.replace("_", " ")] += 1
         self.diary.paused |= {name} if function.__name__ == "pause" else set()

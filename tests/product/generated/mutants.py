@@ -1,9 +1,9 @@
-REPLAY = "raft.jobs.replay"
+REPLAY = "raft.schedules.replay"
 _NO_PLACE = (
     (REPLAY, "if not (place and", "if not (False and"),
     (REPLAY, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
 )
-_OVERRUN_IS_FORGOTTEN = "raft.jobs.schedule", "if taking.is_abandoned:", "if False:"
+_OVERRUN_IS_FORGOTTEN = "raft.schedules.schedule", "if taking.is_abandoned:", "if False:"
 
 
 class Mutant:
@@ -19,7 +19,7 @@ class Mutant:
 GENERATED_MUTANTS = {
     "borrowed-pump-stays-on": Mutant(
         40, "borrows", "outside a run",
-        ("raft.jobs.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
+        ("raft.locks.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
     ),
     "stray-task-switches-on": Mutant(
         47, "stray task&storm", "outside a run",
@@ -28,7 +28,7 @@ GENERATED_MUTANTS = {
     "overrun-is-resumed": Mutant(
         103, "overrun&resume=True", "after an overrun",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
-        ("raft.jobs.schedule", " and not has_overrun", ""),
+        ("raft.schedules.schedule", " and not has_overrun", ""),
     ),
     "hang-is-resumed": Mutant(
         28, "hang&resume=True", "no further run",
@@ -44,7 +44,7 @@ GENERATED_MUTANTS = {
     ),
     "parallel-sleeps-are-resumed": Mutant(
         11, "parallel&takeover", "pin",
-        ("raft.jobs.resume", "if self.sleepers:", "if False:"),
+        ("raft.schedules.resume", "if self.sleepers:", "if False:"),
         (REPLAY, "if run.sleepers > 1:", "if False:"), *_NO_PLACE,
     ),
     "lead-time-is-skipped": Mutant(
@@ -53,15 +53,15 @@ GENERATED_MUTANTS = {
     ),
     "run-without-progress-is-resumed": Mutant(
         555, "resume=False&storm", "too long",
-        ("raft.jobs.schedule", " and record[DONE_S] and", " and"),
+        ("raft.schedules.schedule", " and record[DONE_S] and", " and"),
     ),
     "moved-run-vanishes": Mutant(
         26, "moved", "results for",
-        ("raft.jobs.daily", "moved_run(self, record, now, before) or ", ""),
+        ("raft.schedules.daily", "moved_run(self, record, now, before) or ", ""),
     ),
     "board-that-gives-way-starves-the-others": Mutant(
         63, "bad_spare", "no further run",
-        ("raft.jobs.backoff", "bool(board) and board not in self._boards", "True"),
+        ("raft.locks.backoff", "bool(board) and board not in self._boards", "True"),
     ),
     "computer-takes-the-pump": Mutant(
         13, "computer_first", "got only",
@@ -69,11 +69,11 @@ GENERATED_MUTANTS = {
     ),
     "client-waits-for-old-ttl": Mutant(
         2, "repair", "no further run",
-        ("raft.jobs.locking", "min(seconds, self.ttl_s)", "seconds"),
+        ("raft.locks.locking", "min(seconds, self.ttl_s)", "seconds"),
     ),
     "any-reading-is-believed": Mutant(
         9, "wrong_times", "off by",
-        ("raft.jobs.readings", "(clock.is_settled or is_outranked)", "False"),
+        ("raft.daytime.readings", "(clock.is_settled or is_outranked)", "False"),
     ),
     "bad-setting-is-used": Mutant(
         19, "is_declared=True&storm", "pin",

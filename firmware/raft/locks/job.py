@@ -2,7 +2,7 @@
 
 import asyncio
 
-from raft.jobs.locking import HELD, LOST, LockLost, Taking
+from raft.locks.locking import HELD, LOST, LockLost, Taking
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -123,11 +123,11 @@ class Job:
 
     async def wait_turn(self, taking: Taking) -> None:
         if self.pause_s:
-            from raft.jobs.backoff import pause
+            from raft.locks.backoff import pause
 
             await pause(self, taking)
         if self.rotates or self.wanted or self.fault or self.benched:
-            from raft.jobs.turns import wait
+            from raft.locks.turns import wait
 
             await wait(self, taking)
 
@@ -147,7 +147,7 @@ class Job:
     def _note_taking(self, number: int, board: int) -> None:
         self._number, self._expiry = number, 0
         if self.rotates or self.benched:
-            from raft.jobs.turns import note_holder
+            from raft.locks.turns import note_holder
 
             note_holder(self, board)
 
@@ -162,7 +162,7 @@ class Job:
 
     def note_end(self, taking: Taking, state: int, error) -> None:
         if taking.has_failed or state == HELD and isinstance(error, Exception):
-            from raft.jobs.backoff import note_failure
+            from raft.locks.backoff import note_failure
 
             note_failure(self, taking, error, isinstance(error, GiveWay))
         elif self.state != "done" or state == LOST:

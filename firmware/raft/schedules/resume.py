@@ -11,10 +11,10 @@ The next board goes on from there (replay.py).
 
 from raft import requests
 from raft.interpreter import ticks_diff, ticks_ms
-from raft.jobs.ledger import ALL_DONE_S, DONE_S, PLACE_PREFIX, PLACE_SIZE, pack
-from raft.jobs.locking import LockLost
-from raft.jobs.run import POLL_MS, RUNNING, Run
+from raft.locks.locking import LockLost
 from raft.requests import ClusterError
+from raft.schedules.ledger import ALL_DONE_S, DONE_S, PLACE_PREFIX, PLACE_SIZE, pack
+from raft.schedules.run import POLL_MS, RUNNING, Run
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -1,8 +1,8 @@
 """Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
 
 from raft.interpreter import sleep_ms
-from raft.jobs.locking import HELD, LockLost
-from raft.jobs.schedule import UNSTARTED_S
+from raft.locks.locking import HELD, LockLost
+from raft.schedules.schedule import UNSTARTED_S
 
 YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
 EARLY_MS = 2000

@@ -9,8 +9,8 @@ that gives way every minute would hold back for ever all that have a longer paus
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.ledger import ALL_DONE_S, DONE_S, NUMBER
 from raft.loader import keep
+from raft.schedules.ledger import ALL_DONE_S, DONE_S, NUMBER
 
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600

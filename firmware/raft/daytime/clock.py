@@ -15,9 +15,9 @@ offer, writes ASKED. While no board knows the time, nothing more is written.
 import json
 
 from raft import requests
+from raft.daytime.timekeeper import CHIP, OWNER, Timekeeper
+from raft.daytime.timetable import local_time
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.timekeeper import CHIP, OWNER, Timekeeper
-from raft.jobs.timetable import local_time
 from raft.requests import ClusterError
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -89,7 +89,7 @@ class Clock(Timekeeper):
         node.about["clock"] = None
         node.beside("clock", self._share)
         if "server" in config:
-            from raft.jobs.sntp import keep_time
+            from raft.daytime.sntp import keep_time
 
             node.beside("sntp", keep_time, self, *config["server"])
 
@@ -100,7 +100,7 @@ class Clock(Timekeeper):
 
     def correct(self, utc_ms: int, source: str) -> bool:
         """Take a reading of one of this board's sources. Returns whether it is believed."""
-        from raft.jobs.readings import take_reading
+        from raft.daytime.readings import take_reading
 
         is_believed = take_reading(self, utc_ms, source)
         self.is_settled |= is_believed and self._is_first
@@ -113,7 +113,7 @@ class Clock(Timekeeper):
         self.step_to(utc_ms, set_at, source)
         self.is_settled, self.has_news = True, False
         if own:
-            from raft.jobs.readings import weigh
+            from raft.daytime.readings import weigh
 
             self.doubt = None
             weigh(self, own_ms, own, False)
@@ -163,7 +163,7 @@ class Clock(Timekeeper):
         is_unanswered = self._is_first or state == ASKED and self._same_polls == SETTLE_POLLS
         self.was_lost |= state == ASKED and self._same_polls >= SETTLE_POLLS // 2
         if self.set_at and not self.is_settled and is_unanswered:
-            from raft.jobs.readings import settle
+            from raft.daytime.readings import settle
 
             settle(self, set_at)
         is_current = self.is_settled and set_at == self.set_at

@@ -6,9 +6,9 @@ it by the new clock. So runs keep half of their usual distance, and none waits f
 Each function takes the daily.Daily, and times in UTC.
 """
 
-from raft.jobs.ledger import DUE, MISSED, NEXT, NUMBER, RESULT
-from raft.jobs.timekeeper import JUMP_S
-from raft.jobs.timetable import local_time, next_time
+from raft.daytime.timekeeper import JUMP_S
+from raft.daytime.timetable import local_time, next_time
+from raft.schedules.ledger import DUE, MISSED, NEXT, NUMBER, RESULT
 
 
 def follow_jump(daily, record: list, now: int, stepped_s: int) -> None:

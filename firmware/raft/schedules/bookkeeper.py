@@ -4,8 +4,9 @@ import asyncio
 
 from raft import requests
 from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.jobs.job import GiveWay
-from raft.jobs.ledger import (
+from raft.locks.job import GiveWay
+from raft.requests import ClusterError
+from raft.schedules.ledger import (
     ASKED,
     BLANK,
     BOARD,
@@ -19,7 +20,6 @@ from raft.jobs.ledger import (
     pack,
     unpack,
 )
-from raft.requests import ClusterError
 
 POLL_MS = 1000
 # To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
@@ -124,7 +124,7 @@ class Bookkeeper:
         if self._history_ms - now_ms < (START_BURST_MS if is_start else BURST_MS):
             self._history_ms = max(self._history_ms, now_ms) + HISTORY_MS
             try:
-                from raft.jobs.recorder import update
+                from raft.schedules.recorder import update
 
                 self._longest_s = await update(self.job, record, run)
             except (ClusterError, MemoryError):

@@ -1,8 +1,8 @@
 """An app's handle on a schedule. It loads the commands of control.py when one is given."""
 
 from raft import requests
-from raft.jobs.history import PREFIX as HISTORY_PREFIX
-from raft.jobs.ledger import (
+from raft.schedules.history import PREFIX as HISTORY_PREFIX
+from raft.schedules.ledger import (
     ASKED,
     BOARD,
     CUT,
@@ -38,28 +38,28 @@ class Control:
         """See `runs` in control.py."""
         began = await self.node.client().opened()
         values = await self.read_key(HISTORY_PREFIX, began), await self.read_key(b"", began)
-        from raft.jobs.control import runs
+        from raft.schedules.control import runs
 
         return runs(*values)
 
     async def run(self, on: int = 0) -> None:
         """Request a run, on that board or on any."""
-        from raft.jobs.control import change, request_run
+        from raft.schedules.control import change, request_run
 
         await change(self, request_run, on)
 
     async def stop(self) -> None:
-        from raft.jobs.control import change, stop
+        from raft.schedules.control import change, stop
 
         await change(self, stop)
 
     async def pause(self, seconds=None) -> None:
-        from raft.jobs.control import change, pause
+        from raft.schedules.control import change, pause
 
         await change(self, pause, seconds)
 
     async def unpause(self) -> None:
-        from raft.jobs.control import change, unpause
+        from raft.schedules.control import change, unpause
 
         await change(self, unpause)
 

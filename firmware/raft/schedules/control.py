@@ -6,8 +6,17 @@ second. raftctl and the Python clients share the functions; apps get controller.
 
 import struct
 
-from raft.jobs.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history, stamp_of
-from raft.jobs.ledger import (
+from raft.requests import NotCommitted, cas
+from raft.schedules.history import (
+    ENTRY,
+    ENTRY_BYTES,
+    HEAD_BYTES,
+    RESULTS,
+    SIZE,
+    is_history,
+    stamp_of,
+)
+from raft.schedules.ledger import (
     ALL_DONE_S,
     ASKED,
     FOR_EVER_S,
@@ -17,7 +26,6 @@ from raft.jobs.ledger import (
     RESULT,
     pack,
 )
-from raft.requests import NotCommitted, cas
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255

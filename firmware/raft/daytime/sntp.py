@@ -1,7 +1,7 @@
 """Asks an SNTP server for the time, as seldom as will do. Loaded if cluster.toml names one."""
 
+from raft.daytime.timekeeper import CHIP, STOPPED
 from raft.interpreter import draw, sleep_ms
-from raft.jobs.timekeeper import CHIP, STOPPED
 
 START_MS = 2000  # over which the boards spread their first requests
 # Each pause is between one and two times these, so nine boards ask three times an hour.
@@ -39,7 +39,7 @@ async def keep_time(clock, host: str, port: int) -> None:
 
 
 def _query(names, host: str, port: int):
-    from raft.jobs.sntp_query import query
+    from raft.daytime.sntp_query import query
 
     return query(names, host, port)
 

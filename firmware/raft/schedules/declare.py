@@ -1,11 +1,11 @@
 """Checks the arguments of `Node.schedule`. A board unloads this afterwards."""
 
 from raft.interpreter import MAY_USE_CLOCK
-from raft.jobs.job import job_of
-from raft.jobs.ledger import PREFIX
-from raft.jobs.run import Run
-from raft.jobs.schedule import Schedule, interval
 from raft.kv import MAX_KEY
+from raft.locks.job import job_of
+from raft.schedules.ledger import PREFIX
+from raft.schedules.run import Run
+from raft.schedules.schedule import Schedule, interval
 
 
 def declare(
@@ -19,7 +19,7 @@ def declare(
     job.rotates = rotate
     run_type = Run
     if resume:
-        from raft.jobs.resume import BOOKINGS, ResumableRun
+        from raft.schedules.resume import BOOKINGS, ResumableRun
 
         if ttl_s < BOOKINGS:
             raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
@@ -29,9 +29,9 @@ def declare(
             interval(every_s)
         return Schedule(job, shared, every_s, run_type, late_s, ttl_s)
     if MAY_USE_CLOCK:
-        from raft.jobs.clock import clock_of
-        from raft.jobs.daily import Daily
-        from raft.jobs.spelling import parse
+        from raft.daytime.clock import clock_of
+        from raft.daytime.spelling import parse
+        from raft.schedules.daily import Daily
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
         clock_of(node)
@@ -60,7 +60,7 @@ def _sharing(node, lock: str, ttl_s: int):
     if job.is_scheduled:
         raise _name_is_lock(lock)
     job.is_shared = True
-    from raft.jobs.sharing import Sharing
+    from raft.schedules.sharing import Sharing
 
     return Sharing(job, ttl_s)
 

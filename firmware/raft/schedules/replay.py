@@ -10,10 +10,10 @@ that argument, in which one output is on alone, gets it out of the time that the
 output is on for longer than the app has asked.
 """
 
-from raft.jobs.ledger import ALL_DONE_S, PLACE_PREFIX, unpack
-from raft.jobs.locking import LockLost
-from raft.jobs.run import REPLAYING, RUNNING
+from raft.locks.locking import LockLost
 from raft.requests import ClusterError
+from raft.schedules.ledger import ALL_DONE_S, PLACE_PREFIX, unpack
+from raft.schedules.run import REPLAYING, RUNNING
 
 MAX_LEAD_MS = 30000  # a longer step is a lead time only with `repeat=True`
 OUTSIDE = "a resumed run waits outside run.sleep()"

@@ -1,11 +1,11 @@
 """A schedule by the time of day. Loaded if the app has one."""
 
+from raft.daytime.clock import clock_of
+from raft.daytime.timekeeper import JUMP_S
+from raft.daytime.timetable import next_time
 from raft.interpreter import sleep_ms
-from raft.jobs.clock import clock_of
-from raft.jobs.ledger import DUE, EVERY_S, MISSED, NEXT, NUMBER, PROBLEM, RESULT, WAIT_S
-from raft.jobs.schedule import Schedule
-from raft.jobs.timekeeper import JUMP_S
-from raft.jobs.timetable import next_time
+from raft.schedules.ledger import DUE, EVERY_S, MISSED, NEXT, NUMBER, PROBLEM, RESULT, WAIT_S
+from raft.schedules.schedule import Schedule
 
 MIN_LATE_S = 5  # even a run that is on time starts a little late
 MAX_MISSED = 1000  # that are counted at a time
@@ -27,7 +27,7 @@ class Daily(Schedule):
         before, self.zone = self.timetable, clock_of(self.node).zone
         given = at() if callable(at) else at, days() if callable(days) else days
         if repr(given) != self.spelled:  # as a text, since an app may change a list in place
-            from raft.jobs.spelling import parse
+            from raft.daytime.spelling import parse
 
             self.timetable, self.spelled = parse(*given), repr(given)
         record[WAIT_S] = record[EVERY_S] = 0
@@ -39,7 +39,7 @@ class Daily(Schedule):
         due = record[NEXT]
         # A run that is due stays so, unless the settings no longer have its time.
         if due and self.after(record, due - 1) != due:
-            from raft.jobs.replan import moved_run
+            from raft.schedules.replan import moved_run
 
             record[NEXT] = moved_run(self, record, now, before) or self.after(record, now)
         elif not 0 < due <= now:
@@ -92,7 +92,7 @@ class Daily(Schedule):
         stepped_s = clock_of(self.node).stepped_ms // 1000
         is_ahead = self.checked != record[DUE] > now + JUMP_S
         if is_ahead or abs(stepped_s - self.announced[1]) > JUMP_S:
-            from raft.jobs.replan import follow_jump
+            from raft.schedules.replan import follow_jump
 
             follow_jump(self, record, now, stepped_s)
 

@@ -5,7 +5,7 @@ it has held the lock. That needs no replicated state, and a dead board costs the
 """
 
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
-from raft.jobs.locking import LOOK_MS, READ_MS
+from raft.locks.locking import LOOK_MS, READ_MS
 
 SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
 MAX_BOARDS = 12  # that are remembered

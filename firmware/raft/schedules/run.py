@@ -22,8 +22,8 @@ the next holder of the lock, which resumes it or records it as cut.
 import asyncio
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
-from raft.jobs.ledger import DONE_S, NUMBER
-from raft.jobs.locking import LockLost
+from raft.locks.locking import LockLost
+from raft.schedules.ledger import DONE_S, NUMBER
 
 STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 

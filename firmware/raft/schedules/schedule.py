@@ -11,9 +11,10 @@ Schedules that share outputs take their lock (sharing.py) before they decide to 
 """
 
 from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.jobs.bookkeeper import POLL_MS, Bookkeeper
-from raft.jobs.job import REASON_CHARACTERS, GiveWay, hold
-from raft.jobs.ledger import (
+from raft.locks.job import REASON_CHARACTERS, GiveWay, hold
+from raft.locks.locking import LockLost
+from raft.schedules.bookkeeper import POLL_MS, Bookkeeper
+from raft.schedules.ledger import (
     ASKED,
     BOARD,
     CUT,
@@ -29,7 +30,6 @@ from raft.jobs.ledger import (
     WAIT_S,
     unpack,
 )
-from raft.jobs.locking import LockLost
 
 CHECKPOINT_S = 60
 START_S = 7  # beside `late_s`, within which the record of a start is in time
@@ -84,7 +84,7 @@ class Schedule(Bookkeeper):
             if job.wanted not in (0, self.node.id):
                 return await sleep_ms(POLL_MS)  # by then all boards have read the request
             if self._stored[PROBLEM] == "setting":
-                from raft.jobs.backoff import must_pass
+                from raft.locks.backoff import must_pass
 
                 if must_pass(self, self._stored):
                     return
@@ -146,7 +146,7 @@ class Schedule(Bookkeeper):
         record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
         run = self._run_type(self.job, record, taking)
         if run.done_s:
-            from raft.jobs.replay import replay_of
+            from raft.schedules.replay import replay_of
 
             run.replay = await replay_of(run)
         if not await self._save(value, record):
@@ -173,7 +173,7 @@ class Schedule(Bookkeeper):
             if not self._is_own(record, run):
                 break
             if isinstance(run.error, GiveWay):
-                from raft.jobs.backoff import leave_rest
+                from raft.locks.backoff import leave_rest
 
                 if await leave_rest(run, value, record, self._save):
                     break

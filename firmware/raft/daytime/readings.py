@@ -11,7 +11,7 @@ A board's first reading is provisional until its clock has learned whether the c
 If its chip then repeats it, all boards get that time as STOPPED, and none uses it.
 """
 
-from raft.jobs.timekeeper import CHIP, JUMP_S, STEP_MS, STOPPED
+from raft.daytime.timekeeper import CHIP, JUMP_S, STEP_MS, STOPPED
 
 REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
 ADVANCE_MS = 10000  # between two readings, at least, for the second to confirm the first

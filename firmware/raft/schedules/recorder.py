@@ -9,7 +9,7 @@ from binascii import crc32
 
 from raft import requests
 from raft.interpreter import IS_CLIENT
-from raft.jobs.history import (
+from raft.schedules.history import (
     ENTRY,
     ENTRY_BYTES,
     HEAD,
@@ -20,7 +20,7 @@ from raft.jobs.history import (
     is_history,
     stamp_of,
 )
-from raft.jobs.ledger import ALL_DONE_S, BOARD, MISSED, NUMBER, RESULT
+from raft.schedules.ledger import ALL_DONE_S, BOARD, MISSED, NUMBER, RESULT
 
 _MISSED, _DONE = 1, 3  # in RESULTS
 

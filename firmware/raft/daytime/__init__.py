@@ -1,0 +1,1 @@
+"""The time of day: how boards get it and share it, and the calendar."""

@@ -1,0 +1,1 @@
+"""Locks, and the jobs that run under them (manual/locks.md)."""
