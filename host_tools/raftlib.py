@@ -14,7 +14,8 @@ from raft.daytime import clock, spelling, timetable
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
-from raft.schedules import control, history, ledger, schedule
+from raft.locks import hold_format, locking
+from raft.schedules import control, history, interval, ledger
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
@@ -23,7 +24,7 @@ from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
-from raft.values import listing, records, summaries
+from raft.values import counters, listing, padded, records, summaries
 from raft.wire import access, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles
@@ -46,23 +47,27 @@ __all__ = [
     "client_codec",
     "clock",
     "control",
+    "counters",
     "draw",
     "expiry",
     "handshake",
     "history",
+    "hold_format",
     "interpreter",
+    "interval",
     "kv",
     "ledger",
     "limits",
     "listing",
     "loader",
+    "locking",
     "machines",
     "members",
     "messages",
     "node_parameters",
+    "padded",
     "records",
     "requests",
-    "schedule",
     "seal",
     "sector",
     "sectors_needed",

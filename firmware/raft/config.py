@@ -25,7 +25,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
   (TinyUSB console), `xtensawin` or `rv32imc` (architecture), `espnow` (the channel), `offline`
   (ESP-NOW alone), `lease` (link the code for lease reads), `romfs`, `released`, `cpu_mhz`.
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
-- clock: `zone` (see raft/daytime/timetable.py) and `server` (host and port, for SNTP). Default: none.
+- clock: `zone` (raft/daytime/timetable.py) and `server` (host and port, for SNTP). Default: none.
 - entry: the module that runs the app. Default: `apps.NAME`.
 - shared: what the board shares with the app: `wifi`, `rtc`, `files`. Default: none.
 - floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.

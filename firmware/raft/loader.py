@@ -46,9 +46,10 @@ ON_DEMAND = (
     "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
     "raft.founding.screening "
     "raft.daytime.readings raft.daytime.sntp_query raft.daytime.spelling "
-    "raft.locks.backoff "
+    "raft.locks.backoff raft.locks.holds "
     "raft.schedules.control raft.schedules.declare raft.schedules.history "
-    "raft.schedules.recorder raft.schedules.replan raft.schedules.replay "
+    "raft.schedules.recorder raft.schedules.replay "
+    "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
     "raft.remote.agent "
     "raft.server.admin raft.server.capacity raft.server.handover raft.server.incidents "
     "raft.server.job_fields raft.server.overfull raft.server.publisher raft.server.reaper "
@@ -57,7 +58,7 @@ ON_DEMAND = (
     "raft.settings.form raft.settings.publish "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "
-    "raft.values.json_text raft.values.listing raft.verdict "
+    "raft.values.json_text raft.values.listing raft.values.padded raft.verdict "
     "raft.wire.client_codec raft.wire.hellos "
 )
 

@@ -183,7 +183,7 @@ class Node(Driver):
         return declare(self, _checked(name), lock, at, days, every_s, resume, rotate, late_s, ttl_s)
 
     def job_control(self, name):
-        """Reads the runs of that schedule, and starts, stops and pauses them (schedules/control.py)."""
+        """Reads the runs of that job, and starts, stops and pauses them (manual/schedules.md)."""
         from raft.schedules.controller import Control
 
         return Control(self, _checked(name).encode())

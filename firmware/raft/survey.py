@@ -7,7 +7,7 @@ from raft import requests
 from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
-from raft.schedules.ledger import BLANK, PREFIX, PROBLEM, RESULT, unpack
+from raft.schedules.ledger import PREFIX, Record
 from raft.server.memory import make_room
 from raft.values.summaries import (
     FOREIGN,
@@ -156,5 +156,5 @@ async def _last_run(node, name: str) -> tuple:
         value = requests.get_answer(await node.connection.query(query, node.timeout_ms))
     else:
         value = requests.own_value(node, key)
-    record = unpack(value) or BLANK
-    return record[RESULT], record[PROBLEM]
+    record = Record(value)
+    return record.result, record.problem

@@ -95,7 +95,9 @@ class Api:
             self._board_row()
         if name not in self._schedules:
             raise ValueError("this board's app has no such schedule")
-        return self._node.job_control(name)
+        control = self._node.job_control(name)
+        control.is_owner = True
+        return control
 
     async def _change(self, action: str, name: str, value: str) -> None:
         if action == "set":

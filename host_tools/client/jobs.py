@@ -1,15 +1,14 @@
 """Reads jobs and their runs, and stops and pauses schedules: for the clients, raftctl and bridge.
 
-The commands themselves are the firmware's (raft/schedules/control.py). This adds the refusals that need
-the boards' statuses.
+The commands themselves are the firmware's (raft/schedules/control.py). This adds the refusals that
+need the boards' statuses.
 """
 
 # mypy: allow-untyped-calls
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +17,17 @@ from host_tools.client import operations, schedules
 from host_tools.client.pending import NotCommitted, Refused
 from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.settings import Statuses
-from host_tools.raftlib import control, history, kv, ledger, version
+from host_tools.raftlib import (
+    control,
+    counters,
+    history,
+    hold_format,
+    kv,
+    ledger,
+    locking,
+    padded,
+    version,
+)
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -29,8 +38,6 @@ POLL_S = 0.2
 HANDOVER_S = 3.0  # for which a lock may be free between two turns
 CAS_ATTEMPTS = 20
 CONTENDED = "the schedule's record keeps changing: try again"
-
-_HELD_BY_BOARD = re.compile(rb"\d{1,9} (\d{1,3})-\d{1,10} \d{1,9}")
 
 
 def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses:
@@ -53,12 +60,15 @@ def read(client: Client) -> list[Job]:
 
 def holder_of(lock: bytes | None) -> int:
     """The board that a lock's value names; 0: none."""
-    match = _HELD_BY_BOARD.fullmatch(lock or b"")
-    return int(match[1]) if match else 0
+    return int(locking.holder_in(lock)[1])
 
 
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
-    """With what its lock and its history say."""
+    """With what its holds, its lock and its history say."""
+    if holds := schedules.holds(client.get(hold_format.hold_key(job.name.encode()))):
+        paused_s = max(holds[hold_format.OWNER_S], holds[hold_format.APP_S])
+        if job.paused_s is not None and paused_s > job.paused_s:
+            job = replace(job, paused_s=schedules.pause_left_s(paused_s))
     if job.name and not job.holder:
         lock = client.get(job.name)
         # A short status has no jobs, nor has one that would exceed a datagram.
@@ -85,7 +95,7 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
     while True:
         lock = client.get(name)
         found = [Run(**fields) for fields in control.runs(value, lock)]
-        is_dated = history.stamp_of(lock) or not found or found[0].utc
+        is_dated = locking.holder_in(lock)[2] or not found or found[0].utc
         if is_dated or not awaits_holder or client._asks.now() >= end:
             return found
         client._sleep(POLL_S)
@@ -93,33 +103,77 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
 
 def stop(client: Client, name: str) -> int | None:
     """Returns the number of the run that was going on."""
-    before = _command(client, name, "a stop", control.stop)
+    record_of(client, name)
+    require_new(client, name, statuses(client, STATUS_S), "a stop")
+    before = order(client, name, None)
     return before.number if before.result == schedules.RUNNING else None
 
 
 def pause(client: Client, name: str, seconds: float | None) -> None:
-    control.pause([*ledger.BLANK], seconds)  # raises ValueError before anything is sent
-    _command(client, name, "a pause", lambda record: control.pause(record, seconds))
+    pause_s = control.pause_length(seconds)  # raises ValueError before anything is sent
+    seen = statuses(client, STATUS_S)
+    if _is_schedule(client, name):
+        require_new(client, name, seen, "a pause")
+    elif old := [b for b in schedules.reports_of(seen, name) if _lacks_holds(seen[b])]:
+        raise Refused(
+            f"{name} is no schedule, so a version before 0.5.0 would ignore its pause: "
+            f"`raftctl deploy` to board {text.listed(old)} first"
+        )
+    order(client, name, pause_s)
 
 
 def unpause(client: Client, name: str) -> bool:
     """Returns whether it was paused."""
-    return _command(client, name, "", control.unpause).asked < 0
+    _is_schedule(client, name)
+    return bool(order(client, name, 0).paused_s)
 
 
-def _command(client: Client, name: str, what: str, change: Callable[[list[Any]], None]) -> Record:
-    """Returns the record before the change. what: see `require_new`; empty for any version."""
-    value, before = record_of(client, name)
-    if what:
-        require_new(client, name, statuses(client, STATUS_S), what)
+def _lacks_holds(status: Mapping[str, Any]) -> bool:
+    return status.get("version", "").startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+
+
+def _is_schedule(client: Client, name: str) -> bool:
+    """Raises Refused unless it is a job of any kind."""
+    try:
+        return bool(record_of(client, name))
+    except Refused:
+        is_stored = schedules.holds(client.get(hold_format.hold_key(name.encode())))
+        if is_stored or schedules.reports_of(statuses(client, STATUS_S), name):
+            return False
+        raise
+
+
+def order(client: Client, name: str, pause_s: int | None) -> ledger.Record:
+    """Store the owner's order (see `control.order_holds`). Returns the record from before it."""
+    key, hold_key = schedules.key_of(name)[: kv.MAX_KEY], hold_format.hold_key(name.encode())
+    before = ledger.Record(client.get(key))
+    holds: list[int] = []
+
+    def with_order(value: bytes | None) -> bytes:
+        holds[:] = schedules.holds(value) or hold_format.first_holds(before.paused_s)
+        before.paused_s = max(before.paused_s, holds[hold_format.OWNER_S], holds[hold_format.APP_S])
+        control.order_holds(holds, pause_s, True)
+        return padded.padded(holds, hold_format.SIZE)
+
+    def in_record(value: bytes | None) -> bytes:
+        control.order_record(record := ledger.Record(value), holds, pause_s)
+        return record.encoded()
+
+    try:
+        _change(client, hold_key, with_order)
+    except NotCommitted:  # If a full store has no room for the key, the record alone has to do.
+        if not (holds and before.is_stored) or client.get(hold_key):
+            raise
+    if before.is_stored:
+        _change(client, key, in_record)
+    return before
+
+
+def _change(client: Client, key: bytes, changed: Callable[[bytes | None], bytes]) -> None:
     for _ in range(CAS_ATTEMPTS):
-        try:
-            change(fields := [*before])
-        except ValueError as e:
-            raise Refused(f"{name}: {e}") from None
-        if client.cas(schedules.key_of(name), value, ledger.pack(fields)):
-            return before
-        value, before = record_of(client, name)
+        value = client.get(key)
+        if client.cas(key, value, changed(value)):
+            return
     raise NotCommitted(CONTENDED)
 
 
@@ -150,7 +204,7 @@ def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
     if old:
         subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"
         reason = f"on {subject}, {name} is no schedule of version 0.4.0 or later"
-    elif control.is_old_holder(client.get(name)):
+    elif (lock := counters.parse_lock(client.get(name))) and ledger.is_old_holder(lock[1]):
         reason = f"the holder of {name} has a version before 0.4.0"
     else:
         return

@@ -24,7 +24,7 @@ def start(client: Client, name: str, wait_s: float, board: int = 0) -> Record:
 
     Raises Refused or NotCommitted if no request is left that could start one later, else Unknown.
     """
-    control.request_run([*ledger.BLANK], board)  # raises ValueError before anything is sent
+    control.request_run(ledger.Record(None), board)  # raises ValueError before anything is sent
     if board:
         _require_able(client, name, board)
     request = _Request(client, name, board)
@@ -144,7 +144,7 @@ class _Request:
         return value
 
     def _started(self) -> Record | None:
-        """A run that a pause has skipped has a number too, but no board."""
+        """A run that was skipped or stopped before its start has a number too, but no board."""
         found = self._latest
         is_new = found and found.number > (self.number or 0)
-        return found if found and is_new and (found.board or found.asked >= 0) else None
+        return found if found and is_new and found.board else None

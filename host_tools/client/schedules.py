@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from host_tools.client.settings import Statuses
-from host_tools.raftlib import control, ledger
+from host_tools.raftlib import control, hold_format, ledger, padded
 
 PREFIX = ledger.PREFIX
 NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
@@ -92,13 +92,19 @@ def key_of(name: str) -> bytes:
     return bytes(PREFIX) + name.encode()
 
 
+def holds(value: bytes | None) -> list[int] | None:
+    """None unless the value is a job's holds (firmware/raft/locks/hold_format.py)."""
+    fields: list[int] | None = padded.fields_in(value, hold_format.NO_HOLDS)
+    return fields
+
+
 def is_free(lock_value: bytes | None) -> bool:
     return not lock_value or lock_value.isdigit()
 
 
 def pause_left_s(seconds: int) -> int | None:
     """As `Job.paused_s`, of the number in a record or a status."""
-    return None if seconds >= ledger.FOR_EVER_S else max(0, seconds)
+    return None if seconds >= hold_format.FOR_EVER_S else max(0, seconds)
 
 
 def reports_of(statuses: Statuses, name: str) -> dict[int, list[Any]]:
@@ -113,7 +119,7 @@ def may_omit_jobs(status: Mapping[str, Any]) -> bool:
 
 def record(value: bytes | None) -> Record | None:
     """None unless the value is a schedule's record."""
-    if not (fields := ledger.unpack(value)):
+    if not (fields := padded.fields_in(value, ledger.BLANK)):
         return None
     found = Record(*fields)
     is_bounded = all(abs(field) < MAX_NUMBER for field in found if isinstance(field, int))
@@ -125,12 +131,13 @@ def requesting(value: bytes | None, is_wanted: bool = True, board: int = 0) -> b
 
     Raises ValueError if `value` is no record, a run is going on, or the schedule is paused.
     """
-    if not (value and (found := record(value))):
+    if not record(value):
         raise ValueError("no board has started that schedule yet")
-    fields = [*found._replace(asked=min(0, found.asked))]
+    fields = ledger.Record(value)
+    fields.is_requested = False
     if is_wanted:
         control.request_run(fields, board)
-    return ledger.pack(fields)
+    return fields.encoded()
 
 
 def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:

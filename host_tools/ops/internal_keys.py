@@ -1,7 +1,7 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
 from host_tools.client import schedules, settings
-from host_tools.raftlib import clock, history, ledger
+from host_tools.raftlib import clock, history, hold_format, ledger, padded
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
@@ -17,7 +17,11 @@ def is_internal(key: bytes, value: bytes) -> bool:
     if key.startswith(history.PREFIX):
         return history.is_history(value)
     if key.startswith(ledger.PLACE_PREFIX):
-        return len(value) == ledger.PLACE_SIZE and ledger.unpack(value, (0,) * 6) is not None
+        return len(value) == ledger.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
+    if key.startswith(ledger.MEMORY_PREFIX):
+        return len(value) == ledger.MEMORY_SIZE and bool(padded.fields_in(value, ledger.NO_MEMORY))
+    if key.startswith(hold_format.PREFIX):
+        return len(value) == hold_format.SIZE and bool(schedules.holds(value))
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None
 
 

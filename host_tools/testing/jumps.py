@@ -7,7 +7,6 @@ alone, since every lock and election timeout would otherwise expire.
 import math
 from collections.abc import Collection
 
-from host_tools.raftlib import ledger
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
 from host_tools.testing.clocks import Clocks
@@ -36,13 +35,11 @@ class Jumps:
     def wait_s(self, schedule: Scheduled) -> float | None:
         """Until its next run. None while it is busy or may recover; infinite if it has stopped."""
         now, holder = self._simulation.now, schedule.holder()
-        wait_s: int | None = schedule.job(holder).due_s if holder else None
-        awaits_time = (
-            holder and holder.chip.is_online() and schedule.record[ledger.PROBLEM] == "time"
-        )
+        wait_s: int | None = schedule.instances()[holder].due_s if holder else None
+        awaits_time = holder and holder.chip.is_online() and schedule.record.problem == "time"
         if wait_s is not None or awaits_time or schedule.is_running():
             self._planned_at[schedule.name] = now
-            return None if schedule.record[ledger.RESULT] == RUNNING else wait_s
+            return None if schedule.record.result == RUNNING else wait_s
         pause_s = min((schedule.job(boot).pause_s for boot in schedule.instances()), default=0)
         passed_s = (now - self._planned_at.setdefault(schedule.name, now)) / 1000
         return math.inf if passed_s > TAKEOVER_S + schedule.ttl_s + pause_s else None
@@ -75,16 +72,15 @@ class Jumps:
 def _advance(schedule: Scheduled, seconds: int) -> None:
     schedule.jumped_s += seconds
     for instance in schedule.instances().values():
-        if instance._seen:
-            instance._started_ms -= 1000 * seconds
-            instance._asked = instance._asked[0], instance._asked[1] - 1000 * seconds
-        if instance.job.due_s:  # a holder that is cut off doesn't refresh it
-            instance.job.due_s -= seconds
+        instance.job.skipped_ms += 1000 * seconds
+        if instance.due_s:  # a holder that is cut off doesn't refresh it
+            instance.due_s -= seconds
 
 
 def _shorten_rests(boot: Boot, ms: int) -> None:
-    """Those of `min_off_s` (firmware/board/app/limited.py)."""
+    """Those of `min_off_s` (firmware/board/app/limited.py), and the holds of exclusive jobs."""
     for job in (getattr(boot.node, "known_jobs", None) or {}).values():
+        job.skipped_ms += 0 if job.schedule else ms
         for output in job.outputs:
             if output.taking and output.limits and output.limits._is_resting:
                 output.limits._switched_at -= min(ms, output.rest_ms)

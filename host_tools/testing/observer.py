@@ -236,7 +236,7 @@ class Observer:
             made = schedule(*arguments, **options)
 
             def start(function: Function) -> Function:
-                job = self._watched(boot, function, made.name, made._ttl_s)
+                job = self._watched(boot, function, made.name, made.ttl_s)
                 made(self._runs.watch(boot, made, job))
                 return function
 

@@ -2,7 +2,7 @@
 
 import math
 
-from host_tools.raftlib import ledger, timetable
+from host_tools.raftlib import timetable
 from host_tools.testing.clocks import clock_of
 from host_tools.testing.findings import DOUBLED, LOST, SETTING
 from host_tools.testing.journal import printable
@@ -62,28 +62,28 @@ class RunChecks:
         self._first = call
         if not first:
             return
-        gap_s, due = call.start_s - first.start_s, call.record[ledger.DUE]
+        gap_s, due = call.start_s - first.start_s, call.record.due
         if call.argument.number <= first.argument.number:
             self._report(DOUBLED, f"{start} a second time")
         elif call.is_requested:
             return
-        elif self._schedule.is_daily and due == first.record[ledger.DUE]:
+        elif self._schedule.is_daily and due == first.record.due:
             self._report(DOUBLED, f"{start} for the same time as the run before")
-        elif gap_s < call.record[ledger.EVERY_S] - ttl_s and not first.argument.done_s:
+        elif gap_s < call.record.every_s - ttl_s and not first.argument.done_s:
             self._report(DOUBLED, f"{start} only {gap_s:.0f} s after the run before")
 
     def _check_record(self) -> None:
         schedule, name = self._schedule, self._name
         record, holder = schedule.record, schedule.holder()
-        if record[ledger.PROBLEM] == "setting" and holder and schedule.job(holder).reason:
+        if record.problem == "setting" and holder and schedule.job(holder).reason:
             reason = printable(schedule.job(holder).reason)
             self._report(SETTING, f"{name} runs nothing, because of a bad setting: {reason}")
-        run = schedule.runs.get(record[ledger.NUMBER])
-        if run and record[ledger.RESULT] == DONE != run.result:
+        run = schedule.runs.get(record.number)
+        if run and record.result == DONE != run.result:
             self._report(LOST, f"run {run.number} of {name} didn't finish, but is recorded as done")
         if schedule.is_running() and not schedule.is_daily:
             call = schedule.calls[-1]
-            if schedule.now_s() - call.start_s > 2 * call.record[ledger.EVERY_S] + LATE_S:
+            if schedule.now_s() - call.start_s > 2 * call.record.every_s + LATE_S:
                 text = "lasts for over two intervals, so later runs are lost: it must return sooner"
                 self._report(LOST, f"run {call.run.number} of {name} {text}")
 
@@ -95,8 +95,8 @@ class RunChecks:
         now_s = (
             self._follow_timetable() if schedule.is_daily else self._follow_interval(has_changed)
         )
-        is_due = now_s >= self._due_s or record[ledger.RESULT] == RUNNING
-        is_excused = has_changed or not pauses or record[ledger.PROBLEM] or schedule.is_running()
+        is_due = now_s >= self._due_s or record.result == RUNNING
+        is_excused = has_changed or not pauses or record.problem or schedule.is_running()
         simulated_s = schedule.now_s() - schedule.jumped_s
         if is_excused or not is_due:
             self._waiting_since = simulated_s
@@ -106,9 +106,9 @@ class RunChecks:
     def _follow_interval(self, have_boards_changed: bool) -> float:
         """Return the time. A board that was away counts from the last record that it sees."""
         record, now_s = self._schedule.record, self._schedule.now_s()
-        plan = record[ledger.NUMBER], record[ledger.EVERY_S]
+        plan = record.number, record.every_s
         if plan != self._plan or have_boards_changed:
-            self._plan, self._due_s = plan, now_s + record[ledger.WAIT_S]
+            self._plan, self._due_s = plan, now_s + record.wait_s
             self._waiting_since = now_s - self._schedule.jumped_s
         return now_s
 
@@ -119,9 +119,9 @@ class RunChecks:
             (c._utc_ms // 1000 for c in map(clock_of, schedule.instances()) if c and c.set_at),
             default=0,
         )
-        if holder and (times := getattr(schedule.instances()[holder], "timetable", None)):
-            plan = record[ledger.NUMBER] + record[ledger.MISSED], times
-            due_s, zone = record[ledger.NEXT], clock_of(holder).zone
+        if holder and (times := getattr(schedule.instances()[holder].timing, "timetable", None)):
+            plan = record.number + record.missed, times
+            due_s, zone = record.next_due, clock_of(holder).zone
             if plan != self._plan or not due_s:
                 self._plan, self._due_s = plan, math.inf
             elif self._due_s <= now_s and self._due_s < due_s:

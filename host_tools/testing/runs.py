@@ -39,7 +39,7 @@ class Call:
     run: Run
     board: int
     argument: Any  # the firmware's Run
-    record: list[Any]  # at its start
+    record: ledger.Record  # at its start
     start_s: float  # by `Scheduled.now_s`
     is_requested: bool  # by the owner or an app, so it needn't be due
     is_over: bool = False
@@ -48,18 +48,18 @@ class Call:
 class Scheduled:
     """One schedule on all boards.
 
-    record: its latest (firmware/raft/schedules/ledger.py). jumped_s: the time that it has jumped over.
+    record: its latest. jumped_s: the time that it has jumped over.
     """
 
     def __init__(
         self, simulation: Simulation, name: str, is_daily: bool, ttl_s: int, late_s: int
     ) -> None:
         self.name, self.is_daily, self.ttl_s, self.late_s = name, is_daily, ttl_s, late_s
-        self.record: list[Any] = [*ledger.BLANK]
+        self.record = ledger.Record(None)
         self.calls: list[Call] = []
         self.runs: dict[int, Run] = {}  # by number
         self.missed = self.jumped_s = self._index = 0
-        self.is_requested = False  # when a board last decided whether to start a run
+        self.is_requested = False  # whether a request has caused the last start
         self._simulation = simulation
         self._instances: dict[int, tuple[Boot, Any]] = {}
 
@@ -70,17 +70,18 @@ class Scheduled:
         return bool(self.calls) and not self.calls[-1].is_over
 
     def is_paused(self) -> bool:
-        return bool(self.record[ledger.ASKED] < 0)
+        return bool(self.record.paused_s)
 
     def add(self, boot: Boot, instance: Any) -> None:
         self._instances[boot.board.id] = boot, instance
-        take_due = instance.take_due
+        instance.job.skipped_ms = 1000 * self.jumped_s
+        note_start = instance.timing.note_start
 
-        def watched(record: list[Any], *more: Any) -> Any:
-            self.is_requested = record[ledger.ASKED] > 0
-            return take_due(record, *more)
+        def watched(record: Any, view: Any, is_due: bool) -> None:
+            self.is_requested = not is_due
+            note_start(record, view, is_due)
 
-        instance.take_due = watched
+        instance.timing.note_start = watched
 
     def instances(self) -> dict[Boot, Any]:
         """The firmware's Schedule on each board that is up."""
@@ -101,7 +102,7 @@ class Scheduled:
             if board.boot and node and node.compaction.restored and node.applied > self._index:
                 requests = board.boot.importer.module("raft.requests")
                 value = requests.own_value(node, ledger.PREFIX + self.name.encode())
-                self.record, self._index = ledger.unpack(value) or [*ledger.BLANK], node.applied
+                self.record, self._index = ledger.Record(value), node.applied
 
 
 class Runs:
@@ -128,11 +129,11 @@ class Runs:
         name, is_daily = instance.name, isinstance(instance.when, tuple)
         if not self.schedules:
             self._poll()
-        new = Scheduled(self._simulation, name, is_daily, instance._ttl_s, instance.late_s)
+        new = Scheduled(self._simulation, name, is_daily, instance.ttl_s, instance.timing.late_s)
         schedule = self.schedules.setdefault(name, new)
         schedule.add(boot, instance)
-        if instance._shared:
-            self.shared_locks.add(instance._shared._job.key.decode())
+        if instance.shared:
+            self.shared_locks.add(instance.shared.job.key.decode())
         lock, jobs, run = (boot.importer.module(f"raft.{name}") for name in MODULES)
 
         @wraps(function)
@@ -150,8 +151,8 @@ class Runs:
                 raise
             finally:
                 call.is_over = True
-                if argument._result in (SKIPPED, STOPPED):
-                    result = FAILED if argument.error else argument._result
+                if argument.short_result in (SKIPPED, STOPPED):
+                    result = FAILED if argument.error else argument.short_result
                 call.run.seconds += (boot.loop.now() - start_ms) / 1000
                 if call.run.result != DONE:
                     call.run.result = result
@@ -162,13 +163,13 @@ class Runs:
         """List the runs that only a record shows: those missed, or cut before their function."""
         for one in self.schedules.values():
             one.read_record()
-            missed = min(one.record[ledger.MISSED] - one.missed, MAX_MISSED)
+            missed = min(one.record.missed - one.missed, MAX_MISSED)
             self.listed += [Run(one.name, None, self._date(), MISSED) for _ in range(missed)]
-            one.missed = one.record[ledger.MISSED]
-            if number := one.record[ledger.NUMBER] - (one.record[ledger.RESULT] == RUNNING):
+            one.missed = one.record.missed
+            if number := one.record.number - (one.record.result == RUNNING):
                 run = self._run(one, number)
-                if one.record[ledger.RESULT] in (SKIPPED, STOPPED):
-                    run.result = one.record[ledger.RESULT]
+                if one.record.result in (SKIPPED, STOPPED):
+                    run.result = one.record.result
 
     def _poll(self) -> None:
         self.update()

@@ -72,7 +72,7 @@ client_port = {0.client_port}
 """
 ZONE = "Asia/Kolkata"
 START = int(time.time()) + 12 * 3600
-RECORD = ledger.pack(list(ledger.BLANK))
+RECORD = ledger.Record(None).encoded()
 
 
 @contextmanager

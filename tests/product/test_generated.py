@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import control
+from tests.product import orders
 from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -105,12 +105,12 @@ def test_turns_stops_and_pauses_beside_the_release_overlap_nowhere(released, old
         garden.use(app, released)
         garden.start(old)
         # `command` doesn't refuse what an old holder would ignore, as the tools do.
-        for command in [control.stop, control.pause, control.unpause] * 3:
+        for command in [orders.stop, orders.pause, orders.unpause] * 3:
             garden.run(25, garden.holder)
             garden.run(3)
             garden.command("p1", command)
             garden.run(15)
-            if command is control.unpause and garden.run(25, garden.holder):
+            if command is orders.unpause and garden.run(25, garden.holder):
                 garden.cut_power(garden.holder(), 15_000)  # an old board never passes its turn
         garden.judge()
 

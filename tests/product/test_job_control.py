@@ -6,7 +6,8 @@ import pytest
 
 from host_tools.client import schedules
 from host_tools.ops import verdict
-from host_tools.raftlib import control, ledger
+from host_tools.raftlib import control
+from tests.product import orders
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, running, said, until
 
@@ -33,11 +34,8 @@ def call(pump, method, *arguments):
 
 
 def command(pump, function, *arguments):
-    while True:
-        value = call(pump, "get", KEY)
-        function(record := ledger.unpack(value), *arguments)
-        if call(pump, "cas", KEY, value, ledger.pack(record)):
-            return
+    with pump.computer.client() as client:
+        function(client, "pump", *arguments)
 
 
 def history(pump):
@@ -86,7 +84,7 @@ def test_a_request_can_name_each_board(tmp_path):
     with running(tmp_path, watering("every_s=9000")) as pump:
         ended(pump, 1)
         for count, board in enumerate((3, 1, 2, 2), 2):
-            command(pump, control.request_run, board)
+            command(pump, orders.request_run, board)
             ended(pump, count, 15)
 
         assert [period.board for period in periods(pump)[1:]] == [3, 1, 2, 2]
@@ -98,7 +96,7 @@ def test_a_stop_ends_a_run_within_two_seconds_and_for_good(tmp_path, resume, wai
     with running(tmp_path, watering(f"every_s=900, resume={resume}", f"await {wait}"), 1) as pump:
         until(pump, pump.holder)
         pump.simulation.run(3)
-        command(pump, control.stop)
+        command(pump, orders.stop)
         until(pump, lambda: not pump.holder(), 2)
         pump.simulation.run(2)
         assert judged(pump).healthy and not said(pump, "lock_lost")
@@ -113,7 +111,7 @@ def test_a_stop_ends_a_run_within_two_seconds_and_for_good(tmp_path, resume, wai
 def test_a_pause_outlives_a_restart_and_makes_nothing_up(tmp_path, when):
     with running(tmp_path, watering(when), 1, date=SIX - 8) as pump:
         ended(pump, 1)
-        command(pump, control.pause, 55)
+        command(pump, orders.pause, 55)
         pump.simulation.run(2)
         pump.cut_power(pump.boards[0], 1000)
         pump.simulation.run(45)
@@ -166,7 +164,7 @@ def test_a_run_that_waits_for_ever_is_a_problem_long_before_the_next_is_due(tmp_
     body = f"await run.sleep(2)\n        while run.number == 2: await {wait}"
     with running(tmp_path, watering("every_s=86400", body), 1) as pump:
         ended(pump, 1)
-        command(pump, control.request_run)
+        command(pump, orders.request_run)
         pump.simulation.run(290)
         assert judged(pump).healthy
         pump.simulation.run(45)
@@ -230,7 +228,7 @@ def test_a_stopped_run_may_clean_up(tmp_path):
     with running(tmp_path, watering("every_s=900", body), 1) as pump:
         until(pump, pump.holder)
         pump.simulation.run(5)
-        command(pump, control.stop)
+        command(pump, orders.stop)
         pump.simulation.run(10)
 
         assert judged(pump).healthy and history(pump)[0]["seconds"] == 6
@@ -272,11 +270,11 @@ def test_zones_may_share_a_sensor(tmp_path):
 def test_a_run_in_a_pause_is_not_made_up_if_the_time_was_unknown(tmp_path):
     with running(tmp_path, watering("at='6:00'"), 1, date=SIX - 20) as pump:
         pump.simulation.run(8)
-        command(pump, control.pause)
+        command(pump, orders.pause)
         pump.simulation.time_server.is_on = False
         pump.cut_power(pump.boards[0], 1000)
         pump.simulation.run(20)
-        command(pump, control.unpause)
+        command(pump, orders.unpause)
         pump.simulation.time_server.is_on = True
         until(pump, lambda: len(said(pump, "clock_set")) == 2, 90)
         pump.simulation.run(15)

@@ -166,7 +166,7 @@ def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay
     with running(tmp_path, program, 1, True) as pump:
         until(pump, lambda: said(pump, "retry_s=16"), 90)
 
-        assert until(pump, pump.holder, 30).id == 1
+        assert until(pump, pump.holder, 2 * 16 + 5).id == 1  # The pause may restart once.
 
 
 def test_a_client_board_forgets_the_ttl_of_an_earlier_holder(tmp_path):
@@ -211,7 +211,7 @@ TWO_VALVES = """
 @pytest.mark.parametrize(
     "lead, wait, result, relay_s",
     [
-        ("run.sleep(40)", "run.sleep(40)", "done", 40),  # too long for a lead time
+        ("run.sleep(40)", "run.sleep(40)", "cut", 0),  # too long for a lead time without a mark
         ("run.sleep(25, repeat=False)", "run.sleep(40)", "done", 40),
         ("run.sleep(25, repeat=True)", "run.sleep(40)", "done", 40),
         ("run.sleep(25)", "run.sleep(40)", "cut", 26),
@@ -234,10 +234,10 @@ def test_a_lead_time_is_repeated_after_the_valve_before_it_has_closed(tmp_path):
         assert on_s(pump, 26)[1][0] - on_s(pump, 27)[1][0] == pytest.approx(4, abs=0.1)
 
 
-def test_a_step_with_several_outputs_is_not_taken_for_a_lead_time(tmp_path):
+def test_a_lead_time_of_several_outputs_needs_a_mark(tmp_path):
     body = (
         "relay.on(); await run.sleep(25); b.on(); await run.sleep(5); a.off(); await run.sleep(5)"
     )
     with running(tmp_path, TWO_VALVES % body, 1) as pump:
-        assert interrupted(pump, 8).result == "done"
-        assert on_s(pump, 25)[-1][1] - on_s(pump, 27)[0][0] == pytest.approx(5, abs=0.1)
+        assert interrupted(pump, 8).result == "cut"
+        assert not on_s(pump, 27) and said(pump, "needs_repeat=True")

@@ -104,7 +104,7 @@ def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):
 def test_a_first_run_before_the_cluster_has_an_epoch_delays_no_other(tmp_path):
     with running(tmp_path, watering("every_s=10"), 1) as pump:
         pump.boards[0].edit = lambda _, text: text.replace(
-            "PUBLISH_TICKS = 3", "PUBLISH_TICKS = 20"
+            "PUBLISH_TICKS = 3", "PUBLISH_TICKS = 40"
         )
         until(pump, pump.holder)
         assert not record(pump).epoch

@@ -83,7 +83,7 @@ def test_a_second_chip_does_not_overrule_the_first(tmp_path):
         assert not judged(pump).healthy
 
 
-def test_a_server_that_was_wrong_at_first_corrects_the_time_and_misses_no_run(tmp_path):
+def test_a_server_that_was_wrong_at_first_corrects_the_time_and_hides_no_miss(tmp_path):
     with running(tmp_path, dosing(), 1, date=SIX + 7200) as pump:
         server = pump.simulation.time_server
         server.error_s = -5 * DAY_S
@@ -96,11 +96,14 @@ def test_a_server_that_was_wrong_at_first_corrects_the_time_and_misses_no_run(tm
         until(pump, lambda: len(said(pump, "source=sntp step_s=43")) > 1, 150)
         pump.simulation.run(3)
         found = record(pump)
-        assert (doses(pump), found.missed, found.next) == (0, 0, SIX + DAY_S)
+        assert (doses(pump), found.missed, found.next) == (0, 5, SIX + DAY_S)
 
 
-@pytest.mark.parametrize("wrong_s", [3650 * DAY_S - 30, -DAY_S - 30, 12 * 3600, -3 * DAY_S + 900])
-def test_a_jump_and_its_correction_neither_double_nor_mute_a_dose(tmp_path, wrong_s):
+@pytest.mark.parametrize(
+    "wrong_s, missed",
+    [(3650 * DAY_S - 30, 3649), (-DAY_S - 30, 0), (12 * 3600, 0), (-3 * DAY_S + 900, 2)],
+)
+def test_a_jump_and_its_correction_neither_double_nor_mute_a_dose(tmp_path, wrong_s, missed):
     with running(tmp_path, dosing(), 1) as pump:
         start_without_server(pump, SIX - 10)
         read_chip(pump, 0)
@@ -109,7 +112,7 @@ def test_a_jump_and_its_correction_neither_double_nor_mute_a_dose(tmp_path, wron
         read_chip(pump, 0, 2)
 
         found = record(pump)
-        assert (doses(pump), found.missed, found.next) == (1, 0, SIX + DAY_S)
+        assert (doses(pump), found.missed, found.next) == (1, missed, SIX + DAY_S)
 
 
 def test_a_first_time_that_was_ahead_mutes_no_hourly_dose_after_a_blackout(tmp_path):
@@ -174,7 +177,7 @@ def blackout_until(pump, utc):
 
 
 @pytest.mark.parametrize("wrong_s", [-39 * 3600, 26 * 3600])
-def test_a_wrong_first_time_after_a_blackout_leaves_no_muted_or_missed_run(tmp_path, wrong_s):
+def test_a_wrong_first_time_after_a_blackout_doubles_no_dose_and_is_on_record(tmp_path, wrong_s):
     with running(tmp_path, dosing(), 1) as pump:
         start_without_server(pump, SIX - 10)
         read_chip(pump, 0)
@@ -184,9 +187,14 @@ def test_a_wrong_first_time_after_a_blackout_leaves_no_muted_or_missed_run(tmp_p
         read_chip(pump, 0, 2)
 
         found = record(pump)
-        assert (doses(pump), found.result, found.missed, found.next) == (1, "done", 0, SIX + DAY_S)
+        assert (doses(pump), found.result, found.missed, found.next) == (
+            1,
+            "missed",
+            1,
+            SIX + DAY_S,
+        )
         with pump.computer.client() as client:
-            assert [run.result for run in client.job_history("pump")] == ["done"]
+            assert [run.result for run in client.job_history("pump")] == ["missed", "done"]
 
 
 @pytest.mark.slow

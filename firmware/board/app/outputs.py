@@ -68,8 +68,8 @@ class Output:
         """The owners if neither the caller nor the lock's holder is a job at work."""
         jobs = self.job.node.known_jobs.values()
         # A schedule holds its own lock, and a shared one, in the same task.
-        holders = [job.taking.holder for job in jobs if job.is_scheduled and job.taking]
-        if self.job.is_scheduled or holder in holders:
+        holders = [job.taking.holder for job in jobs if job.schedule and job.taking]
+        if self.job.schedule or holder in holders:
             raise RuntimeError("pin %d can be switched on only during a run" % self.number)
         return [self.job]
 
@@ -116,7 +116,7 @@ class Output:
         """Switch it off. The runs that want it on, other than the caller's, can't count as done."""
         for job in self.owners:
             if job.run and job not in callers:
-                job.run.shortfall = "pin %d was switched off under it" % self.number
+                job.run.fall_short("pin %d was switched off under it" % self.number)
         self.rest()
 
     def rest(self) -> None:

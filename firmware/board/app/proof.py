@@ -8,6 +8,7 @@ import machine
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.locks.job import GiveWay
+from raft.locks.locking import holder_in
 from raft.requests import ClusterError
 
 NO_PROOF, STUCK = "no_proof", "stuck"
@@ -58,7 +59,8 @@ class Proof:
         for job in self._output.owners:
             run = job.run
             if run and run.done_s and not run.has_proof and run.shortfall in ("", UNPROVED):
-                run.has_proof, run.shortfall = has_proof, "" if has_proof else UNPROVED
+                run.has_proof = has_proof
+                run.fall_short("" if has_proof else UNPROVED)
 
     def _runs(self) -> bool:
         try:
@@ -72,12 +74,12 @@ class Proof:
         job = self._output.job
         if any([output.is_active for output in job.outputs]):
             return False
-        if self._output.taking or job.is_idle:
+        if self._output.taking or job.schedule and job.schedule.record.result != "running":
             return True
-        if job.ttl_s:  # it always has a holder, which is the one to know
+        if job.ttl_s and not job.paused_s:  # It has a holder, which is the one to know.
             return False
         try:
-            return b" " not in (await job.new_taking(10).look() or b"")
+            return not holder_in(await job.new_taking(10).look())[2]
         except ClusterError:
             return False
 

@@ -22,6 +22,6 @@ def report(node, facts, mark: bytes, ms: int) -> None:
 def _is_bookkeeping(node, name: str, ms: int) -> bool:
     """Whether that task is a schedule's, whose function hasn't run during a step of that length."""
     for job in (getattr(node, "known_jobs", None) or {}).values():
-        if job.is_scheduled and job.key.decode()[: MARK_BYTES - 1] == name:
+        if job.schedule and job.key.decode()[: MARK_BYTES - 1] == name:
             return not job.run and node.events.uptime() - job.worked_ms > ms
     return False

@@ -5,7 +5,7 @@ DAYS = "monday tuesday wednesday thursday friday saturday sunday"
 
 def parse(at, days=None) -> tuple:
     """Return a plan: (sorted seconds after midnight, a bit per weekday). Raises ValueError."""
-    times = sorted([_seconds(text, at) for text in _items(at)])
+    times = sorted({_seconds(text, at) for text in _items(at)})
     mask = 0
     for text in _items("mon-sun" if days is None else days):
         if text == "weekdays":

@@ -10,7 +10,7 @@ that gives way every minute would hold back for ever all that have a longer paus
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.loader import keep
-from raft.schedules.ledger import ALL_DONE_S, DONE_S, NUMBER
+from raft.locks.locking import holder_in
 
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600
@@ -18,7 +18,6 @@ MAX_DECLINED_S = 60
 # A failure starts a new series after a run of WELL_S, or of RESTED_S with all outputs off.
 WELL_S, RESTED_S = 3600, 300
 MAX_BENCHED = 64  # turns of other boards
-TRY_S = 5  # a board that leaves a run to the others pauses for at least twice as long
 POLL_MS = 500
 
 
@@ -29,53 +28,43 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
-    job.failed_ms = events.uptime()
+    _begin_pause(job, pause_s, has_declined)
+    job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
+    events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
+    if taking.is_abandoned and not job.sharers:  # An overrun counts for all boards.
+        from raft.locks.holds import rest_after_overrun
+
+        job.node.beside("job", rest_after_overrun, job, job.pause_s, taking.ttl_s)
+
+
+def _begin_pause(job, pause_s: int, has_declined: bool) -> None:
+    job.failed_ms = job.node.events.uptime()
     if job.rotates:  # or a board that always fails would lose every third run
         job.benched = job.strikes = min(2 * job.strikes or 2, MAX_BENCHED)
     job.state = "declined" if has_declined else "failed"
     job.pause_s = min(pause_s, MAX_DECLINED_S if has_declined else MAX_S)
-    job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
-    events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
 
 
-async def leave_rest(run, value, record: list, save) -> bool:
-    """Whether another board may resume that run, which has given way. save: stores the record."""
-    job = run.job
-    # If a run comes back to a board that has left it, the others have had their try.
-    if not run.IS_RESUMABLE or job.left_run == run.number:
-        return False
-    job.left_run, job.pause_s = run.number, max(job.pause_s, TRY_S)
-    await run.book(record)
-    if record[DONE_S] < ALL_DONE_S:
-        record[DONE_S] = min(record[DONE_S], run.seconds() + 1)
-    await save(value, record)  # if another write comes first, the unused booking is lost
-    return True
-
-
-def must_pass(schedule, record) -> bool:
-    """Whether a holder that can't plan the next run passes the lock on.
-
-    The cause may be this board's alone, such as a sensor. So each board tries once when it is due.
-    """
-    job, number = schedule.job, record[NUMBER] + 1
-    if not job.reason or schedule.due_for_s(record) < 0 or job.unplanned_run == number:
-        return False
-    job.unplanned_run, job.benched = number, 2
-    return True
+async def await_release(job) -> None:
+    """Wait until the job's holds allow it to run. A board that hasn't failed then comes first."""
+    while await job.is_held_back():
+        keep(__name__)
+        await sleep_ms(POLL_MS)
+    await sleep_ms(3 * POLL_MS if job.pause_s else 0)
 
 
 async def pause(job, taking) -> None:
     """Wait until the lock has been free for the pause, or one holder has kept it for WELL_S."""
     watch = _Watch()
-    while job.pause_s and not job.is_asked:
+    while job.pause_s and not job.is_asked():
         keep(__name__)  # so that all jobs share one copy of this code
-        words, now = (await taking.look() or b"").split(), ticks_ms()
-        watch.note(words, now)
+        holder, now = holder_in(await taking.look()), ticks_ms()
+        watch.note(holder, now)
         # Boards that take turns never leave the lock free. The failed one sits out instead.
         if job.rotates and job.node.events.uptime() - job.failed_ms >= 1000 * job.pause_s:
             return
         # A lock that has an owner is free once it wasn't renewed for its time.
-        expiry_ms = 1000 * taking.ttl_s * (len(words) > 1)
+        expiry_ms = 1000 * taking.ttl_s * (holder[2] > 0)
         is_free = ticks_diff(now, watch.changed_at) >= expiry_ms
         if is_free and ticks_diff(now, watch.restarted_at) >= 1000 * job.pause_s + expiry_ms:
             return
@@ -88,20 +77,20 @@ class _Watch:
     """Follows a lock's value: its fencing number, and its owner and end while it is held."""
 
     def __init__(self) -> None:
-        self._words: list = [None]
+        self._holder: tuple = (None,)
         self.changed_at = self.taken_at = self.restarted_at = ticks_ms()
         self._boards: list = []  # that have restarted the pause
         self._restarts = False  # whether the present holder does
 
-    def note(self, words: list, now) -> None:
-        if words[:1] != self._words[:1]:
+    def note(self, holder: tuple, now) -> None:
+        if holder[0] != self._holder[0]:
             self.taken_at = now
             # A holder that was gone before the next poll can't have run the load for long.
-            board = len(words) > 1 and words[1].split(b"-")[0]
+            board = holder[1]
             self._restarts = bool(board) and board not in self._boards
             if self._restarts:
                 self._boards.append(board)
-        if words != self._words:
-            self._words, self.changed_at = words, now
+        if holder != self._holder:
+            self._holder, self.changed_at = holder, now
             if self._restarts or ticks_diff(now, self.taken_at) >= 1000 * FIRST_S:
                 self.restarted_at = now

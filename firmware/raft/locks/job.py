@@ -2,12 +2,18 @@
 
 import asyncio
 
-from raft.locks.locking import HELD, LOST, LockLost, Taking
+from raft import requests
+from raft.consensus.rpc import MAX_NUMBER
+from raft.interpreter import IS_CLIENT, sleep_ms
+from raft.locks.hold_format import NO_HOLDS, REST_S, hold_key
+from raft.locks.locking import HELD, LOST, LockLost, Taking, holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
+POLL_MS = 1000
+TRY_S = 5  # A board that leaves a run to the others pauses for at least twice as long.
 REASON_CHARACTERS = 60  # in the status
 # Each change of holders counts for two minutes, and all of them for at most thirteen.
 CHANGE_MS, MAX_UNSTABLE_MS = 120000, 780000
@@ -24,13 +30,14 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
     while True:
         try:
             async with job.new_taking(ttl_s) as number:
-                job.task = None if job.is_scheduled else asyncio.current_task()
+                if not job.schedule:
+                    job.begin_work(None)
                 try:
                     await function(number)
                 finally:
                     job.end_work()
                 job.strikes = 0
-                if not (job.rotates or job.is_scheduled):
+                if not (job.rotates or job.schedule):
                     job.state = "done"
                     return
         except LockLost as e:
@@ -45,6 +52,7 @@ def job_of(node, key: bytes) -> "Job":
     jobs = node.known_jobs = node.known_jobs or {}
     if key not in jobs:
         jobs[key] = Job(node, key)
+        node.beside("job", jobs[key].follow)
     return jobs[key]
 
 
@@ -62,23 +70,23 @@ class Job:
     taking: "Any" = None  # the latest that has held the lock
     started_ms = on_ms = 0  # the uptime when it got the lock; the time with outputs on since then
     worked_ms = 0  # the uptime when its function last ended
-    is_scheduled = False
+    schedule: "Any" = None  # or the schedule.Schedule of its name
+    sharers: tuple = ()  # the schedules that take its lock for each run
     ttl_s = 0  # of its lock, if a board keeps that while all is well
     rotates = False
     holders: tuple = ()  # see turns.py
     benched = strikes = 0  # the turns that it still sits out, and that it got for its last failure
     failed_ms = 0  # the uptime then
-    left_run = unplanned_run = 0  # the last runs that it has left to other boards (backoff.py)
+    _left_run = 0  # the last run that it has left to other boards
     fault = ""  # see board/app/proof.py
-    # By its schedule's record: the board that a request names, the pause that is left, whether no
-    # run is going on, and whether one should have started
-    wanted = paused_s = 0
-    is_idle = is_late = False
-    is_asked = False  # whether a run is requested that this board may take
+    # holds.py writes these: its holds, their longer pause, their value, since when this board has
+    # seen that, and when it counts them down next
+    holds: tuple = NO_HOLDS
+    hold_value = None
+    paused_s = hold_seen_s = review_at_s = 0
+    skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
-    is_shared = False  # whether schedules take its lock for each run
-    due_s: "int | None" = None  # until the next run, as its schedule has last planned it here
 
     def __init__(self, node, key: bytes) -> None:
         self.node = node
@@ -104,6 +112,9 @@ class Job:
         jobs = self.node.known_jobs.values()
         return [output for job in jobs for output in job.outputs if self in output.owners]
 
+    def begin_work(self, run) -> None:
+        self.run, self.task = run, asyncio.current_task()
+
     def end_work(self) -> None:
         """Switch its outputs off, except those that another job wants too."""
         self.run = self.task = None
@@ -119,30 +130,118 @@ class Job:
             return self.guard.guarded_taking(self, ttl_s)
         return Taking(self.node, self.key, ttl_s, self)
 
+    # The store
+
+    async def follow(self) -> None:
+        """The job's own task, on every board."""
+        while True:
+            if self.schedule:
+                await self.schedule.step()
+                continue
+            await self.read_holds(0)
+            if self.paused_s and self.taking:
+                self.taking.lose("its job was paused")
+                self.unstable_until = 0
+            await sleep_ms(POLL_MS)
+
+    def has_settings(self) -> bool:
+        """Whether its copy of the store is complete, and has been current since its start."""
+        if IS_CLIENT:
+            return not self.node.cache or self.node.cache.is_current
+        return self.node.compaction.restored and self.node.stale_ms() < MAX_NUMBER
+
+    async def stored(self, key: bytes, needs_settings: bool):
+        """That key's value. If it needs the settings too, a client board may raise ClusterError."""
+        if IS_CLIENT:
+            return await self.node.read_when_current(key, lambda reply: not needs_settings)
+        while not self.has_settings():
+            await sleep_ms(POLL_MS)
+        return requests.own_value(self.node, key)
+
+    async def swap(self, key: bytes, old, new: bytes) -> bool:
+        """Compare-and-set. Raises ClusterError."""
+        return await self.node.lock_session().command(requests.cas(key, old, new)) == b"\1"
+
+    async def try_put(self, key: bytes, value: bytes) -> bool:
+        try:
+            await self.node.lock_session().command(requests.put(key, value))
+        except requests.ClusterError:
+            return False
+        return True
+
+    def clock_ms(self) -> int:
+        """The steady time by which intervals and holds are counted."""
+        return self.node.events.uptime() + self.skipped_ms
+
+    async def read_holds(self, paused_s: int, needs_settings: bool = False) -> None:
+        """paused_s: by its schedule's record."""
+        value = await self.stored(hold_key(self.key), needs_settings)
+        if value != self.hold_value or self.clock_ms() // 1000 >= self.review_at_s:
+            from raft.locks.holds import review
+
+            await review(self, value, paused_s)
+
+    def clear_hold(self, field: int):
+        from raft.locks.holds import clear
+
+        return clear(self, field)
+
+    # What its schedule calls
+
+    def wanted(self) -> int:
+        """The board that a request for a run names, or 0."""
+        record = self.schedule and self.schedule.record
+        return record.wanted if record and record.is_requested else 0
+
+    def is_asked(self) -> bool:
+        """Whether a run is requested that this board may take."""
+        is_requested = self.schedule and self.schedule.record.is_requested
+        return is_requested and self.wanted() in (0, self.node.id)
+
+    def forget_pause(self) -> None:
+        self.pause_s = 0
+
+    def bench(self, turns: int) -> None:
+        self.benched = turns
+
+    def leave_run(self, number: int) -> bool:
+        """Whether this board leaves that run to the others, which it does once."""
+        is_first, self._left_run = self._left_run != number, number
+        self.pause_s = max(self.pause_s, TRY_S)
+        return is_first
+
     # What a taking calls
+
+    async def is_held_back(self) -> bool:
+        """Rules 6 and 7. A paused schedule keeps a holder, which records the runs that it skips."""
+        await self.read_holds(0, True)
+        return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
 
     async def wait_turn(self, taking: Taking) -> None:
         if self.pause_s:
             from raft.locks.backoff import pause
 
             await pause(self, taking)
-        if self.rotates or self.wanted or self.fault or self.benched:
+        if await self.is_held_back():
+            from raft.locks.backoff import await_release
+
+            await await_release(self)
+        if self.rotates or self.wanted() or self.fault or self.benched:
             from raft.locks.turns import wait
 
             await wait(self, taking)
 
     def note_holder(self, value) -> None:
-        words = (value or b"").replace(b"-", b" ").split()
-        expiry = len(words) == 4 and b"".join(words).isdigit() and int(words[3])
-        if expiry and int(words[0]) != self._number:
+        number, board, expiry = holder_in(value)
+        if board and number != self._number:
             # A turn ends with a release. After a board has died, its lock expires instead.
             has_expired = 0 < self._expiry <= expiry - self.ttl_s
-            if self._number and self.ttl_s and (has_expired or not (self.rotates or self.wanted)):
+            if self._number and self.ttl_s and (has_expired or not (self.rotates or self.wanted())):
                 self.note_change()
-            elif not self._number and int(words[1]) == self.node.id:
+            elif not self._number and board == self.node.id:
                 self.unstable_until = 2 * CHANGE_MS  # it has died as the holder, and lost its count
-            self._note_taking(int(words[0]), int(words[1]))
-        self._expiry = expiry
+            self._note_taking(number, board)
+        self._expiry = expiry if board else 0
 
     def _note_taking(self, number: int, board: int) -> None:
         self._number, self._expiry = number, 0
@@ -156,7 +255,7 @@ class Job:
             self.explain(error)
 
     def note_start(self, taking: Taking) -> None:
-        self.state, self.taking = "running", taking
+        self.state, self.taking, self.review_at_s = "running", taking, 0
         self._note_taking(taking.number, self.node.id)
         self.started_ms, self.on_ms = self.node.events.uptime(), 0
 

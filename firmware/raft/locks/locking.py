@@ -23,6 +23,7 @@ import asyncio
 from raft import requests
 from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms, uncancel
 from raft.requests import ClusterError
+from raft.values.counters import parse_lock
 
 WAITING, ASKING, HELD, LOST, LEAVING = 0, 1, 2, 3, 4
 
@@ -41,6 +42,13 @@ class LockLost(ClusterError):
     """The lock may be another's by now, and what was done under it was broken off."""
 
 
+def holder_in(value) -> tuple:
+    """(fencing number, board, expiry) of a lock's value. The last two are 0 if it has none."""
+    number, owner, expiry = parse_lock(value) or (0, b"", 0)
+    board = owner.split(b"-")[0]
+    return number, int(board) if board != owner and board.isdigit() else 0, expiry
+
+
 def _release(node):
     from raft.api.release import release
 
@@ -54,6 +62,7 @@ class Taking:
     observer: None, or an object with these methods:
 
         await wait_turn(taking)         the lock seems free; it is requested when this returns
+        await is_held_back()            the lock was granted; if this is true, it is left to expire
         note_holder(value)              the lock has that value now
         note_obstacle(error)            a request has failed, or "" if one has been answered
         note_start(taking)              the lock is held
@@ -73,7 +82,7 @@ class Taking:
         self.node = node
         self.key = key
         self.ttl_s = ttl_s
-        # The leading zero tells control.py that this version knows how to stop and pause.
+        # The leading zero tells this version from those before 0.4.0 (schedules/ledger.py).
         self.owner = b"%d-%010d" % (node.id, draw(1, (1 << 30) - 1) % 1000000000)
         self.state = WAITING
         self.loss = "the board stood still, or no leader answered"
@@ -110,7 +119,7 @@ class Taking:
                 self.number, seconds = await self._ask()
                 if not self.number:
                     self.state = WAITING
-                elif self.left_ms() > 0:
+                elif not (observer and await observer.is_held_back()) and self.left_ms() > 0:
                     self.state = HELD
                 if observer:
                     observer.note_obstacle("")
@@ -159,8 +168,13 @@ class Taking:
 
     def give_way(self, reason: str) -> None:
         """From HELD to LOST, as a failure of its job."""
+        self.has_failed |= self.state == HELD
+        self.lose(reason)
+
+    def lose(self, reason: str) -> None:
+        """From HELD to LOST."""
         if self.state == HELD:
-            self.state, self.loss, self.has_failed = LOST, reason, True
+            self.state, self.loss = LOST, reason
 
     def disarm(self) -> None:
         """Stop all of its helpers."""
@@ -192,13 +206,13 @@ class Taking:
                     self.observer.note_holder(value)
                 if value is None:
                     seconds = min(seconds, self.deleted_s)
-                elif b" " not in value:
+                elif not holder_in(value)[2]:
                     seconds = 0
                 elif IS_CLIENT:
                     # It lacks the cluster's time, and the reply may be about an earlier holder.
                     seconds = min(seconds, self.ttl_s)
                 elif seen:
-                    seconds = int(value.split()[-1]) - self.node.sessions.time
+                    seconds = holder_in(value)[2] - self.node.sessions.time
                 seen, began = value, ticks_ms()
             if ticks_diff(ticks_ms(), began) >= 1000 * seconds:
                 break

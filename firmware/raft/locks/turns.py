@@ -5,7 +5,7 @@ it has held the lock. That needs no replicated state, and a dead board costs the
 """
 
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
-from raft.locks.locking import LOOK_MS, READ_MS
+from raft.locks.locking import LOOK_MS, READ_MS, holder_in
 
 SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
 MAX_BOARDS = 12  # that are remembered
@@ -16,8 +16,8 @@ FAULTY_MS = 5000  # in addition, for a board that sits out after a failure
 def note_holder(job, board: int) -> None:
     """job.holders has the most recent last. Those before this one were passed over."""
     holders = job.holders
+    job.benched = max(0, job.benched - 1)
     if holders[-1:] != (board,):
-        job.benched = max(0, job.benched - 1)
         holders = holders[holders.index(board) + 1 :] if board in holders else holders
         job.holders = holders[1 - MAX_BOARDS :] + (board,)
 
@@ -25,7 +25,7 @@ def note_holder(job, board: int) -> None:
 async def wait(job, taking) -> None:
     """Return when it is this board's turn, or another has taken the lock."""
     value, began = await taking.look(), ticks_ms()
-    is_released = bool(value) and b" " not in value
+    is_released = bool(value) and not holder_in(value)[2]
     while ticks_diff(ticks_ms(), began) < _delay_ms(job, is_released):
         await sleep_ms(READ_MS if IS_CLIENT else LOOK_MS)
         if await taking.look() != value:
@@ -33,14 +33,14 @@ async def wait(job, taking) -> None:
 
 
 def _sits_out(job) -> bool:
-    """A schedule's owner can try a repaired board. Other jobs have to do that themselves."""
-    return job.benched > 0 or job.fault == "no_proof" and (job.is_scheduled or not job.rotates)
+    """With `rotate`, a board that has lacked proof gets its turn again like any that has failed."""
+    return job.benched > 0 or job.fault == "no_proof" and not job.rotates
 
 
 def _delay_ms(job, is_released: bool) -> int:
     board, holders = job.node.id, job.holders
-    if job.wanted:
-        return UNWANTED_MS * (job.wanted != board)
+    if job.wanted():
+        return UNWANTED_MS * (job.wanted() != board)
     delay_ms = FAULTY_MS + SLOT_MS * len(holders) if _sits_out(job) else 0
     if is_released and board in holders:
         delay_ms += SLOT_MS * holders.index(board) + SLOT_MS // 2

@@ -1,35 +1,19 @@
-"""What an owner can do with a schedule: read its runs, start one, stop one, and pause it.
+"""What an owner or an app can do with a job: read its runs, start one, stop one, and pause it.
 
-Each command changes the schedule's record by compare-and-set, and the holder follows within a
-second. raftctl and the Python clients share the functions; apps get controller.py.
+A command changes the job's holds (locks/hold_format.py) and then a schedule's record, each by
+compare-and-set. The holder follows within a second. The record has the order too, so that earlier
+versions obey it. raftctl and the Python clients share the functions; apps get controller.py.
 """
 
 import struct
 
-from raft.requests import NotCommitted, cas
-from raft.schedules.history import (
-    ENTRY,
-    ENTRY_BYTES,
-    HEAD_BYTES,
-    RESULTS,
-    SIZE,
-    is_history,
-    stamp_of,
-)
-from raft.schedules.ledger import (
-    ALL_DONE_S,
-    ASKED,
-    FOR_EVER_S,
-    NUMBER,
-    PREFIX,
-    PROBLEM,
-    RESULT,
-    pack,
-)
+from raft.locks.hold_format import APP_S, FOR_EVER_S, OWNER_S, SERIAL, STOP
+from raft.locks.locking import holder_in
+from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
+from raft.schedules.ledger import ALL_DONE_S
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
-ATTEMPTS = 20
 USUAL_REASONS = {
     "cut": "its board failed, gave way or was cut off",
     "missed": "no board could start it in time",
@@ -38,45 +22,44 @@ USUAL_REASONS = {
 }
 
 
-def is_old_holder(lock_value) -> bool:
-    """Whether a version before 0.4.0 holds that lock. It would ignore all but a plain request."""
-    words = (lock_value or b"").split()
-    return len(words) > 2 and b"-0" not in words[1] and words[1].replace(b"-", b"").isdigit()
-
-
-def request_run(record: list, board: int = 0) -> None:
-    """Like the next three, it changes the record or raises ValueError. board: 0 for any."""
+def request_run(record, board: int = 0) -> None:
+    """Raises ValueError. record: a ledger.Record. board: 0 for any."""
     if type(board) is not int or not 0 <= board <= MAX_BOARD:
         raise ValueError("give the id of a board: %.20r" % (board,))
-    if record[RESULT] == "running":
-        raise ValueError("run %d hasn't ended" % record[NUMBER])
-    if record[ASKED] < 0:
+    if record.result == "running":
+        raise ValueError("run %d hasn't ended" % record.number)
+    if record.paused_s:
         raise ValueError("the schedule is paused")
-    record[ASKED] = 1 + board
+    record.is_requested, record.wanted = True, board
 
 
-def stop(record: list) -> None:
-    """End the run that is going on, if any, and withdraw a request for one."""
-    if record[RESULT] == "running":
-        record[RESULT] = "stopped"
-    elif record[PROBLEM] == "waiting" and not record[ASKED]:
-        raise ValueError("its run hasn't started, and waits for an output: pause the schedule")
-    record[ASKED] = min(0, record[ASKED])
-
-
-def pause(record: list, seconds=None) -> None:
-    """seconds: None until `unpause`."""
-    is_valid = type(seconds) in (int, float) and 1 <= seconds <= MAX_PAUSE_S
-    if not (is_valid or seconds is None):
+def pause_length(seconds) -> int:
+    """Of the argument of a pause, which is None for one without an end. Raises ValueError."""
+    if not (seconds is None or type(seconds) in (int, float) and 1 <= seconds <= MAX_PAUSE_S):
         raise ValueError("a pause lasts from a second to a year: %.20r" % (seconds,))
-    asked = -int(seconds or FOR_EVER_S)
-    # The holder counts from the last change, so a renewal has to differ: it lasts a second longer.
-    record[ASKED] = asked - bool(seconds and asked == record[ASKED])
-    stop(record)
+    return int(seconds or FOR_EVER_S)
 
 
-def unpause(record: list) -> None:
-    record[ASKED] = max(0, record[ASKED])
+def order_holds(holds: list, pause_s, is_owner: bool) -> None:
+    """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's."""
+    # What has become due in a pause must not start at its end, even if no holder has seen it.
+    if pause_s is None or not pause_s and (holds[OWNER_S] or holds[APP_S]):
+        holds[STOP] = 1
+    if pause_s is not None:
+        holds[APP_S] = 0
+        holds[OWNER_S if is_owner else APP_S] = pause_s
+    if pause_s != 0:
+        holds[SERIAL] = (holds[SERIAL] + 1) % 100
+
+
+def order_record(record, holds: list, pause_s) -> None:
+    """The same order, once those holds have it."""
+    if pause_s is not None:
+        record.paused_s = max(holds[OWNER_S], holds[APP_S])
+    if pause_s != 0:
+        record.is_requested = False
+        if record.result == "running":
+            record.result = "stopped"
 
 
 def runs(value, lock_value) -> list:
@@ -86,7 +69,7 @@ def runs(value, lock_value) -> list:
     known is None. `count` exceeds 1 only for missed runs.
     """
     found: list = []
-    now = stamp_of(lock_value)
+    now = holder_in(lock_value)[2]
     for at in range(HEAD_BYTES, SIZE, ENTRY_BYTES):
         if not is_history(value) or not 0 < value[at + 4] < len(RESULTS):
             break
@@ -111,18 +94,3 @@ def _text(padded: bytes) -> str:
             return padded.decode()
         except UnicodeError:
             padded = padded[:-1]
-
-
-async def change(handle, command, *arguments) -> None:
-    """Apply one of the commands above to the record. handle: a controller.Control."""
-    client = handle.node.client()
-    began = await client.opened()
-    for _ in range(ATTEMPTS):
-        value, record = await handle.read_record(began)
-        command(record, *arguments)
-        if is_old_holder(await handle.read_key(b"", began)):
-            raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
-        swap = cas(PREFIX + handle.key, value, pack(record))
-        if await client.command(swap, False, began) == b"\1":
-            return
-    raise NotCommitted("the schedule's record keeps changing: try again")

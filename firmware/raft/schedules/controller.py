@@ -1,24 +1,14 @@
-"""An app's handle on a schedule. It loads the commands of control.py when one is given."""
+"""An app's handle on a job. It loads commands.py when a command is given."""
 
 from raft import requests
+from raft.locks.hold_format import FOR_EVER_S
 from raft.schedules.history import PREFIX as HISTORY_PREFIX
-from raft.schedules.ledger import (
-    ASKED,
-    BOARD,
-    CUT,
-    FOR_EVER_S,
-    MISSED,
-    NEXT,
-    NUMBER,
-    PREFIX,
-    PROBLEM,
-    RESULT,
-    unpack,
-)
 
 
 class Control:
     """See `Node.job_control`. Its methods raise ClusterError, or ValueError with the reason."""
+
+    is_owner = False  # The page gives the owner's commands, which can also end the app's pause.
 
     def __init__(self, node, key: bytes) -> None:
         self.node = node
@@ -26,50 +16,47 @@ class Control:
 
     async def state(self) -> dict:
         """paused_s: how long its pause lasts: 0 if there is none, and None if it has no end."""
-        record = (await self.read_record())[1]
+        from raft.schedules.commands import current_record
+
+        record = await current_record(self)
         return {
-            "runs": record[NUMBER], "result": record[RESULT] if record[RESULT] != "new" else None,
-            "board": record[BOARD] or None, "next_utc": record[NEXT] or None,
-            "missed": record[MISSED], "cut": record[CUT], "problem": record[PROBLEM],
-            "paused_s": None if record[ASKED] <= -FOR_EVER_S else max(0, -record[ASKED]),
+            "runs": record.number, "result": record.result if record.result != "new" else None,
+            "board": record.board or None, "next_utc": record.next_due or None,
+            "missed": record.missed, "cut": record.cuts, "problem": record.problem,
+            "paused_s": None if record.paused_s >= FOR_EVER_S else record.paused_s,
         }  # fmt: skip
 
     async def history(self) -> list:
         """See `runs` in control.py."""
         began = await self.node.client().opened()
-        values = await self.read_key(HISTORY_PREFIX, began), await self.read_key(b"", began)
+        value = await self.read_key(HISTORY_PREFIX + self.key, began)
+        lock_value = await self.read_key(self.key, began)
         from raft.schedules.control import runs
 
-        return runs(*values)
+        return runs(value, lock_value)
 
     async def run(self, on: int = 0) -> None:
         """Request a run, on that board or on any."""
-        from raft.schedules.control import change, request_run
+        from raft.schedules.commands import send_request
 
-        await change(self, request_run, on)
+        await send_request(self, on)
 
     async def stop(self) -> None:
-        from raft.schedules.control import change, stop
-
-        await change(self, stop)
+        await self._order(None)
 
     async def pause(self, seconds=None) -> None:
-        from raft.schedules.control import change, pause
+        from raft.schedules.control import pause_length
 
-        await change(self, pause, seconds)
+        await self._order(pause_length(seconds))
 
     async def unpause(self) -> None:
-        from raft.schedules.control import change, unpause
+        await self._order(0)
 
-        await change(self, unpause)
+    def _order(self, pause_s):
+        from raft.schedules.commands import send_order
 
-    async def read_key(self, prefix: bytes, began):
-        query = requests.get_query(prefix + self.key)
+        return send_order(self, pause_s)
+
+    async def read_key(self, key: bytes, began):
+        query = requests.get_query(key)
         return requests.get_answer(await self.node.client().query(query, False, began))
-
-    async def read_record(self, began=None) -> tuple:
-        value = await self.read_key(PREFIX, began)
-        record = unpack(value)
-        if not record:
-            raise ValueError("no board has started the schedule %s" % self.key.decode())
-        return value, record

@@ -5,7 +5,7 @@ from raft.kv import MAX_KEY
 from raft.locks.job import job_of
 from raft.schedules.ledger import PREFIX
 from raft.schedules.run import Run
-from raft.schedules.schedule import Schedule, interval
+from raft.schedules.schedule import Schedule
 
 
 def declare(
@@ -15,27 +15,40 @@ def declare(
     if (at is None) == (every_s is None) or at is None and days is not None:
         raise ValueError("a schedule takes either at= and perhaps days=, or every_s=")
     job = _free_job(node, name.encode(), late_s, ttl_s)
+    run_type = _run_type(resume, ttl_s)
+    timing = _timing(node, at, days, every_s, late_s, ttl_s if resume else 0)
     shared = None if lock == name else _sharing(node, lock, ttl_s)
-    job.rotates = rotate
-    run_type = Run
-    if resume:
-        from raft.schedules.resume import BOOKINGS, ResumableRun
+    when = every_s if at is None else (at, days)
+    job.rotates, job.schedule = rotate, Schedule(job, when, timing, run_type, shared, ttl_s)
+    if shared:
+        shared.job.sharers += (job.schedule,)
+    return job.schedule
 
-        if ttl_s < BOOKINGS:
-            raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
-        run_type = ResumableRun
+
+def _run_type(resume, ttl_s: int):
+    if not resume:
+        return Run
+    from raft.schedules.resume import BOOKINGS, ResumableRun
+
+    if ttl_s < BOOKINGS:
+        raise ValueError("with resume=, ttl_s is at least %d" % BOOKINGS)
+    return ResumableRun
+
+
+def _timing(node, at, days, every_s, late_s: int, ahead_s: int):
     if at is None:
+        from raft.schedules.interval import Interval, checked_interval
+
         if not callable(every_s):
-            interval(every_s)
-        return Schedule(job, shared, every_s, run_type, late_s, ttl_s)
+            checked_interval(every_s)
+        return Interval(late_s, ahead_s)
     if MAY_USE_CLOCK:
         from raft.daytime.clock import clock_of
         from raft.daytime.spelling import parse
         from raft.schedules.daily import Daily
 
         parse("0:00" if callable(at) else at, None if callable(days) else days)
-        clock_of(node)
-        return Daily(job, shared, (at, days), run_type, late_s, ttl_s)
+        return Daily(late_s, ahead_s, clock_of(node).zone)
     raise ValueError("write at= in the app")
 
 
@@ -46,23 +59,21 @@ def _free_job(node, key: bytes, late_s: int, ttl_s: int):
         raise ValueError("late_s and ttl_s are whole seconds")
     job = job_of(node, key)
     job.new_taking(ttl_s)  # a bad ttl_s is refused here
-    if job.is_scheduled:
+    if job.schedule:
         raise ValueError("two schedules are named %s: give one of them all times" % key.decode())
-    if job.is_shared:
+    if job.sharers:
         raise _name_is_lock(key.decode())
-    job.is_scheduled = True
     return job
 
 
 def _sharing(node, lock: str, ttl_s: int):
     job = job_of(node, lock.encode())
     job.new_taking(ttl_s)
-    if job.is_scheduled:
+    if job.schedule:
         raise _name_is_lock(lock)
-    job.is_shared = True
     from raft.schedules.sharing import Sharing
 
-    return Sharing(job, ttl_s)
+    return Sharing(job)
 
 
 def _name_is_lock(name: str) -> ValueError:

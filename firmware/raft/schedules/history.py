@@ -23,9 +23,3 @@ RESULTS = "", "missed", "running", "done", "cut", "failed", "skipped", "stopped"
 
 def is_history(value) -> bool:
     return bool(value) and len(value) == SIZE and value[0] == 1
-
-
-def stamp_of(lock_value) -> int:
-    """0 unless the lock is held."""
-    words = (lock_value or b"").split()
-    return int(words[-1]) if len(words) > 2 and words[-1].isdigit() else 0

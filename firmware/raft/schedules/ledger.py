@@ -1,49 +1,87 @@
-"""The record of a schedule, at the key `_jobs/NAME`: a JSON list, changed only by compare-and-set.
+"""What a schedule keeps in the store. This module alone knows how that is encoded.
 
-It is padded to a fixed size, because a full store refuses a value that grows.
-
-A run that can be resumed (resume.py) also has its place at `_step/NAME`, as the list
-[1, run number, step number, trail, the progress at the step's end in ms, the step's length in ms].
+- `_jobs/NAME` is its `Record`, which is changed only by compare-and-set. Boards and tools of all
+  versions share it, so its encoding is the released list below.
+- `_last/NAME` is the *memory* of a schedule by the time of day.
+- `_step/NAME` is the place of a run that can be resumed (resume.py): the list [1, run number, step
+  number, trail, the progress at the step's end in ms, the step's length in ms].
 """
 
-import json
+from raft.values.padded import fields_in, padded
 
-PREFIX = b"_jobs/"
-SIZE = 96
-PLACE_PREFIX = b"_step/"
-PLACE_SIZE = 64
+PREFIX, SIZE = b"_jobs/", 96
+MEMORY_PREFIX, MEMORY_SIZE = b"_last/", 60
+PLACE_PREFIX, PLACE_SIZE = b"_step/", 64
 
-FORMAT = 0  # always 1
-EPOCH = 1  # of the cluster in which it was written; 0 if that had none yet
-NUMBER = 2  # of runs that were started or skipped
-RESULT = 3  # of the last run: "new", or one of history.RESULTS
-BOARD = 4  # that started or resumed it
-DUE = 5  # when the last run that started was due, in UTC; 0 without a time of day
-DONE_S = 6  # for a run that can be resumed: no board has gone further than this
-NEXT = 7  # when the next run is due, in UTC; 0 without a time of day
-WAIT_S = 8  # until the next run of an interval, at most
-MISSED = 9  # runs that never started
-CUT = 10  # runs that were cut or have failed
-ASKED = 11  # 1 for a run now, 1 + ID for one on that board; below 0, the seconds left of a pause
-PROBLEM = 12  # "", "time" (unknown), "setting" (bad), "overdue" (a long run) or "waiting"
-EVERY_S = 13  # the interval from which WAIT_S counts down
+BLANK = 1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0
+NO_PLACE = 1, 0, 0, 0, 0, 0
+ALL_DONE_S = 10**8  # as `booked_s`: the run must not be resumed. Any version would skip all of it.
+FOREIGN = 1  # No cluster has this epoch.
 
-ALL_DONE_S = 10**8  # as DONE_S: the run must not be resumed. Any version would skip all of it
-FOR_EVER_S = 10**8  # of a pause without an end
-BLANK = (1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0)
+# The fields of the memory
+COUNTED = 1  # how many of the record's results it covers; -1 if it is new
+HANDLED = 2  # the last due time that has got a result
+LAST = 3  # when the last scheduled run that has started was due
+LAST_STAMP = 4  # the same in cluster time, which never jumps
+VOID = 5  # a due time that may have fallen into a pause while the time of day was unknown
+NO_MEMORY = 1, -1, 0, 0, 0, 0
 
 
-def pack(record: list, size: int = SIZE) -> bytes:
-    text = json.dumps(record).replace(" ", "")
-    return (text + " " * (size - len(text))).encode()
+class Record:
+    """Decoded from that value of the store. Times are in UTC, or 0 without a time of day.
+
+    is_stored: whether the value was a record. The holder's `decide` writes these fields:
+
+        epoch      of the cluster in which it was written; 0 if that had none yet
+        number     of runs that were started, skipped or stopped
+        missed     the number of due times that no board could start
+        cuts       the number of runs that were cut or have failed
+        result     the last one: "new", or one of history.RESULTS
+        board      that has started or resumed the last run; 0 if none has
+        due        when that was due or requested
+        booked_s   of a run that can be resumed: no board has gone further than this
+        next_due   of a schedule by the time of day
+        wait_s     until the next run of an interval, at most; every_s: that interval
+        problem    "", "time" (unknown), "setting" (bad), "overdue" (a long run) or "waiting"
+
+    The owner's commands (control.py) set these, and the holder uses them up:
+
+        is_requested, wanted    whether a run is requested, and on which board; 0 for any
+        paused_s                what is left of a pause
+    """
+
+    # These two aren't part of the value. The memory is stored beside it, and the history gets the
+    # remark, which says why `decide` has skipped a run.
+    memory: list
+    remark = ""
+
+    def __init__(self, value: "bytes | None") -> None:
+        fields = fields_in(value, BLANK)
+        (
+            _, self.epoch, self.number, self.result, self.board, self.due, self.booked_s,
+            self.next_due, self.wait_s, self.missed, self.cuts, order, self.problem, self.every_s,
+        ) = fields or BLANK  # fmt: skip
+        self.is_requested, self.wanted, self.paused_s = order > 0, max(0, order - 1), max(0, -order)
+        self.is_stored = bool(fields)
+        if value is not None and not fields:
+            self.epoch = FOREIGN
+
+    def order_code(self) -> int:
+        """The released encoding has one number for a pause, a request and its board."""
+        return -self.paused_s or self.is_requested * (1 + self.wanted)
+
+    def outcome(self) -> tuple:
+        """What the history shows of it."""
+        return self.number, self.result, self.board, self.missed
+
+    def encoded(self) -> bytes:
+        return padded((
+            1, self.epoch, self.number, self.result, self.board, self.due, self.booked_s,
+            self.next_due, self.wait_s, self.missed, self.cuts, self.order_code(), self.problem,
+            self.every_s,
+        ), SIZE)  # fmt: skip
 
 
-def unpack(value: "bytes | None", blank: tuple = BLANK):
-    """The record (a list) in that value of the store; None if it is absent or malformed."""
-    try:
-        record = json.loads(value or b"")
-        if list(map(type, record)) == list(map(type, blank)) and record[FORMAT] == 1:
-            return record
-    except (TypeError, ValueError, RuntimeError):
-        pass
-    return None
+def is_old_holder(owner: bytes) -> bool:
+    """Whether that owner of a lock is a board before 0.4.0, which obeys only a plain request."""
+    return b"-0" not in owner and owner.replace(b"-", b"").isdigit()

@@ -9,6 +9,7 @@ from binascii import crc32
 
 from raft import requests
 from raft.interpreter import IS_CLIENT
+from raft.locks.locking import holder_in
 from raft.schedules.history import (
     ENTRY,
     ENTRY_BYTES,
@@ -18,28 +19,41 @@ from raft.schedules.history import (
     RESULTS,
     SIZE,
     is_history,
-    stamp_of,
 )
-from raft.schedules.ledger import ALL_DONE_S, BOARD, MISSED, NUMBER, RESULT
+from raft.schedules.ledger import ALL_DONE_S
 
 _MISSED, _DONE = 1, 3  # in RESULTS
+# To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
+# Only the first ten of a burst may be for a run that hasn't ended.
+HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
 
 
-async def update(job, record, run) -> int:
-    """Bring it up to that record. run: the run.Run of that record, if this board has had it.
+async def update(schedule, run) -> None:
+    """Bring it up to the schedule's record. run: its run.Run, if this board has had that.
 
-    Returns the seconds of the longest run that was done, plus 1; or 0. Raises ClusterError.
+    Notes in the schedule the seconds of the longest run that was done. Raises ClusterError.
     """
+    job, record = schedule.job, schedule.record
+    if not _may_write(schedule, job.clock_ms()):
+        return
     clock = job.node.about.get("clock")
-    times = clock[0] if clock else 0, stamp_of(await job.taking.look())
+    times = clock[0] if clock else 0, holder_in(await job.taking.look())[2]
     command = await _read(job, PREFIX + job.key)
     value, before = command[-SIZE:], crc32(command)
-    _note_missed(value, record[MISSED], times)
-    if record[RESULT] in RESULTS[2:]:
+    _note_missed(value, record.missed, times)
+    if record.result in RESULTS[2:]:
         _note_run(value[HEAD_BYTES:], record, run, times)
     if crc32(command) != before:
         await job.node.lock_session().command(bytes(command) if IS_CLIENT else command)
-    return _longest_s(value)
+    schedule.longest_s = _longest_s(value)
+
+
+def _may_write(schedule, now_ms: int) -> bool:
+    burst_ms = START_BURST_MS if schedule.record.result == "running" else BURST_MS
+    if schedule.history_ms - now_ms >= burst_ms:
+        return False
+    schedule.history_ms = max(schedule.history_ms, now_ms) + HISTORY_MS
+    return True
 
 
 async def _read(job, key: bytes) -> memoryview:
@@ -60,22 +74,21 @@ def _note_missed(value: memoryview, total: int, times: tuple) -> None:
     struct.pack_into(HEAD, value, 0, 1, total)
     if count > 0:
         _put_first(entries, True, count, _MISSED, 0, times[0], times[1], 0, b"")
-    elif count < 0 and entries[4] == _MISSED:  # a correction of the clock has taken them back
-        entries[:-ENTRY_BYTES] = entries[ENTRY_BYTES:]
-        entries[-ENTRY_BYTES:] = bytes(ENTRY_BYTES)
 
 
 def _note_run(entries: memoryview, record, run, times: tuple) -> None:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
-    is_new = number != record[NUMBER] or code <= _MISSED
+    is_new = number != record.number or code <= _MISSED
     if run or is_new:
-        seconds, reason = (run.seconds(), _reason(run, record)) if run else (0, b"")
+        seconds, reason = (
+            (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())
+        )
     if is_new:
-        is_known = bool(run) and seconds < ALL_DONE_S or record[RESULT] == "skipped"
+        is_known = bool(run) and seconds < ALL_DONE_S or not record.board
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
-    code = RESULTS.index(record[RESULT])
-    seconds *= record[RESULT] != "running"  # if its board fails, its length stays unknown
-    _put_first(entries, is_new, record[NUMBER], code, record[BOARD], utc, stamp, seconds, reason)
+    code = RESULTS.index(record.result)
+    seconds *= record.result != "running"  # if its board fails, its length stays unknown
+    _put_first(entries, is_new, record.number, code, record.board, utc, stamp, seconds, reason)
 
 
 def _put_first(entries: memoryview, is_new: bool, *fields) -> None:
@@ -86,7 +99,7 @@ def _put_first(entries: memoryview, is_new: bool, *fields) -> None:
 
 
 def _reason(run, record) -> bytes:
-    usual = "it was resumed at %d s" % run.done_s if run.done_s and record[RESULT] == "done" else ""
+    usual = "it was resumed at %d s" % run.done_s if run.done_s and record.result == "done" else ""
     return (run.shortfall or (repr(run.error) if run.error else usual)).encode()
 
 

@@ -9,12 +9,12 @@ Each call of `sleep` is a *step*. The run keeps two things in the store (ledger.
 The next board goes on from there (replay.py).
 """
 
-from raft import requests
 from raft.interpreter import ticks_diff, ticks_ms
+from raft.locks.job import GiveWay
 from raft.locks.locking import LockLost
-from raft.requests import ClusterError
-from raft.schedules.ledger import ALL_DONE_S, DONE_S, PLACE_PREFIX, PLACE_SIZE, pack
-from raft.schedules.run import POLL_MS, RUNNING, Run
+from raft.schedules.ledger import ALL_DONE_S, PLACE_PREFIX, PLACE_SIZE
+from raft.schedules.run import POLL_MS, REPLAYING, RUNNING, Run
+from raft.values.padded import padded
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -37,27 +37,33 @@ class ResumableRun(Run):
     _place = _stored = None
     replay: "Any" = None  # its replay.Replay, if it was resumed
 
-    def __init__(self, job, record: list, taking) -> None:
-        """Books the first seconds in the record, which is saved before the run starts."""
-        super().__init__(job, record, taking)
+    def __init__(self, schedule, record, taking) -> None:
+        super().__init__(schedule, record, taking)
         self.slept_ms = 1000 * self.done_s
-        self._ahead_s = taking.ttl_s
-        record[DONE_S] = self.booked_s = self.done_s + self._ahead_s
 
-    async def book(self, record: list) -> None:
-        """Call each second. Stores its place, and notes its progress in the record."""
+    async def perform(self, function) -> None:
+        await super().perform(function)
+        # If a run comes back to a board that has left it, the others have had their try.
+        if isinstance(self.error, GiveWay) and self.job.leave_run(self.number):
+            self.result = "running"
+            if self.wanted_s < ALL_DONE_S:
+                self.wanted_s = min(self.wanted_s, self.seconds() + 1)
+
+    async def book(self, longest_s: int) -> None:
+        """Also stores its place, and wants more progress booked."""
+        await super().book(longest_s)
         if self.replay:
             self.replay.check_progress()
-        wanted_s, place = min(self.slept_ms // 1000 + self._ahead_s, ALL_DONE_S), self._place
-        if wanted_s - record[DONE_S] >= self.taking.ttl_s // BOOKINGS:
-            record[DONE_S] = wanted_s
-        if place != self._stored:
-            try:
-                command = requests.put(PLACE_PREFIX + self.job.key, pack(place, PLACE_SIZE))
-                await self.job.node.lock_session().command(command)
+        ttl_s, place = self.taking.ttl_s, self._place
+        if self.slept_ms // 1000 + ttl_s - self.wanted_s >= ttl_s // BOOKINGS and not self.result:
+            self.wanted_s = self.slept_ms // 1000 + ttl_s
+        if place != self._stored:  # In a full store the run goes on, but it may not be resumable.
+            if await self.job.try_put(PLACE_PREFIX + self.job.key, padded(place, PLACE_SIZE)):
                 self._stored = place
-            except ClusterError:
-                pass  # as in a full store: the run goes on, but it may not be resumable
+
+    def end_replay(self) -> None:
+        if self.state == REPLAYING:
+            self.state = RUNNING
 
     def defers(self, output) -> bool:
         return self.replay and self.replay.holds_back(output)
@@ -71,7 +77,7 @@ class ResumableRun(Run):
         length_ms, before, replay = self._plan(seconds), ticks_ms(), self.replay
         left_ms = length_ms
         if self.sleepers:
-            self._ahead_s = ALL_DONE_S
+            self.wanted_s = ALL_DONE_S
         self.sleepers += 1
         try:
             await self._pause(0)  # a sleep beside this one shows now, before any output is on

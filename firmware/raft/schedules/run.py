@@ -23,22 +23,24 @@ import asyncio
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
 from raft.locks.locking import LockLost
-from raft.schedules.ledger import DONE_S, NUMBER
 
 STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
 POLL_MS = 1000
 MAX_STOPS = 60  # seconds for the cleanup of a function that was stopped
 PLANNED_S = 10  # a shorter sleep, or one that repeats, may be part of a loop that waits
+# A run may spend twice as long as the longest before it outside long sleeps, and that much more.
+UNPLANNED_S, FIRST_UNPLANNED_S = 300, 3600
 MAX_LOOP = 16  # different sleeps in such a loop
 MAX_SLEEP_S = 366 * 24 * 3600
 
 
 class Run:
-    """What a scheduled function gets. job: its job.Job. record: its schedule's (ledger.py).
+    """What a scheduled function gets. record: the one that starts or resumes it (ledger.py).
 
     taking: of the lock that guards its outputs. number: counts the schedule's runs. done_s: the
-    time that a resumed run skips, otherwise 0. booked_s: the progress that the store has for it.
+    time that a resumed run skips, otherwise 0. booked_s: the progress that the store has for it;
+    wanted_s: that it should have.
     """
 
     IS_RESUMABLE = False
@@ -46,30 +48,36 @@ class Run:
     shortfall = ""  # why it can't count as done any more
     planned_s = 0  # the sum of its long sleeps
     _sleeps: tuple = ()  # the latest of them, each as a checksum of its length and its outputs
-    _result = "cut"  # if it has a shortfall
+    result = ""  # to record, once its function has ended
+    is_overdue = False
+    short_result = "cut"  # if it has a shortfall
     _stops = _ended_ms = 0
     error: "Exception | None" = None  # that made it fail
 
-    def __init__(self, job, record: list, taking) -> None:
-        self.job = job
+    def __init__(self, schedule, record, taking) -> None:
+        self.job = job = schedule.job
+        self._job_taking = job.taking
         self.taking = taking
         self.state = STARTING
-        self.number = record[NUMBER]
-        self.done_s = self.booked_s = record[DONE_S]
+        self.number = record.number
+        self.booked_s = self.wanted_s = record.booked_s
+        self.done_s = record.booked_s - schedule.timing.ahead_s
         self._started_ms = job.node.events.uptime()
 
-    async def perform(self, function) -> str:
-        """From STARTING to ENDED. Returns the result to record, unless its lock is lost."""
+    async def perform(self, function) -> None:
+        """From STARTING to ENDED. Sets the result, unless its lock is lost."""
         job = self.job
         try:
             if self.state == STARTING:
                 self.state = REPLAYING if self.done_s else RUNNING
-                job.run, job.task = self, asyncio.current_task()
+                name = job.key.decode()
+                job.node.events("run_started", name=name, number=self.number, done_s=self.done_s)
+                job.begin_work(self)
                 await function(self)
                 if self.state == REPLAYING:  # its end may never have run
                     self.cut("nothing was left to resume")
         except asyncio.CancelledError:
-            if not self._stops or job.taking.left_ms() <= 0:
+            if not self._stops or not self.has_locks():
                 raise
         except Exception as e:
             if self.state != ENDED:
@@ -81,7 +89,35 @@ class Run:
             job.end_work()
         if self._stops:
             uncancel(asyncio.current_task())
-        return "failed" if self.error else self._result if self.shortfall else "done"
+        if not self.has_locks():  # The guard may have switched an output off early.
+            raise self.error or LockLost(self.taking.loss)
+        self.result = "failed" if self.error else self.short_result if self.shortfall else "done"
+
+    async def book(self, longest_s: int) -> None:
+        """Call each second. longest_s: of the schedule's runs that were done; 0 if none was."""
+        allowed_s = 2 * longest_s + UNPLANNED_S if longest_s else FIRST_UNPLANNED_S
+        self.is_overdue = self.seconds() - self.done_s - self.planned_s > allowed_s
+
+    def follow(self, record) -> None:
+        """Call each second with the stored record."""
+        self.booked_s = record.booked_s
+        if record.result in ("stopped", "skipped"):  # A pause may have skipped the next by now.
+            self.stop("it was stopped on request", "stopped")
+
+    def has_locks(self) -> bool:
+        return self.taking.left_ms() > 0 and self._job_taking.left_ms() > 0
+
+    def note_overrun(self) -> bool:
+        """Whether one of its locks was abandoned. It is cut then, and no board may resume it."""
+        for taking in self.taking, self._job_taking:
+            if taking.is_abandoned:
+                self.result, self.shortfall = "cut", taking.loss
+                return True
+        return False
+
+    def fall_short(self, reason: str) -> None:
+        """It goes on, but can't count as done any more."""
+        self.shortfall = reason
 
     def seconds(self) -> int:
         """Since it started, with the time that earlier boards have done."""
@@ -109,7 +145,7 @@ class Run:
     def cut(self, reason: str, result: str = "cut") -> None:
         """From any state to ENDED. Its function gets LockLost from its next sleep."""
         if self.state != ENDED:
-            self.state, self.shortfall, self._result = ENDED, reason, result
+            self.state, self.shortfall, self.short_result = ENDED, reason, result
             self._ended_ms = self.job.node.events.uptime()
             self.job.end_work()
 

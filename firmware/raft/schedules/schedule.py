@@ -1,289 +1,236 @@
-"""A job that runs at intervals, at most once each time in the whole cluster (manual/schedules.md).
+"""Carries out what decision.py decides (manual/jobs-design.md).
 
-The board that holds the job's lock decides when a run is due. It starts the run only after it has
-changed the schedule's record (ledger.py) by compare-and-set. So a record that says "running" when a
-board takes the lock belongs to a run that was cut.
-
-An interval needs no common clock. Each board counts from when it first saw the last start, which
-is never too early. The holder logs the remaining time each minute, for boards that restart.
-
-Schedules that share outputs take their lock (sharing.py) before they decide to start a run.
+On every board the job's task calls `step`, which reads the store. On the holder of the lock it then
+decides, and stores the record by compare-and-set. A second task only holds the lock, and calls the
+function of each run that `step` has recorded.
 """
 
-from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.locks.job import REASON_CHARACTERS, GiveWay, hold
-from raft.locks.locking import LockLost
-from raft.schedules.bookkeeper import POLL_MS, Bookkeeper
-from raft.schedules.ledger import (
-    ASKED,
-    BOARD,
-    CUT,
-    DONE_S,
-    EPOCH,
-    EVERY_S,
-    FOR_EVER_S,
-    MISSED,
-    NEXT,
-    NUMBER,
-    PROBLEM,
-    RESULT,
-    WAIT_S,
-    unpack,
-)
+from raft.interpreter import IS_CLIENT, MAY_USE_CLOCK
+from raft.locks.hold_format import STOP
+from raft.locks.job import POLL_MS, hold
+from raft.locks.locking import holder_in
+from raft.requests import ClusterError
+from raft.schedules.decision import START, WAIT, decide, is_own
+from raft.schedules.ledger import MEMORY_PREFIX, MEMORY_SIZE, NO_MEMORY, PREFIX, Record
+from raft.schedules.view import View
+from raft.values.padded import fields_in, padded
+from raft.wakeup import sleep_in, wake_all
 
-CHECKPOINT_S = 60
-START_S = 7  # beside `late_s`, within which the record of a start is in time
-OVERDUE_MS = 60000
 UNSTARTED_S = 90  # after which a run that is due is a problem, on any board
-REQUEST_MS = 30000  # for which a request outlives a change of holders
-# A run may spend twice as long as the longest before it outside long sleeps, and that much more.
-UNPLANNED_S, FIRST_UNPLANNED_S = 300, 3600
-MAX_EVERY_S = 366 * 24 * 3600
+RETRY_MS = 200
+BENCHED_TURNS = 2
 
 
-class Schedule(Bookkeeper):
-    """See `Node.schedule`. daily.py overrides `note` and the last four methods.
+class Schedule:
+    """See `Node.schedule`.
 
-    shared: the sharing.Sharing of its `lock=`, or None. when: the interval. run_type: run.Run, or a
-    subclass.
+    when: its arguments `every_s`, or `at` and `days`. timing: reads those (interval.py, daily.py).
+    run_type: run.Run, or a subclass. shared: the sharing.Sharing of its `lock=`, or None.
+    record: the latest that this board has read.
     """
 
-    _run = None
-    _has_run = False  # since this board took the lock
+    due_s: "int | None" = None  # until the next run, as this board has last planned it
+    is_late = False  # whether a run should have started
+    is_leading = False  # whether this board holds the lock, and hasn't decided to pass it on
+    longest_s = history_ms = 0  # see recorder.py
+    _unplanned_run = 0  # the last run that this board has left to others, for a bad setting
+    reported = None  # the outcome that the history has
 
-    def __init__(self, job, shared, when, run_type, late_s: int, ttl_s: int) -> None:
-        super().__init__(job)
-        self._shared = shared
-        self.when = when
-        self.late_s = late_s
-        self._ttl_s = ttl_s
-        self._run_type = run_type
+    def __init__(self, job, when, timing, run_type, shared, ttl_s: int) -> None:
+        self.job, self.when, self.timing, self.shared, self.ttl_s = job, when, timing, shared, ttl_s
+        self.name = job.key.decode()
+        self.view = View(job.node.id)
+        self.record = Record(None)
+        self.run_type = run_type
+        self._sleepers: list = []
 
     def __call__(self, function):
         """Decorate the coroutine function."""
-        self._function = function
-        self.node.beside(self.name, hold, self.node, self.job.key, self._ttl_s, self._lead)
-        self.node.beside("schedule", self._follow)
+        self._function, node = function, self.job.node
+        node.beside(self.name, hold, node, self.job.key, self.ttl_s, self._work)
         return function
 
-    async def _lead(self, number: int) -> None:
-        """Start the runs that are due, until this board passes its turn or loses the lock."""
-        job, epoch, is_first = self.job, b"", True
-        self._has_run, self._noted = False, None
-        while not (job.rotates and self._has_run or self._shared and self._shared.must_pass(job)):
-            if IS_CLIENT:
-                epoch = epoch if any(epoch) else await self.node.ask_epoch()
-            else:
-                epoch = self.node.epoch
-            number = int.from_bytes(epoch, "little")
-            taking = None if self._shared else job.taking
-            if await self.advance(number, is_first, taking) and self._shared:
-                await self._shared.take_turn(self, number)
-            is_first = False
-            await self._update_history()
-            if job.wanted not in (0, self.node.id):
-                return await sleep_ms(POLL_MS)  # by then all boards have read the request
-            if self._stored[PROBLEM] == "setting":
-                from raft.locks.backoff import must_pass
+    # The task that holds the lock
 
-                if must_pass(self, self._stored):
-                    return
-
-    async def advance(self, epoch: int, is_first: bool, taking):
-        """Returns True if a run waits for its outputs. taking: of their lock, if that is held."""
-        value, record = await self._load()
-        if not taking and self._shared.is_held():
-            return False  # `_follow` comes too late
-        asked, passed_ms = record[ASKED], self.node.events.uptime() - self._asked[1]
-        if is_first and asked > 0 and not (self._is_request_new and passed_ms < REQUEST_MS):
-            asked = record[ASKED] = 0  # it may be days old
-        if -FOR_EVER_S < asked < 0 and passed_ms // 1000 >= min(CHECKPOINT_S, -asked):
-            record[ASKED] = min(0, asked + passed_ms // 1000)
-        wait_ms = self._check(record)
-        # `raftctl recover` may have lost the start of a run, so then none is made up.
-        is_trusted = record[EPOCH] in (0, epoch)
-        if record[RESULT] == "running":
-            has_overrun = self._run and self._is_own(record, self._run)
-            # Without progress in the record, the run was started by an app without `resume`.
-            if is_trusted and self._run_type.IS_RESUMABLE and record[DONE_S] and not has_overrun:
-                if record[PROBLEM] == "time":
-                    await self._save(value, record)
-                    return await sleep_ms(POLL_MS)
-                if (wait_ms or 0) > 0 and self.age_s(record) - record[DONE_S] <= self.late_s:
-                    return await self._perform(value, record, taking)
-            return await self._record_end(value, record, "cut")
-        if wait_ms is not None:
-            record[EPOCH] = epoch
-        before = record[RESULT], record[MISSED]
-        is_asked = asked in (1, 1 + self.node.id)
-        is_due = await self.take_due(record, wait_ms, is_trusted, is_asked)
-        if asked < 0:  # a paused schedule misses nothing
-            record[RESULT], record[MISSED] = before
-            if wait_ms is None:  # else the run that was next would be made up after the pause
-                record[NEXT] = 0
-        if is_due:
-            record[NUMBER] += 1
-            record[DONE_S] = 0
-            if asked >= 0:
-                return await self._perform(value, record, taking)
-            record[RESULT], record[BOARD] = "skipped", 0
-        if is_asked:
-            record[ASKED] = 0
-        await self._save(value, record)
-        await sleep_ms(wait_ms if wait_ms and 0 < wait_ms < POLL_MS else POLL_MS)
-        return self._shared and asked >= 0 and self._shared.is_wanted(wait_ms or 0)
-
-    async def _perform(self, value, record: list, taking):
-        outputs = self.job.outputs + taking.observer.outputs if taking else ()
-        if not taking or any([output.is_resting() for output in outputs]):
-            # Tell the other boards why the run is late.
-            record = unpack(value)
-            if record:
-                record[PROBLEM] = "waiting"
-                await self._save(value, record)
-            await sleep_ms(POLL_MS if taking else 0)
-            return True
-        record[RESULT], record[BOARD], record[ASKED] = "running", self.node.id, 0
-        run = self._run_type(self.job, record, taking)
-        if run.done_s:
-            from raft.schedules.replay import replay_of
-
-            run.replay = await replay_of(run)
-        if not await self._save(value, record):
-            return False
-        # The write may have waited for a leader, or the board may have stood still.
-        if not self._has_locks(run):
-            raise LockLost(taking.loss)
-        if self.age_s(record) - run.done_s > self.late_s + START_S:
-            run.cut("its start was recorded too late")
-        if not run.shortfall:
-            self.node.events("run_started", name=self.name, number=run.number, done_s=run.done_s)
-        self._run = run
+    async def _work(self, number: int) -> None:
+        self.is_leading = self.view.is_new_holder = True
         try:
-            result = await run.perform(self._function)
+            self.wake()
+            while self.is_leading:
+                await (self.shared.take_turn(self) if self.shared else self.perform_next())
         finally:
-            if not self._overrun(run):  # else `_follow` has yet to record that
-                self._run = None
-        if not run.error:
-            self.job.pause_s = 0
-        self._has_run = result != "skipped"
-        # After a lost lock, the guard may have switched an output off early.
-        while self._has_locks(run):
-            value, record = await self._load()
-            if not self._is_own(record, run):
-                break
-            if isinstance(run.error, GiveWay):
-                from raft.locks.backoff import leave_rest
+            self.is_leading = False
 
-                if await leave_rest(run, value, record, self._save):
-                    break
-            await self._record_end(value, record, result, run)
-        else:
-            raise run.error or LockLost(taking.loss)
-        await self._update_history(run)
+    async def perform_next(self) -> None:
+        """Perform the run that was recorded, if there is one. Raises what has made it fail."""
+        run = self.view.run
+        if not (run and run.has_locks()):
+            return await self.nap(POLL_MS)
+        await run.perform(self._function)
+        self.wake()
+        while self.view.run is run:
+            await self.nap(POLL_MS)
         if run.error:
             raise run.error
 
-    async def _follow(self) -> None:
-        """On all boards, notice each start, and any that is late. Look after this board's run."""
-        while True:
-            await sleep_ms(POLL_MS)
-            value, record = await self._load()
-            allowed_s = UNSTARTED_S + self.late_s * (record[PROBLEM] == "waiting")
-            self.job.is_late = self.due_for_s(record) > allowed_s and not self.job.paused_s
-            run = self._run
-            if run and self._is_own(record, run):
-                await self._keep_current(value, record, run)
-            elif run and self._overrun(run):
-                self._run = None
-            elif run and record[NUMBER:BOARD] == [run.number, "stopped"]:
-                run.stop("it was stopped on request", "stopped")
-            elif self._shared:
-                await self._shared.keep_record(self, record)
+    def nap(self, ms: int):
+        return sleep_in(self._sleepers, ms)
 
-    async def _keep_current(self, value, record: list, run) -> None:
-        if reason := self._overrun(run):
-            run.shortfall = reason
-            await self._record_end(value, record, "cut", run)
-        else:
-            allowed_s = 2 * self._longest_s + UNPLANNED_S if self._longest_s else FIRST_UNPLANNED_S
-            is_next_late = (self._check(record) or 0) < -OVERDUE_MS
-            if is_next_late or run.seconds() - run.done_s - run.planned_s > allowed_s:
-                record[PROBLEM] = "overdue"
-            if run.IS_RESUMABLE:
-                await run.book(record)
-            if await self._save(value, record):
-                run.booked_s = record[DONE_S]
-        await self._update_history(run)
+    def wake(self) -> None:
+        wake_all(self._sleepers)
 
-    async def _record_end(self, value, record: list, result: str, run=None) -> None:
-        record[RESULT] = result
-        record[CUT] += result in ("cut", "failed")
-        if await self._save(value, record) and run and result == "cut":
-            self.node.events("run_cut", name=self.name, number=run.number, reason=run.shortfall)
+    # The task that decides
 
-    def _has_locks(self, run) -> bool:
-        return run.taking.left_ms() > 0 and self.job.taking.left_ms() > 0
-
-    def _overrun(self, run) -> str:
-        """Why one of the run's locks was abandoned, after which no board may resume it; or ""."""
-        for taking in run.taking, self.job.taking:
-            if taking.is_abandoned:
-                return taking.loss
-        return ""
-
-    def _is_own(self, record: list, run) -> bool:
-        return record[NUMBER : BOARD + 1] == [run.number, "running", self.node.id]
-
-    def _check(self, record: list):
-        """As `plan`, but a bad setting gives None too. Shows the outcome in the status."""
-        record[PROBLEM] = reason = ""
+    async def step(self) -> None:
+        job, view, pause_ms = self.job, self.view, POLL_MS
         try:
-            wait_ms = self.plan(record)
+            value = await self._observe()
+            if view.run:
+                await self._watch_run(view.run)
+            if (self.is_leading and job.taking.left_ms() > 0 or view.run) and job.has_settings():
+                pause_ms = await self._lead(value)
+        except ClusterError as e:
+            job.explain(e)
+            pause_ms = RETRY_MS
+            if IS_CLIENT and not (view.run or job.has_settings()):
+                self.is_leading = False
+        await self.nap(pause_ms)
+
+    async def _observe(self):
+        """Returns the record's value. The holds are read after it, since they are written first."""
+        job, view = self.job, self.view
+        value = await job.stored(PREFIX + job.key, not view.run)
+        record = self.record = Record(value)
+        await job.read_holds(record.paused_s)
+        self._tell_time()
+        allowed_s = UNSTARTED_S + self.timing.late_s * (record.problem == "waiting")
+        self.is_late = -self.timing.due_in_ms(record, view) > 1000 * allowed_s
+        return value
+
+    def _tell_time(self) -> None:
+        self.view.observe(self.record, self.job.clock_ms())
+        if MAY_USE_CLOCK and self.timing.IS_DAILY:
+            clock = self.job.node.time_of_day
+            self.view.observe_clock(clock.is_settled and clock.utc() or 0, clock.stepped_ms // 1000)
+
+    async def _watch_run(self, run) -> None:
+        is_recorded = is_own(self.record, self.view)
+        if not (run.has_locks() or run.note_overrun()):
+            self.view.run = None  # The next holder resumes it, or records it as cut.
+        elif is_recorded:
+            await run.book(self.longest_s)
+        elif run.result:
+            await self._finish(run)
+        else:
+            run.follow(self.record)
+
+    def _finish(self, run):
+        from raft.schedules.transitions import finish_run
+
+        return finish_run(self, run)
+
+    async def _lead(self, value) -> int:
+        """Make one decision, and carry it out. Returns the ms until the next."""
+        view, record = self.view, Record(value)
+        await self._prepare(record)
+        run, was_own = view.run, is_own(record, view)
+        has_ended = run and run.result
+        action = decide(record, view, self.timing)
+        if action == START:
+            from raft.schedules.transitions import start_run
+
+            storing = start_run(self, value, record)
+        else:
+            storing = self.store_record(value, record)
+        if not await storing:
+            return RETRY_MS
+        wait_ms = self.timing.due_in_ms(record, view)
+        self.due_s = None if record.problem in ("time", "setting") else wait_ms // 1000
+        if has_ended:
+            await self._finish(run)
+        elif was_own:
+            run.follow(record)
+        if record.outcome() != self.reported:
+            from raft.schedules.transitions import report
+
+            await report(self, record)
+        if not (run or view.run):
+            await self._rest(action, wait_ms, record.encoded() == value)
+        if view.run and view.run.result:  # It has ended meanwhile.
+            return 0
+        return wait_ms if 0 < wait_ms < POLL_MS else POLL_MS
+
+    async def _prepare(self, record) -> None:
+        """Complete the view and the settings."""
+        job, view = self.job, self.view
+        if not IS_CLIENT:
+            view.epoch = int.from_bytes(job.node.epoch, "little")
+        elif view.is_new_holder or not view.epoch:
+            view.epoch = int.from_bytes(await job.node.ask_epoch(), "little")
+        if MAY_USE_CLOCK and self.timing.IS_DAILY:
+            if view.is_new_holder:  # Only the holder writes the memory.
+                stored = await job.stored(MEMORY_PREFIX + job.key, False)
+                self._memory = fields_in(stored, NO_MEMORY) or list(NO_MEMORY)
+                expiry = holder_in(await job.stored(job.key, False))[2]
+                self._stamp_offset_s = expiry - self.ttl_s - job.node.events.uptime() // 1000
+            record.memory = self._memory[:]
+            view.stamp = self._stamp_offset_s + job.clock_ms() // 1000
+        view.paused_s, view.is_stopped = job.paused_s, job.holds[STOP]
+        is_resting = any([output.is_resting() for output in job.outputs])
+        view.is_ready = not (view.run or is_resting or self.shared and self.shared.must_wait(self))
+        reason = job.reason
+        try:
+            self.timing.configure(self.when)
+            job.explain("")
         except Exception as e:
-            record[PROBLEM] = "setting"
-            wait_ms, reason = None, str(e)[:REASON_CHARACTERS]
-            if reason != self.job.reason:
-                self.node.events("schedule_stopped", name=self.name, reason=e)
-        self.job.reason, self.job.due_s = reason, wait_ms and wait_ms // 1000
-        return wait_ms
+            job.explain(e)
+            if reason != job.reason:
+                job.node.events("schedule_stopped", name=self.name, reason=e)
 
-    def plan(self, record: list):
-        """Note in the record when the next run is due, and return the ms until then.
+    async def store_record(self, value, record) -> bool:
+        """Returns False if another write came first."""
+        job, new, old = self.job, record.encoded(), self.record
+        if MAY_USE_CLOCK and self.timing.IS_DAILY and record.memory != self._memory:
+            self._memory = record.memory
+            await job.try_put(MEMORY_PREFIX + job.key, padded(record.memory, MEMORY_SIZE))
+        while new != value:
+            try:
+                is_swapped = await job.swap(PREFIX + job.key, value, new)
+            except ClusterError as e:
+                job.explain(e)
+                await self.nap(RETRY_MS)
+                continue
+            # An earlier attempt with an unknown outcome may have done it.
+            if not is_swapped and await job.stored(PREFIX + job.key, False) != new:
+                return False
+            break
+        self.record = record
+        self.view.note_stored()
+        self._tell_time()
+        if old.outcome() != record.outcome():
+            from raft.schedules.transitions import announce
 
-        Returns None if that is unknown. Raises what a bad setting does.
-        """
-        every_s = interval(self.when() if callable(self.when) else self.when)
-        wait_ms = self._started_ms + 1000 * every_s - self.node.events.uptime()
-        if record[EVERY_S] != every_s:
-            wait_ms = max(0, wait_ms)  # a shorter interval has missed nothing so far
-        wait_s = -(-wait_ms // 1000)
-        if record[EVERY_S] != every_s or record[WAIT_S] - wait_s >= CHECKPOINT_S:
-            record[NEXT], record[WAIT_S], record[EVERY_S] = 0, wait_s, every_s
-        return wait_ms if record[NUMBER] else 0
+            announce(self, old, record)
+        return True
 
-    async def take_due(self, record: list, wait_ms, is_trusted: bool, is_asked: bool) -> bool:
-        """Count the missed runs in the record, and return whether one is to start now."""
-        if not is_trusted:
-            record[NUMBER] = record[NUMBER] or 1
-        elif wait_ms is not None and wait_ms <= 0:
-            record[MISSED] += -wait_ms // 1000 // record[EVERY_S]
-        elif not is_asked:
-            return False
-        record[WAIT_S] = record[EVERY_S]
-        return is_trusted
+    async def _rest(self, action: int, wait_ms: int, is_settled: bool) -> None:
+        """No run is going on here: decide which locks this board should hold."""
+        job, view, record = self.job, self.view, self.record
+        # All boards must have read a request for another board before the lock is free.
+        if job.wanted() not in (0, view.board) and view.now_ms - view.ordered_ms >= POLL_MS:
+            self.is_leading = False
+        # A setting may be bad on one board only, as with a sensor, so each tries once for a run.
+        is_unplanned = record.problem == "setting" and wait_ms <= 0
+        if is_unplanned and self._unplanned_run <= record.number:
+            self._unplanned_run = record.number + 1
+            self.sit_out()
+        if self.shared:
+            self.shared.update_need(self, action == WAIT, wait_ms)
+        self.wake()
+        if view.is_stopped and is_settled:
+            await job.clear_hold(STOP)
 
-    def due_for_s(self, record) -> int:
-        """For how long the run that the record announces has been due. It needs no settings."""
-        passed_s = (self.node.events.uptime() - self._started_ms) // 1000
-        return record[EVERY_S] and passed_s - record[EVERY_S]
-
-    def age_s(self, record: list) -> int:
-        """The seconds by which `late_s` judges a run: here, those since it was seen to start."""
-        return (self.node.events.uptime() - self._started_ms) // 1000
-
-
-def interval(every_s) -> int:
-    if type(every_s) not in (int, float) or not 1 <= every_s <= MAX_EVERY_S:
-        raise ValueError("every_s=%.20r: give seconds, up to a year" % (every_s,))
-    return int(every_s)
+    def sit_out(self) -> None:
+        """Pass the lock on, and come last for it."""
+        self.is_leading = False
+        self.job.bench(BENCHED_TURNS)

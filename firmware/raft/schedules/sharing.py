@@ -1,62 +1,86 @@
 """Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
 
 from raft.interpreter import sleep_ms
-from raft.locks.locking import HELD, LockLost
+from raft.locks.job import POLL_MS
+from raft.locks.locking import LockLost
 from raft.schedules.schedule import UNSTARTED_S
 
-YIELD_MS = 1000  # after a run, in which a schedule that waits takes the lock
+YIELD_MS = 1000  # after a run, in which a task that waits takes the lock
 EARLY_MS = 2000
-FOR_GOOD = 1 << 29  # turns
+INTERRUPTED_S = 1 << 29
+
+
+def waited_s(record, utc: int, late_s: int):
+    """A schedule's place in the queue (rule 5); None if it doesn't want the lock.
+
+    It depends on no board's own count, so that two holders never wait for each other.
+    """
+    if record.result == "running":
+        return INTERRUPTED_S
+    if record.paused_s or record.problem not in ("", "waiting"):
+        return None
+    if record.every_s:
+        return -record.wait_s if record.wait_s <= 0 else None
+    return utc - record.next_due if utc and 0 <= utc - record.next_due <= late_s else None
 
 
 class Sharing:
-    """Of one schedule.Schedule. job: the job.Job of the shared lock."""
+    """Of one schedule. job: the job.Job of the shared lock. taking: of that, while held."""
 
-    _taking = None
-    _epoch = 0
-    _lacks_proof = False
+    taking = None
+    is_wanted = _lacks_proof = False
 
-    def __init__(self, job, ttl_s: int) -> None:
-        self._job = job
-        self._ttl_s = ttl_s
+    def __init__(self, job) -> None:
+        self.job = job
 
-    async def take_turn(self, schedule, epoch: int) -> None:
-        """Hold the lock for one run."""
-        self._epoch, self._taking = epoch, self._job.new_taking(self._ttl_s)
+    async def take_turn(self, schedule) -> None:
+        """Hold the lock for as long as it is wanted."""
+        if not self.is_wanted:
+            return await schedule.nap(POLL_MS)
+        taking = self.job.new_taking(schedule.ttl_s)
         try:
-            async with self._taking:
-                while await schedule.advance(epoch, False, self._taking):
-                    pass
+            async with taking:
+                self.taking = taking  # type: ignore[assignment]
+                schedule.wake()
+                while self.is_wanted:
+                    await schedule.perform_next()
         except LockLost:
-            if self._taking.has_failed:
+            if taking.is_abandoned:
+                from raft.locks.holds import rest_after_overrun
+
+                await rest_after_overrun(schedule.job, self.job.pause_s, taking.ttl_s)
+            if taking.has_failed:
                 raise
             # An outage has cost it the lock. That is no failure of the schedule on this board.
         finally:
-            self._taking = None
-            self._job.pause_s = 0  # a failed schedule has its own pause, and delays no other
+            self.taking, self.is_wanted = None, False
+            self.job.forget_pause()  # A failed schedule has its own pause, and delays no other.
         await sleep_ms(YIELD_MS)
 
-    async def keep_record(self, schedule, record: list) -> None:
-        """While `take_turn` waits for the lock, runs may be missed, and a pause may begin."""
-        if self._taking and not self.is_held():
-            if self._job.state == "waiting" and self._job.reason:  # as in a full store
-                schedule.job.is_late |= schedule.due_for_s(record) > UNSTARTED_S
-            await schedule.advance(self._epoch, False, None)
+    def must_wait(self, schedule) -> bool:
+        """Whether no run can start now."""
+        if not (self.is_wanted and self.taking and self.taking.left_ms() > 0):
+            return True
+        return any([one.is_resting() for one in self.job.outputs]) or not self._is_next(schedule)
 
-    def must_pass(self, job) -> bool:
-        """Whether this board has newly lacked proof of a shared load. job: the schedule's.
+    def update_need(self, schedule, is_waiting: bool, wait_ms: int) -> None:
+        """wait_ms: until the next run. The lock is taken early, since a rest counts from then."""
+        job = self.job
+        before, self._lacks_proof = self._lacks_proof, job.fault == "no_proof"
+        if self._lacks_proof and not before:
+            schedule.sit_out()
+        rest_ms = max([0] + [output.rest_ms for output in job.outputs])
+        is_near = rest_ms and 0 < wait_ms < rest_ms + EARLY_MS and not schedule.record.paused_s
+        self.is_wanted = schedule.is_leading and (is_waiting or is_near) and self._is_next(schedule)
+        if job.state == "waiting" and job.reason:  # The lock can't be had, as in a full store.
+            schedule.is_late |= -wait_ms > 1000 * UNSTARTED_S
 
-        It then passes that schedule on too, and comes last for it (turns.py).
-        """
-        before, self._lacks_proof = self._lacks_proof, self._job.fault == "no_proof"
-        if before != self._lacks_proof:
-            job.benched = FOR_GOOD * self._lacks_proof
-        return self._lacks_proof and not before
-
-    def is_held(self) -> bool:
-        return self._taking is not None and self._taking.state >= HELD
-
-    def is_wanted(self, wait_ms: int) -> bool:
-        """For a run that is due in that time. A rest counts from the taking of the lock."""
-        rests = [output.rest_ms for output in self._job.outputs]
-        return any([0 < wait_ms < ms + EARLY_MS for ms in rests if ms])
+    def _is_next(self, schedule) -> bool:
+        """Of runs that were due together, the one that the app has declared first goes first."""
+        sharers, first, longest_s = self.job.sharers, schedule, -1
+        utc = max([one.view.utc for one in sharers])
+        for one in sharers:
+            seconds = waited_s(one.record, utc, one.timing.late_s)
+            if seconds is not None and seconds > longest_s:
+                first, longest_s = one, seconds
+        return first is schedule

@@ -16,7 +16,7 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
 
 
 def _entry(job, now_ms: int) -> list:
-    of_schedule = [job.due_s, job.paused_s] * job.is_scheduled
+    of_schedule = [job.schedule.due_s, job.schedule.record.paused_s] if job.schedule else []
     if job.state == "failed" and now_ms - job.failed_ms > FAILED_MS:
         return ["waiting", 0, ""] + of_schedule
     return [job.state, job.pause_s, job.reason] + of_schedule
@@ -25,4 +25,5 @@ def _entry(job, now_ms: int) -> list:
 def _trouble(job, now_ms: int) -> str:
     """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
     is_unstable = job.unstable_until - now_ms > UNSTABLE_MS
-    return job.fault or "late" * job.is_late or "unstable" * is_unstable
+    is_late = bool(job.schedule) and job.schedule.is_late and not job.schedule.record.paused_s
+    return job.fault or "late" * is_late or "unstable" * is_unstable

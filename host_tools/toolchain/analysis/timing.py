@@ -4,7 +4,7 @@ import ast
 from collections.abc import Iterator
 
 from host_tools.config.model import Clock, Cluster, Member
-from host_tools.raftlib import node_parameters, schedule, spelling
+from host_tools.raftlib import interval, node_parameters, spelling
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 
 KEYWORDS = node_parameters("schedule")
@@ -38,7 +38,7 @@ def _check(name: str | None, value: object) -> None:
     elif name == "days":
         spelling.parse("0:00", value)
     elif name == "every_s":
-        schedule.interval(value)
+        interval.checked_interval(value)
     elif name in ("late_s", "ttl_s") and not (isinstance(value, int) and value >= 0):
         raise ValueError(f"{name}={value!r:.20}: give whole seconds")
 

@@ -42,7 +42,9 @@ PARTS = {
     "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.locks.job", "", "", ""),
-    "schedule": Part("raft.schedules.schedule", "sleep skip number done_s", "", "seconds repeat reason"),
+    "schedule": Part(
+        "raft.schedules.schedule", "sleep skip number done_s", "", "seconds repeat reason"
+    ),
     "job_control": Part(
         "raft.schedules.controller", "", "state history run stop pause unpause", "on seconds"
     ),

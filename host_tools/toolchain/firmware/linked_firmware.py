@@ -29,7 +29,7 @@ DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.locks.turns"
 TIME_OF_DAY, DAILY, SNTP = "raft.daytime.clock", "raft.schedules.daily", "raft.daytime.sntp"
 SHARING, READINGS = "raft.schedules.sharing", "raft.daytime.readings"
-RESUME = "raft.schedules.resume"
+RESUME, INTERVAL = "raft.schedules.resume", "raft.schedules.interval"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
 JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
@@ -164,6 +164,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
         modules += ["raft.guarded"] * ("machine" in features.parts and CLIENT not in board)
         modules += [SHARING] * ("lock" in features.timing)
+        modules += [INTERVAL] * ("every_s" in features.timing)
         modules += [READINGS] * (features.has_clock and "set_time" in features.attributes)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found

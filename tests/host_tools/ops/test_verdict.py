@@ -8,6 +8,7 @@ from host_tools.client import schedules
 from host_tools.ops import verdict
 from host_tools.raftlib import limits
 from raft.schedules import ledger
+from raft.values.padded import padded
 from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
@@ -30,8 +31,8 @@ def statuses(*nodes, **others):
 
 
 def record(result, problem=""):
-    return ledger.pack(
-        schedules.Record(*ledger.BLANK)._replace(result=result, problem=problem, cut=2)
+    return padded(
+        schedules.Record(*ledger.BLANK)._replace(result=result, problem=problem, cut=2), ledger.SIZE
     )
 
 

@@ -14,7 +14,7 @@ from host_tools.config.model import CLIENT_BOARD_PORT
 from host_tools.device.log_parser import parse
 from host_tools.folders import FIRMWARE
 from host_tools.ops import verdict
-from host_tools.raftlib import ledger, requests
+from host_tools.raftlib import requests
 from host_tools.simulation import Simulation, pins
 from tests.product.generated import apps, owner, verdicts
 from tests.product.generated.diary import Diary, Fault, Run, Verdict
@@ -138,17 +138,13 @@ class Garden(Pump):
                 return client._command(command)
 
     def command(self, name, function, *arguments):
-        """function: of raft/schedules/control.py."""
-        key = schedules.PREFIX + name.encode()
+        """function: of tests/product/orders.py."""
         self.happened[function.__name__.replace("_", " ")] += 1
         self.diary.paused |= {name} if function.__name__ == "pause" else set()
         if self._trace:
             self._trace(f"{self.simulation.now:7} -- {function.__name__} {name} {arguments}")
         with suppress(ClusterError, ValueError), self.computer.client() as client:
-            while record := ledger.unpack(value := client.get(key)):
-                function(record, *arguments)
-                if client.cas(key, value, ledger.pack(record)):
-                    return
+            function(client, name, *arguments)
 
     def inflict(self, fault, board, ms):
         end_s = self.now_s + ms / 1000 + 3

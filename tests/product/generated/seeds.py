@@ -6,7 +6,7 @@ from functools import partial
 from random import Random
 
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import control
+from tests.product import orders
 from tests.product.generated import apps
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
@@ -73,7 +73,7 @@ def _storm(garden, random):
             garden.write_bad(f"s{random.choice([*garden.app.defaults])}", random.choice(BAD_VALUES))
         if random.random() < 0.2:
             name = random.choice([*garden.diary.runs])
-            garden.command(name, *random.choice([[control.stop], [control.pause, 30]]))
+            garden.command(name, *random.choice([[orders.stop], [orders.pause, 30]]))
         if random.random() < 0.15:
             garden.deploy_in_turn(apps.with_other_options(garden.app, random))
         else:
@@ -136,7 +136,7 @@ def _bad_relay(garden, random):
     garden.run((rounds + 0.5) * program.period_s)
     garden.run(60, lambda: diary.runs[program.name][-1].result != "running")
     relay.end_s = garden.now_s
-    garden.command(program.name, control.request_run, board.id)
+    garden.command(program.name, orders.request_run, board.id)
     garden.run(30)
     return ""
 

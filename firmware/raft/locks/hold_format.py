@@ -1,0 +1,32 @@
+"""A job's *holds* keep it from running on all boards. They are a padded list at `_hold/NAME`.
+
+Times are the seconds that are left. Any board counts them down (holds.py), so they need no common
+clock.
+"""
+
+from raft.kv import MAX_KEY
+
+PREFIX = b"_hold/"
+SIZE = 48
+
+SERIAL = 1  # changes with each order, so that a pause which is renewed starts again
+OWNER_S = 2  # the owner's pause
+APP_S = 3  # the app's pause
+REST_S = 4  # the rest after an overrun
+SERIES_S = 5  # in which another overrun doubles the rest
+LAST_REST_S = 6
+STOP = 7  # 1 from a stop until the schedule's holder has carried it out
+
+NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0
+FOR_EVER_S = 10**8  # of a pause without an end
+
+
+def first_holds(paused_s: int) -> list:
+    """paused_s: by a schedule's record. Version 0.4.0 doesn't say who has paused it."""
+    holds = list(NO_HOLDS)
+    holds[OWNER_S] = paused_s
+    return holds
+
+
+def hold_key(name: bytes) -> bytes:
+    return (PREFIX + name)[:MAX_KEY]

@@ -1,0 +1,84 @@
+"""Stores the commands of control.py for an app. Each function takes its controller.Control."""
+
+from raft.locks.hold_format import APP_S, NO_HOLDS, OWNER_S, SIZE, first_holds, hold_key
+from raft.requests import NotCommitted, cas
+from raft.schedules.ledger import PREFIX, Record, is_old_holder
+from raft.values.counters import parse_lock
+from raft.values.padded import fields_in, padded
+
+ATTEMPTS = 20
+CONTENDED = "the job's record keeps changing: try again"
+
+
+async def current_record(handle) -> Record:
+    """A job that is no schedule gets a blank record with its pause."""
+    began = await handle.node.client().opened()
+    record = Record(await handle.read_key(PREFIX + handle.key, began))
+    if not record.is_stored:
+        holds = fields_in(await handle.read_key(hold_key(handle.key), began), NO_HOLDS)
+        _require_started(handle, holds)
+        record.paused_s = max(holds[OWNER_S], holds[APP_S])
+    return record
+
+
+async def send_request(handle, board: int) -> None:
+    from raft.schedules.control import request_run
+
+    await _change_record(handle, await _begin(handle), request_run, board)
+
+
+async def send_order(handle, pause_s) -> None:
+    """pause_s: see `order_holds`."""
+    from raft.schedules.control import order_holds, order_record
+
+    began, key = await _begin(handle), hold_key(handle.key)
+    record = Record(await handle.read_key(PREFIX + handle.key, began))
+    for _ in range(ATTEMPTS):
+        value = await handle.read_key(key, began)
+        _require_started(handle, record.is_stored or value and pause_s is not None)
+        holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
+        order_holds(holds, pause_s, handle.is_owner)
+        if await _swap_holds(handle, began, value, holds):
+            if record.is_stored:
+                await _change_record(handle, began, order_record, holds, pause_s)
+            return
+    raise NotCommitted(CONTENDED)
+
+
+async def _swap_holds(handle, began, value, holds: list) -> bool:
+    try:
+        return await _swap(handle, began, hold_key(handle.key), value, padded(holds, SIZE))
+    except NotCommitted as e:
+        if value or e.is_outage:
+            raise
+        return True  # A full store has no room for the key, and the record alone has to do.
+
+
+async def _begin(handle):
+    began = await handle.node.client().opened()
+    lock = parse_lock(await handle.read_key(handle.key, began))
+    if lock and is_old_holder(lock[1]):
+        raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
+    return began
+
+
+async def _change_record(handle, began, command, *arguments) -> None:
+    for _ in range(ATTEMPTS):
+        value = await handle.read_key(PREFIX + handle.key, began)
+        record = Record(value)
+        _require_started(handle, record.is_stored)
+        command(record, *arguments)
+        if await _swap(handle, began, PREFIX + handle.key, value, record.encoded()):
+            return
+    raise NotCommitted(CONTENDED)
+
+
+async def _swap(handle, began, key: bytes, old, new: bytes) -> bool:
+    return (
+        old == new or await handle.node.client().command(cas(key, old, new), False, began) == b"\1"
+    )
+
+
+def _require_started(handle, is_started) -> None:
+    if not is_started:
+        raise ValueError("no board has started the schedule %s" % handle.key.decode())

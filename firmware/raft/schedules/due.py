@@ -1,0 +1,106 @@
+"""The part of a daily schedule's decision that is needed only now and then: rules 1 and 2.
+
+Each function takes the daily.Daily. The memory (ledger.py) is stored before the record, and notes a
+result only once the stored record has it. So a failure between the two writes loses nothing.
+"""
+
+from raft.daytime.timetable import next_time, offset_at
+from raft.schedules.decision import pass_over
+from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
+
+MIN_LATE_S = 5  # Even a run that is on time starts a little late.
+MAX_RESULTS = 20  # of single due times in one decision, which must not hold up the node
+WEEK_S = 7 * 86400
+TOO_SOON = "it would follow the last run too soon"
+
+
+def remember(daily, record, view) -> None:
+    """Bring the memory up to the record, and to a jump of the clock."""
+    memory, count = record.memory, record.number + record.missed
+    if memory[COUNTED] < count and _was_scheduled(daily, record):
+        memory[HANDLED] = record.due
+        if record.board and record.result != "missed":
+            age_s = max(0, view.utc - record.due - view.jump_s)
+            memory[LAST], memory[LAST_STAMP] = record.due, view.stamp - age_s
+    memory[COUNTED] = count
+    if view.jump_s and memory[LAST]:
+        memory[LAST] = _last_run(memory, view, view.jump_s)
+
+
+def _was_scheduled(daily, record) -> bool:
+    """Without a memory, as after an upgrade, only the timetable tells it from a run on request."""
+    is_listed = daily.timetable and daily.after(record.due - 1) == record.due
+    return record.memory[COUNTED] >= 0 or is_listed
+
+
+def _last_run(memory: list, view, jump_s: int) -> int:
+    """When it was due, by the present clock. At least the cluster's time has passed since."""
+    return min(memory[LAST] + jump_s, view.utc - max(0, view.stamp - memory[LAST_STAMP]))
+
+
+def moved(daily, record) -> int:
+    """An edit has removed the announced time. The nearest one without a result stands for it."""
+    later = daily.after(record.next_due)
+    earlier = _before(daily, later)
+    is_nearer = record.next_due - earlier < later - record.next_due
+    return earlier if is_nearer and earlier > record.memory[HANDLED] else later
+
+
+def settle_due(daily, record, view, refusal: str) -> bool:
+    """Give a result to each due time that can't run. Returns whether the latest one can."""
+    if record.memory[VOID]:
+        refusal = "skipped"
+    _pass_weeks(daily, record, view.utc, refusal or "missed")
+    for _ in range(MAX_RESULTS):
+        result = refusal or _obstacle(daily, record, view)
+        if not result:
+            return True
+        pass_over(record, result, _advance(daily, record))
+        if record.next_due > view.utc:
+            break
+    return False
+
+
+def _obstacle(daily, record, view) -> str:
+    """The result of the announced time, if that can't run."""
+    due = record.next_due
+    if daily.after(due) <= view.utc or view.utc - due > max(daily.late_s, MIN_LATE_S):
+        return "missed"
+    if 2 * (due - _last_run(record.memory, view, 0)) < due - _before(daily, due):
+        record.remark = TOO_SOON
+        return "skipped"
+    return ""
+
+
+def note_run(daily, record, view, is_due: bool) -> None:
+    if is_due:
+        record.missed += _advance(daily, record) - 1
+    else:  # The memory passes over a run on request.
+        record.due, record.memory[COUNTED] = view.utc, record.number + record.missed
+
+
+def _advance(daily, record) -> int:
+    """Announce the next time. Returns how many were due at once: summer time can merge two."""
+    due, (times, days) = record.next_due, daily.timetable
+    record.due, record.next_due = due, daily.after(due)
+    return sum([next_time(([time], days), daily.zone, due - 1) == due for time in times])
+
+
+def _pass_weeks(daily, record, now: int, result: str) -> None:
+    """A clock can jump by years, so all weeks but the last are counted at once."""
+    due, (times, days) = record.next_due, daily.timetable
+    weeks = (now - due) // WEEK_S - 1
+    if weeks > 0:
+        pass_over(record, result, weeks * len(times) * bin(days).count("1"))
+        later = due + weeks * WEEK_S
+        shift = offset_at(daily.zone, due // 60) - offset_at(daily.zone, later // 60)
+        record.next_due = daily.after(later + 60 * shift - 1)
+
+
+def _before(daily, due: int) -> int:
+    """The time of the timetable before that one, by bisection."""
+    low, high = due - 2 * WEEK_S, due - 1
+    while high - low > 1:
+        middle = (low + high) // 2
+        low, high = (middle, high) if daily.after(middle) < due else (low, middle)
+    return high

@@ -1,0 +1,124 @@
+"""The lead times that a resumed run owes its outputs (rule 3). Nothing here touches a pin.
+
+A *mask* has a bit for each pin. A step is a lead time if it has `repeat=True`, or if it has no
+such argument and all of its outputs stay on while another joins them. A takeover has switched them
+off, so that output has to wait until they have been on for that long again.
+
+A marked lead time is repeated in addition. An unmarked one is taken from the time that the run has
+left, but only the first, of one output and up to MAX_UNMARKED_MS. Any other would be a guess.
+"""
+
+MAX_UNMARKED_MS = 30000
+UNMARKED = "a lead time needs repeat=True"
+CHANGED = "a lead time can't be repeated as it was"
+
+
+class Lead:
+    """pins: that lead. allowed: what may be on meanwhile. owed_ms: how long they still have to."""
+
+    owed_ms = length_ms = 0
+    is_followed = False
+
+    def __init__(self, pins: int, allowed: int, is_marked: bool) -> None:
+        self.pins, self.allowed, self.is_marked = pins, allowed, is_marked
+        self.is_alone = not pins & (pins - 1)
+
+
+class Leads:
+    """Follows the steps of one run."""
+
+    _mask = _marked = 0  # the outputs of the last step, and all that have had a marked lead time
+    _current = None  # the Lead that the last steps may turn out to be
+
+    def __init__(self) -> None:
+        self._leads: list = []
+        self._partners: dict = {}  # by the bit of a pin that is on: what has been on beside it
+
+    def begin_step(self, mask: int, repeat, length_ms: int) -> None:
+        current = self._current
+        if not (current and mask == self._mask and repeat == (current.is_marked or None)):
+            self._close(mask, repeat)
+            self._open(mask, repeat)
+        if self._current:
+            self._current.length_ms += length_ms
+
+    def owe(self, ms: int) -> None:
+        """That much of the present step has passed without all of its outputs."""
+        if self._current:
+            self._current.owed_ms += ms
+
+    def pay(self, active: int, ms: int) -> None:
+        """Those outputs have been on for that long."""
+        first = self.first(self._mask)
+        for lead in self._leads:
+            if lead is not self._current and lead.pins & active == lead.pins:
+                lead.owed_ms -= ms if lead is first or not lead.is_marked else 0
+
+    def first(self, mask: int):
+        """The lead time that has to pass before all of those outputs may be on, or None."""
+        for lead in self._leads:
+            is_repeated = lead.is_marked and lead is not self._current
+            if lead.owed_ms > 0 and lead.pins & mask and (is_repeated or mask & ~lead.allowed):
+                return lead
+        return None
+
+    def obstacle(self) -> str:
+        """Why the run can't go on with the present step, or ""."""
+        for lead in self._leads:
+            if not lead.allowed:
+                return CHANGED
+            is_possible = lead.is_marked or lead.is_alone and lead.length_ms <= MAX_UNMARKED_MS
+            if self._mask & ~lead.allowed and not is_possible:
+                return UNMARKED
+        return ""
+
+    def _close(self, mask: int, repeat) -> None:
+        """The outputs have changed to that mask."""
+        for lead in self._leads:
+            if lead.is_marked:
+                self._narrow(lead, mask)
+            elif not lead.is_followed:
+                # A valve with a mark may join one that has had its own, as when zones overlap.
+                is_overlap = repeat and lead.pins & self._marked and mask != lead.pins
+                if lead.pins & ~mask or is_overlap:
+                    lead.pins = 0
+                lead.is_followed = bool(mask & ~lead.allowed)
+            lead.pins &= mask
+        self._leads = [lead for lead in self._leads if lead.pins and lead.owed_ms > 0]
+
+    def _narrow(self, lead: Lead, mask: int) -> None:
+        """A valve that has replaced another opens alone. A heater needs the pump that ran by it."""
+        gone = lead.allowed & ~mask
+        if gone:
+            is_clear = gone & self._marked or lead.allowed & mask == lead.pins & mask
+            lead.allowed = lead.pins & mask if is_clear else 0
+
+    def _open(self, mask: int, repeat) -> None:
+        before, self._mask, self._current = self._mask, mask, None
+        partners = self._note_partners(mask)
+        if repeat:
+            self._add(Lead(mask & ~before or mask, mask, True))
+            self._marked |= mask & ~before or mask
+        elif repeat is None and mask & ~self._marked:
+            # An output that has been on beside these before has had its lead time then.
+            self._add(Lead(mask, partners, False))
+
+    def _add(self, new: Lead) -> None:
+        """Of equal lead times only the longest is kept, so that a loop takes no more heap."""
+        same = [
+            lead for lead in self._leads if (lead.pins, lead.allowed) == (new.pins, new.allowed)
+        ]
+        if len(same) > 1:
+            self._leads.remove(min(same, key=lambda lead: (lead.is_marked, lead.owed_ms)))
+        self._leads.append(new)
+        self._current = new  # type: ignore[assignment]
+
+    def _note_partners(self, mask: int) -> int:
+        """Returns the outputs that have been on beside each of these, since that went on."""
+        before, self._partners, common, rest = self._partners, {}, -1, mask
+        while rest:
+            bit = rest & -rest
+            self._partners[bit] = before.get(bit, 0) | mask
+            common &= self._partners[bit]
+            rest -= bit
+        return common

@@ -1,0 +1,65 @@
+"""What a schedule's task does when a run starts or ends. Loaded for those moments.
+
+Each function takes the schedule.Schedule.
+"""
+
+from raft.locks.hold_format import SERIES_S
+from raft.requests import ClusterError
+
+START_S = 7  # beside `late_s`, within which the record of a start is in time
+
+
+async def start_run(schedule, value, record) -> bool:
+    """Store the record that starts or resumes a run. Returns False if another write came first."""
+    view, timing = schedule.view, schedule.timing
+    run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
+    if run.done_s:
+        from raft.schedules.replay import replay_of
+
+        run.replay = await replay_of(run)
+    if not await schedule.store_record(value, record):
+        return False
+    # The write may have waited for a leader, or the board may have stood still.
+    if timing.age_s(record, view) - run.done_s > timing.late_s + START_S:
+        run.cut("its start was recorded too late")
+    view.run = run
+    schedule.wake()
+    return True
+
+
+async def finish_run(schedule, run) -> None:
+    """The run's function has ended, and so has this board's part in the record."""
+    job = schedule.job
+    if run.result == "cut":
+        job.node.events("run_cut", name=schedule.name, number=run.number, reason=run.shortfall)
+    await report(schedule, schedule.record)
+    if run.result == "done" and job.holds[SERIES_S]:
+        await job.clear_hold(SERIES_S)
+    if run.error or job.rotates and run.result != "skipped":
+        schedule.is_leading = False
+    if not run.error and run.has_locks():
+        job.forget_pause()
+    if schedule.shared:
+        schedule.shared.is_wanted = False
+    schedule.view.run = None
+    schedule.wake()
+
+
+def announce(schedule, old, record) -> None:
+    """Report by events what this board has changed in the record."""
+    events = schedule.job.node.events
+    if old.result == "running" != record.result:
+        events("run_ended", name=schedule.name, number=old.number, result=record.result)
+    if record.missed > old.missed:
+        events("run_missed", name=schedule.name, count=record.missed - old.missed)
+
+
+async def report(schedule, record) -> None:
+    """Bring the history up to that record."""
+    run, schedule.reported = schedule.view.run, record.outcome()
+    try:
+        from raft.schedules.recorder import update
+
+        await update(schedule, run if run and run.number == record.number else None)
+    except (ClusterError, MemoryError):
+        pass  # as in a full store: the schedule goes on without a history
