@@ -19,7 +19,7 @@ REFERENCE = (
 )  # fmt: skip
 DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"
 INTERNALS = (
-    "architecture", "firmware", "linker", "tests", "cluster-tests", "product-tests",
+    "architecture", "firmware", "jobs-design", "linker", "tests", "cluster-tests", "product-tests",
     "election-tests", "lab-tests", "model-checking", "mutants", "specification",
 )  # fmt: skip
 PARTS = {

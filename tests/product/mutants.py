@@ -388,9 +388,9 @@ MUTANTS = {
         "starts twice",
         (
             (
-                "raft.schedules.schedule",
-                "is_asked = asked in (1, 1 + self.node.id)",
-                "is_asked = is_first",
+                "raft.schedules.decision",
+                "record.is_requested = False  #",
+                "record.is_requested = True  #",
             ),
         ),
         needs="interval",
@@ -404,7 +404,7 @@ MUTANTS = {
     "missed-run-is-not-recorded": Mutant(
         87,
         "neither started nor missed",
-        (("raft.schedules.daily", "record[MISSED] += 1", "pass"),),
+        (("raft.schedules.decision", "record.missed += count", "pass"),),
         needs="daily",
     ),
 }

@@ -35,7 +35,7 @@ async def send_order(handle, pause_s) -> None:
     record = Record(await handle.read_key(PREFIX + handle.key, began))
     for _ in range(ATTEMPTS):
         value = await handle.read_key(key, began)
-        _require_started(handle, record.is_stored or value and pause_s is not None)
+        _require_started(handle, record.is_stored or pause_s is not None and _is_job(handle, value))
         holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
         order_holds(holds, pause_s, handle.is_owner)
         if await _swap_holds(handle, began, value, holds):
@@ -77,6 +77,10 @@ async def _swap(handle, began, key: bytes, old, new: bytes) -> bool:
     return (
         old == new or await handle.node.client().command(cas(key, old, new), False, began) == b"\1"
     )
+
+
+def _is_job(handle, hold_value) -> bool:
+    return bool(hold_value) or handle.key in (handle.node.known_jobs or ())
 
 
 def _require_started(handle, is_started) -> None:

@@ -38,7 +38,7 @@ class Daily:
             remember(self, record, view)
         if not (self.timetable and now):
             record.problem = "time" if self.timetable else "setting"
-            if record.paused_s:
+            if record.paused_s or view.is_stopped:
                 memory[VOID] = record.next_due
             return None
         if memory[HANDLED] > now + JUMP_S:  # The clock was set back, so those times come again.

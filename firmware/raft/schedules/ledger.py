@@ -23,7 +23,7 @@ COUNTED = 1  # how many of the record's results it covers; -1 if it is new
 HANDLED = 2  # the last due time that has got a result
 LAST = 3  # when the last scheduled run that has started was due
 LAST_STAMP = 4  # the same in cluster time, which never jumps
-VOID = 5  # a due time that may have fallen into a pause while the time of day was unknown
+VOID = 5  # a due time that may have met a pause or a stop while no run could be planned
 NO_MEMORY = 1, -1, 0, 0, 0, 0
 
 

@@ -159,17 +159,18 @@ BUGS = {
     "doubled: .* after the run before": (HOURLY, "1000 * every_s", "500 * every_s"),
     "doubled: .* same time": (
         DAILY,
-        "        return False\n\n    def due_for_s",
-        "        return record[RESULT] == 'cut'\n\n    def due_for_s",
+        "record.epoch = view.epoch\n            return False",
+        "record.next_due = record.due if record.result == 'cut' else record.next_due\n"
+        "            return record.result == 'cut'",
     ),
     "doubled: .* repeats": (
         DAILY + RESUME,
-        "self.done_s = self.booked_s = record[DONE_S]",
-        "self.done_s = self.booked_s = min(1, record[DONE_S])",
+        "record.booked_s - schedule.timing.ahead_s",
+        "min(1, record.booked_s - schedule.timing.ahead_s)",
     ),
     "lost: .* recorded as done": (DAILY, 'record, "cut")', 'record, "done")'),
-    "lost: .* as missed": (DAILY, "not 0 < due <= now", "not now - 3 < due <= now"),
-    "lost: .* was due": (HOURLY, "wait_ms <= 0:", "not record[NUMBER]:"),
+    "lost: .* as missed": (DAILY, "not 0 < record.next_due <=", "not now - 3 < record.next_due <="),
+    "lost: .* was due": (HOURLY, "return wait_ms <= 0", "return not record.number"),
 }
 
 

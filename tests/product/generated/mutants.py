@@ -3,7 +3,7 @@ _NO_PLACE = (
     (REPLAY, "if not (place and", "if not (False and"),
     (REPLAY, "run.slept_ms - place[4] > 1000 * run.taking.ttl_s", "run.done_s >= ALL_DONE_S"),
 )
-_OVERRUN_IS_FORGOTTEN = "raft.schedules.schedule", "if taking.is_abandoned:", "if False:"
+_OVERRUN_IS_FORGOTTEN = "raft.schedules.run", "if taking.is_abandoned:", "if False:"
 
 
 class Mutant:
@@ -23,12 +23,11 @@ GENERATED_MUTANTS = {
     ),
     "stray-task-switches-on": Mutant(
         47, "stray task&storm", "outside a run",
-        ("board.app.outputs", "if self.job.is_scheduled or holder in holders:", "if False:"),
+        ("board.app.outputs", "if self.job.schedule or holder in holders:", "if False:"),
     ),
     "overrun-is-resumed": Mutant(
         103, "overrun&resume=True", "after an overrun",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
-        ("raft.schedules.schedule", " and not has_overrun", ""),
     ),
     "hang-is-resumed": Mutant(
         28, "hang&resume=True", "no further run",
@@ -49,15 +48,15 @@ GENERATED_MUTANTS = {
     ),
     "lead-time-is-skipped": Mutant(
         76, "lead'&takeover", "lead time",
-        (REPLAY, "self._leads.append([mask, ms, is_repeated, self._last_mask])", "pass"),
+        ("raft.schedules.leads", "self._leads.append(new)", "pass"),
     ),
     "run-without-progress-is-resumed": Mutant(
         555, "resume=False&storm", "too long",
-        ("raft.schedules.schedule", " and record[DONE_S] and", " and"),
+        ("raft.schedules.decision", " and record.booked_s:", ":"),
     ),
     "moved-run-vanishes": Mutant(
         26, "moved", "results for",
-        ("raft.schedules.daily", "moved_run(self, record, now, before) or ", ""),
+        ("raft.schedules.daily", "= moved(self, record)", "= 0"),
     ),
     "board-that-gives-way-starves-the-others": Mutant(
         63, "bad_spare", "no further run",

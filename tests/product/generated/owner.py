@@ -1,4 +1,4 @@
-"""What the owner expects of an app, by the manual. It sees only pins, true time and results."""
+"""What the owner expects of an app, by the seven rules. It sees only pins, true time and results."""
 
 from itertools import combinations, pairwise, product
 
@@ -9,7 +9,6 @@ HELD_S = 9  # for which a board that stalls or resets may keep a pin on
 STALE_S = 30  # for which a write may be under way, or unknown to a board
 CLOCK_S = 2.5  # by which the boards' time of day may be off, beside their drift
 START_S = 8  # beside `late_s`
-MAX_LEAD_S = 30  # that is kept without repeat=True
 STOP_S = 2
 GUARD_S = 5  # after which a board that has lost its lock has switched off
 
@@ -80,8 +79,7 @@ def _doses(program, run, diary):
         least, most = [min(one) for one in values], [max(one) for one in values]
         loss_s = TTL_S
         if step.type in LEADS:
-            if step.type == "repeated lead" or most[0] <= MAX_LEAD_S and not program.pump:
-                yield from _lead(step, least[0], run, diary)
+            yield from _lead(step, least[0], run, diary)
             loss_s += min(TTL_S, most[0]) * (step.type == "lead")
             repeats = 1 + run.resumptions * (step.type == "repeated lead")
             least[0], most[0] = sum(least), repeats * most[0] + most[1]
@@ -96,6 +94,8 @@ def _doses(program, run, diary):
             slack_s += STEP_S * most_s / 10 * (step.type == "polled zone")
             if (on_s - slack_s) * (1 - diary.skew) > most_s:
                 yield f"pin {pin} is on for too long, {on_s:.1f} s for {most_s}: {periods}"
+            if run.result == "done" and least_s and not periods:
+                yield f"pin {pin} never got its step"
             if (
                 run.result == "done"
                 and (on_s + STEP_S) * (1 + diary.skew) < least_s - breaks * loss_s
@@ -159,8 +159,6 @@ def _due_times(program, diary):
     results = len(runs) + diary.missed[name]
     settled_s = runs[-1].start_s if runs and runs[-1].result == "running" else diary.end_s - 2
     settled_s = min(settled_s, diary.calm_s) if program.pump else settled_s  # it may wait its turn
-    if name in diary.paused and diary.faults:  # what an outage covers of a pause isn't missed
-        settled_s = 0
     if not _count(times, settled_s - error_s) <= results <= _count(times, diary.end_s + error_s):
         yield f"{name} has {results} results for {_count(times, diary.end_s)} due times"
 

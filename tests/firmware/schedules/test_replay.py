@@ -1,0 +1,143 @@
+"""Rules 3 and 4, for all short functions and all points of a takeover."""
+
+from itertools import pairwise, product
+from types import SimpleNamespace
+
+import pytest
+
+from raft.schedules.replay import Replay
+from raft.schedules.run import ENDED, REPLAYING, RUNNING
+
+PINS = "abc"
+
+
+class Output:
+    max_on_ms = skipped_ms = 0
+    is_active = False
+
+    def __init__(self, number):
+        self.number = number
+
+    def switch_on(self):
+        self.is_active = True
+
+
+class Resumed:
+    """Has the part of ResumableRun that sleeps. steps: each (pins, seconds, repeat).
+
+    The last board has recorded the step `index`, and booked `done_s` from that step's start.
+    periods: each [pins, seconds] that were on.
+    """
+
+    state, shortfall, sleepers, trail = REPLAYING, "", 1, 0
+    taking = SimpleNamespace(ttl_s=10)
+
+    def __init__(self, steps, index, done_s):
+        self.job, self.slept_ms, self.periods = self, 1000 * done_s, []
+        self.outputs = {pin: Output(number) for number, pin in enumerate(PINS)}
+        length_ms = 1000 * steps[index][1]
+        replay = Replay(self, (1, 1, index + 1, 0, length_ms, length_ms))
+        for self.step, (self.pins, seconds, repeat) in enumerate(steps, 1):
+            for pin, output in self.outputs.items():
+                output.is_active &= pin in self.pins
+            left_ms = replay.start_step(1000 * seconds, repeat)[1]
+            while left_ms and self.state != ENDED:
+                ms = replay.switch_on(left_ms)
+                self._note("".join(pin for pin in PINS if self.outputs[pin].is_active), ms // 1000)
+                left_ms -= replay.progress(ms, left_ms)
+
+    def _note(self, pins, seconds):
+        if not self.periods or self.periods[-1][0] != pins:
+            self.periods.append([pins, 0])
+        self.periods[-1][1] += seconds
+
+    def owned(self):
+        return [self.outputs[pin] for pin in self.pins]
+
+    def mask(self):
+        return sum(1 << output.number for output in self.owned())
+
+    def end_replay(self):
+        self.state = max(self.state, RUNNING)
+
+    def cut(self, reason):
+        self.state, self.shortfall = ENDED, reason
+
+    def fall_short(self, reason):
+        self.shortfall = reason
+
+
+def lead_s(periods, first, second):
+    """For how long `first` has been on when `second` first goes on; None if it never does."""
+    on_s = 0
+    for pins, seconds, *_ in periods:
+        if second in pins:
+            return on_s
+        on_s = on_s + seconds if first in pins else 0
+
+
+def on_s(periods, pin):
+    return sum(seconds for pins, seconds, *_ in periods if pin in pins)
+
+
+@pytest.mark.parametrize("shape", ["a ab abc", "a a ab", "ab abc ab", "a ab ab abc", "a ab a"])
+def test_no_takeover_shortens_a_lead_time_or_lengthens_an_unmarked_step(shape):
+    shape, resumed = shape.split(), 0
+    for choices in product(product((4, 40), (None, True)), repeat=len(shape)):
+        steps = [(pins, *choice) for pins, choice in zip(shape, choices)]
+        if any(a[0] == b[0] and a[2] != b[2] for a, b in pairwise(steps)):
+            continue  # A mark says how much of that time is the lead.
+        if steps[0][2] and steps[-1][2] and not steps[1][2]:
+            continue  # So do the marks on both sides of a step, as when zones overlap.
+        for index, done_s in product(range(len(steps)), (2, 10)):
+            run = Resumed(steps, index, done_s)
+            resumed += not run.shortfall
+            for first, second in "ab", "bc":
+                given = lead_s(run.periods, first, second)
+                assert given is None or given >= lead_s(steps, first, second), (steps, index)
+            if not any(repeat for *_, repeat in steps):
+                assert all(on_s(run.periods, pin) <= on_s(steps[index:], pin) for pin in PINS)
+    assert resumed
+
+
+@pytest.mark.parametrize(
+    "function, index, done_s, periods, shortfall",
+    [
+        ("a1 " * 40, 20, 10, "a10", ""),
+        ("ab600 ac600", 0, 100, "ab500 ac600", ""),
+        ("a8 ab60", 1, 10, "a8 ab42", ""),
+        ("a8 ab60 ac60", 2, 10, "a8 ac42", ""),
+        ("a8 ab15", 1, 10, "a5", "shortened"),
+        ("a25 ab60", 1, 10, "a25 ab25", "shortened"),
+        ("a20 a20 ab60", 2, 10, "", "needs repeat"),
+        ("a40 ab20 a60", 2, 10, "a50", ""),
+        ("a40- ab60", 1, 10, "ab50", ""),
+        ("a5 ab20 a60 ab20", 2, 10, "a50 ab20", ""),
+        ("a60+ ab20 a60 ac20", 2, 10, "a110 ac20", ""),
+        ("a40+ ab60", 0, 10, "a40 ab60", ""),
+        ("a3+ ab15+ abc60", 2, 10, "a3 ab15 abc50", ""),
+        ("a3+ ab60 abc4+ bc60", 1, 10, "a3 ab50 abc4 bc60", ""),
+        ("a3+ ab60 abc4+ bc60", 3, 10, "c4 bc50", ""),
+        ("a20 ab5+ b60", 2, 10, "b55", ""),
+        ("ab40 abc5 ac60", 2, 10, "", "needs repeat"),
+        ("ab5- abc5+ bc60", 2, 10, "", "as it was"),
+        ("a5 b3 c60", 0, 10, "c58", "whole step"),
+        ("a5 b0 c60", 0, 10, "c55", ""),
+        ("a5 b3 c60", 2, 10, "c50", ""),
+    ],
+)
+def test_what_a_takeover_does(function, index, done_s, periods, shortfall):
+    """A step is its pins and its seconds, with + for repeat=True and - for repeat=False."""
+    steps = [
+        (
+            word.rstrip("0123456789+-"),
+            int(word.strip("abc+-")),
+            {"+": True, "-": False}.get(word[-1]),
+        )
+        for word in function.split()
+    ]
+
+    run = Resumed(steps, index, done_s)
+
+    assert " ".join(f"{pins}{seconds}" for pins, seconds in run.periods) == periods
+    assert shortfall in run.shortfall and bool(shortfall) == bool(run.shortfall)

@@ -1,0 +1,176 @@
+"""Rules 5 to 7 of manual/schedules.md on whole boards, also across a change of versions."""
+
+from dataclasses import replace
+
+import pytest
+
+from host_tools.client import NotCommitted
+from host_tools.folders import FIRMWARE
+from tests.product import orders
+from tests.product.generated.apps import App, Program, Step
+from tests.product.generated.garden import Garden
+from tests.product.scenes import SIX, STEADY, running, said, until
+from tests.product.test_schedules import blackout, call, lengths_s, periods, record, watering
+from tests.support.release import checked_out
+
+QUEUE = """
+    async def water(run):
+        relay.on()
+        await run.sleep(25 if run.job.key == b"drain" else 2)
+
+    for name, at in ("dose", "6:00:08"), ("fill", "6:00:04"), ("drain", "6:00"):
+        node.schedule(name, at=at, lock="pump", resume=True)(water)
+"""
+
+
+def started(pump):
+    return [line.split("name=")[1].split()[0] for line in said(pump, " run_started ")]
+
+
+def as_app(pump, method, *arguments):
+    board = pump.boards[0]
+    command = getattr(board.node.job_control("pump"), method)
+    board.boot.loop.call_soon(board.node.beside, "test", command, *arguments)
+    pump.simulation.run(3)
+    assert not said(pump, " failure ")
+
+
+def test_runs_on_one_lock_keep_their_order_through_an_outage(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX - 8) as pump:
+        pump.simulation.run(17)
+        blackout(pump)
+        until(pump, lambda: len(said(pump, "result=done")) == 3, 90)
+
+        assert started(pump) == ["drain", "drain", "fill", "dose"]
+
+
+def test_a_stop_ends_a_run_that_waits_and_no_later_one(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX - 8) as pump:
+        pump.simulation.run(15)
+        call(pump, "stop_job", "fill")
+        pump.simulation.run(30)
+        assert started(pump) == ["drain", "dose"]
+        assert [run.result for run in call(pump, "job_history", "fill")] == ["stopped"]
+
+        assert call(pump, "run_job", "fill")
+
+
+def test_a_time_that_is_moved_behind_its_run_is_skipped_with_that_reason(tmp_path):
+    program = watering("at=lambda: settings.local('at', '6:00')", 1)
+    with running(tmp_path, program, 1, date=SIX - 8) as pump:
+        pump.simulation.run(12)
+        call(pump, "put", "settings/at", "6:00:40")
+        pump.simulation.run(2)
+        blackout(pump)
+        pump.simulation.run(40)
+
+        skipped, done = call(pump, "job_history", "pump")
+        assert "too soon" in skipped.reason and skipped.utc and done.seconds == 1
+        assert len(periods(pump)) == 1
+
+
+@pytest.mark.parametrize("program", [STEADY, watering("every_s=8", 7)], ids=["job", "schedule"])
+def test_an_app_ends_its_own_pause_and_never_the_owners(tmp_path, program):
+    with running(tmp_path, program, 1) as pump:
+        until(pump, pump.holder)
+        as_app(pump, "pause")
+        assert not pump.simulation.run(10, pump.holder)
+        as_app(pump, "unpause")
+        until(pump, pump.holder, 10)
+
+        call(pump, "pause_job", "pump", 70)
+        as_app(pump, "pause", 1)
+        as_app(pump, "unpause")
+
+        assert not pump.simulation.run(63, pump.holder)
+        until(pump, pump.holder, 20)
+
+
+def test_a_pause_holds_on_all_boards_in_a_full_store_and_through_an_outage(tmp_path):
+    with running(tmp_path, STEADY, 1, True) as pump:
+        until(pump, pump.holder)
+        pump.simulation.run(2)
+        for size in 1000, 100, 1:
+            with pytest.raises(NotCommitted), pump.computer.client() as client:
+                for number in range(100):
+                    client.put(f"{size}.{number}", bytes(size))
+        call(pump, "pause_job", "pump")
+        until(pump, lambda: not pump.holder(), 2)
+        blackout(pump)
+
+        assert not pump.simulation.run(30, pump.holder)
+        assert call(pump, "unpause_job", "pump") and until(pump, pump.holder, 3)
+
+
+def test_a_pause_that_is_renewed_starts_again(tmp_path):
+    with running(tmp_path, watering("every_s=2", 1), 1) as pump:
+        until(pump, pump.holder)
+        for _ in range(6):
+            as_app(pump, "pause", 5)
+
+        assert len(periods(pump)) == 1 and record(pump).result == "skipped"
+
+
+@pytest.mark.parametrize(
+    "program",
+    [STEADY, watering("every_s=9", 60), watering("every_s=9, lock='pump'", 60)],
+    ids=["job", "schedule", "shared"],
+)
+def test_overruns_rest_the_load_on_all_boards_for_ever_longer(tmp_path, program):
+    program = program.replace('schedule("pump", every_s=9, l', 'schedule("lawn", every_s=9, l')
+    with running(tmp_path, program, 1, True, max_on_s=5) as pump:
+        until(pump, lambda: len(periods(pump)) == 3, 120)
+
+        first, second, third = periods(pump)
+        assert second.start - first.end >= 20_000 and third.start - second.end >= 30_000
+        assert lengths_s(pump)[:2] == pytest.approx([5, 5], abs=0.2)
+
+
+def test_a_client_board_has_the_settings_before_its_job_starts(tmp_path):
+    program = """
+    target = node.setting("target", 20)
+
+    async def heat(number):
+        print("target", target.value)
+
+    if node.id > 10:
+        node.exclusive("pump")(heat)
+    """
+    with running(tmp_path, program, 1, True) as pump:
+        until(pump, lambda: said(pump, "target 20"))
+        call(pump, "put", "settings/target", "5")
+        pump.cut_power(pump.boards[1], 12_000)
+
+        until(pump, lambda: said(pump, "target 5"))
+
+
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    return checked_out(tmp_path_factory.mktemp("released"), "dbdb890e") / "firmware"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("times", [(), (30, 200)])
+@pytest.mark.parametrize("is_paused", [False, True])
+@pytest.mark.parametrize("is_rollback", [False, True])
+def test_a_change_of_version_starts_nothing_twice_and_ends_no_pause(
+    released, is_rollback, is_paused, times
+):
+    program = replace(Program("p1", (Step("zone", (4,), (70,)),), 170, resume=True), times=times)
+    app = App((program,), defaults={4: 70})
+    before, after = (FIRMWARE, released) if is_rollback else (released, FIRMWARE)
+    with Garden(1, app, 3, 0, firmware=before) as garden:
+        garden.start()
+        assert garden.run(60, garden.holder)
+        garden.run(5)
+        if is_paused:
+            garden.command("p1", orders.pause)
+        if is_paused and not is_rollback:
+            with garden.computer.client() as client:
+                assert client.delete("_hold/p1")  # The release's tools write only the record.
+        garden.deploy_in_turn(app, after)
+        garden.run(290 - garden.now_s)
+
+        assert not garden.judge()
+        results = [run.result for run in garden.diary.runs["p1"]]
+        assert results == (["stopped", "skipped"] if is_paused else ["done", "done"])
