@@ -1,4 +1,4 @@
-"""What the owner expects of an app, by the seven rules. It sees only pins, true time and results."""
+"""What the owner expects of an app, by its rules. It sees only pins, true time and results."""
 
 from itertools import combinations, pairwise, product
 
