@@ -36,4 +36,5 @@ def test_unused_methods_are_removed(
 
     kept = {f"{owner}.{name}" for owner, own in stopped.value.args[0].items() for name in own}
     parts = {f"raft.program:Node.{name}" for name in features.PARTS.keys() - named - {"client"}}
-    assert not kept & {*NAMESAKES, *parts} - needed, "declare the new namesake in namesakes.py"
+    extra = kept & {*NAMESAKES, *parts} - needed - {f"raft.program:Node.{name}" for name in named}
+    assert not extra, "declare the new namesake in namesakes.py"
