@@ -15,10 +15,11 @@ from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
 from raft.locks import hold_format, locking
-from raft.schedules import control, history, interval, ledger
+from raft.schedules import control, history, interval, leads, ledger
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
+from raft.settings import publish as setting_publish
 from raft.settings import rules as setting_rules
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
@@ -56,6 +57,7 @@ __all__ = [
     "interpreter",
     "interval",
     "kv",
+    "leads",
     "ledger",
     "limits",
     "listing",
@@ -74,6 +76,7 @@ __all__ = [
     "sessions",
     "setting_entry",
     "setting_form",
+    "setting_publish",
     "setting_rules",
     "shared",
     "spelling",

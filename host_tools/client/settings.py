@@ -15,7 +15,7 @@ from typing import Any
 from host_tools.client import operations
 from host_tools.client.pending import NO_EFFECT, Each, NotCommitted, Steps, as_bytes
 from host_tools.client.protocol import Exchange
-from host_tools.raftlib import messages, setting_entry, setting_form, shared
+from host_tools.raftlib import messages, setting_entry, setting_form, setting_publish, shared
 from host_tools.raftlib import setting_rules as rules
 
 Row = tuple[Any, ...]
@@ -39,6 +39,10 @@ class Declaration:
     @property
     def key(self) -> bytes:
         return bytes(rules.PREFIX) + self.name.encode()
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        return rules.described(self.row)
 
     @property
     def allowed(self) -> str:
@@ -79,8 +83,13 @@ def _page(value: bytes) -> tuple[int, list[Row]]:
     with suppress(ValueError, TypeError, RecursionError):
         count, *rows = json.loads(value)
         if type(count) is int:
-            return count, [setting_form.row_of(name, *rest) for name, _, *rest in rows]
+            return count, [_row(*row) for row in rows]
     return 0, []
+
+
+def _row(name: str, type_: str, *rest: Any) -> Row:
+    row = setting_form.row_of(name, *rest)
+    return setting_publish.retyped(row, type_) if type_ in (rules.TIMES, rules.DAYS) else row
 
 
 def current(asks: Exchange, declared: Iterable[Declaration], seen: Statuses) -> list[Declaration]:

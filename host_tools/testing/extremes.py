@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from host_tools.client.settings import Declaration, Row, entered
-from host_tools.raftlib import setting_entry
+from host_tools.raftlib import setting_entry, setting_publish
 from host_tools.raftlib import setting_rules as rules
 from host_tools.testing.journal import INPUTS
 from host_tools.testing.project import Project
@@ -80,9 +80,9 @@ def _declared(project: Project) -> list[Declaration]:
     def has_all() -> bool:
         for id in sorted(pending):
             if (node := simulation.boards[id].node) and node.core:
-                declared.extend(
-                    Declaration(one.row, (id,)) for one in getattr(node, "declared", ())
-                )
+                if own := getattr(node, "declared", ()):
+                    setting_publish.note_schedules(node, own)
+                    declared.extend(Declaration(one.row, (id,)) for one in own)
                 pending.remove(id)
         return not pending
 
@@ -101,6 +101,8 @@ def _extremes(row: Row) -> list[Any]:
             return list(row[rules.OPTIONS])
         case "switch":
             return [False, True]
-        case "time":
+        case rules.DAYS:
+            return ["sun", "mon-sun"]
+        case "time" | rules.TIMES:
             return ["00:00", "23:59"]
     return ["", "x" * row[rules.MAX]]

@@ -1,5 +1,7 @@
 """Reads a schedule's `at=` and `days=`. A board unloads this once it has read valid ones."""
 
+from raft.daytime.time_text import time_of_day
+
 DAYS = "monday tuesday wednesday thursday friday saturday sunday"
 
 
@@ -26,23 +28,23 @@ def _items(given) -> list:
     return [str(item).strip().lower() for item in given] if 0 < len(given) <= 24 else [""]
 
 
+def in_24_hours(text: str):
+    """As `time_of_day`, but it also reads 6:30 pm and 6 pm."""
+    half, rest = text[-2:], text[:-2].strip()
+    if half not in ("am", "pm"):
+        return time_of_day(text)
+    rest = time_of_day(rest if ":" in rest else rest + ":00")
+    if rest and "01" < rest < "13":
+        return "%02d%s" % (int(rest[:2], 10) % 12 + 12 * (half == "pm"), rest[2:])
+    return None
+
+
 def _seconds(text: str, at) -> int:
-    """After midnight, for a time such as 18:30, 18:30:15, 6:30 pm or 6 pm."""
-    half = text[-2:] if text[-2:] in ("am", "pm") else ""
-    if half:
-        text = text[:-2].strip()
-        if ":" not in text:
-            text += ":00"
-    hour, minute, second = (text.split(":", 2) + ["00", ""])[:3]
-    if not (
-        0 < len(hour) <= len(minute) == len(second) == 2
-        and not (hour + minute + second).strip("0123456789")
-        and (0 < int(hour) <= 12 if half else int(hour) < 24)
-        and max(minute, second) < "60"
-    ):
+    """After midnight."""
+    time = in_24_hours(text)
+    if not time:
         raise ValueError("at=%.40r: give 1 to 24 times like '06:00, 18:30'" % (at,))
-    hours = int(hour) % 12 + 12 * (half == "pm") if half else int(hour)
-    return (hours * 60 + int(minute)) * 60 + int(second)
+    return (int(time[:2], 10) * 60 + int(time[3:5], 10)) * 60 + int("0" + time[6:], 10)
 
 
 def _weekday(name: str, days) -> int:

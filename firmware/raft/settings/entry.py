@@ -2,7 +2,7 @@
 
 import json
 
-from raft.settings.rules import DEFAULT, NAME, OPTIONS, TYPE, allowed, fitting
+from raft.settings.rules import DAYS, DEFAULT, NAME, OPTIONS, TIMES, TYPE, allowed, fitting
 
 WORDS = "false true off on no yes 0 1"  # in pairs
 
@@ -42,7 +42,14 @@ def _meant(row, text: str):
         return options[0] if options else _number(word, True)
     if type_ == "number":
         return _number(word, type(row[DEFAULT]) is int)
-    return word if type_ == "time" else text
+    if type_ == "text":
+        return text
+    from raft.daytime.spelling import in_24_hours, parse
+
+    if type_ == "time":
+        return in_24_hours(word)
+    parse(text if type_ == TIMES else "0:00", text if type_ == DAYS else None)
+    return text
 
 
 def _number(word: str, is_whole: bool):

@@ -1,6 +1,7 @@
 """Checks the arguments of `Node.setting`. A board unloads this when its node has started."""
 
-from raft.settings.rules import LIMIT, fitting, time_of_day
+from raft.daytime.time_text import time_of_day
+from raft.settings.rules import DAYS, LIMIT, TIMES, fitting
 
 MAX_SETTINGS = 64  # of one app
 MAX_NAME = 32  # bytes
@@ -54,10 +55,25 @@ def _fields(default, low, high, unit, options) -> tuple:
         raise ValueError("its default must be a number, True, False or a text")
     if high is None and time_of_day(default):
         return "time", time_of_day(default), None, None, None, None
-    high = USUAL_TEXT if high is None else high
+    if high is None:
+        return _text_type(default), default, None, USUAL_TEXT, None, None
     if type(high) is not int or not 1 <= high <= MAX_TEXT:
         raise ValueError("max= of a text is its length, from 1 to %d" % MAX_TEXT)
     return "text", default, None, high, None, None
+
+
+def _text_type(default: str) -> str:
+    """The name of one day, such as "sun", may mean something else."""
+    from raft.daytime.spelling import parse
+
+    try:
+        if default[:1].isdigit():
+            parse(default)
+            return TIMES
+        days = parse("0:00", default)[1]
+        return DAYS if days & (days - 1) else "text"
+    except ValueError:
+        return "text"
 
 
 def _number(default, low, high, unit) -> tuple:

@@ -3,14 +3,16 @@
 import json
 
 from raft import requests
-from raft.interpreter import IS_CLIENT
-from raft.settings.rules import FORMAT, FORMAT_KEY, PAGES
+from raft.interpreter import IS_CLIENT, MAY_USE_CLOCK
+from raft.settings.rules import DAYS, DEFAULT, FORMAT, FORMAT_KEY, NAME, PAGES, TIMES, TYPE
 
 PAGE_BYTES = 400  # a longer row has a page to itself
 
 
 async def publish(node, settings: list) -> None:
     """Write only what the store lacks. Raises ClusterError."""
+    if MAY_USE_CLOCK:
+        note_schedules(node, settings)
     pages = _pages(settings)
     key, number = PAGES + b"%d/" % node.id, 0
     for rows in pages:
@@ -19,6 +21,20 @@ async def publish(node, settings: list) -> None:
     while await _write(node, key + b"%d" % number, None):
         number += 1
     await _write(node, FORMAT_KEY, FORMAT)
+
+
+def note_schedules(node, settings) -> None:
+    """A text that is itself a schedule's `at=` or `days=` gets that type, whatever its default."""
+    for job in (node.known_jobs or {}).values():
+        when = job.schedule and job.schedule.when
+        for setting in settings if isinstance(when, tuple) else ():
+            if setting is when[0] or setting is when[1]:
+                setting.row = retyped(setting.row, TIMES if setting is when[0] else DAYS)
+
+
+def retyped(row: tuple, type_: str) -> tuple:
+    """The row with the type TIMES or DAYS, if it is a plain text's."""
+    return (row[NAME], type_) + row[DEFAULT:] if row[TYPE] == "text" else row
 
 
 def _pages(settings: list) -> list:

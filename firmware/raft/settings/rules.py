@@ -8,18 +8,25 @@ list of the number of pages, and then rows. The key `_settings` holds the number
 so that one read tells whether a cluster has any.
 """
 
+from raft.daytime.time_text import time_of_day
+
 PREFIX = b"settings/"
 FORMAT_KEY = b"_settings"
 FORMAT = b"1"
 PAGES = b"_settings/"
 
 NAME = 0
-TYPE = 1  # "number", "switch", "choice", "text" or "time"
+TYPE = 1  # "number", "switch", "choice", "text", "time", TIMES or DAYS
 DEFAULT = 2
 MIN = 3
 MAX = 4
 UNIT = 5
 OPTIONS = 6
+
+# These texts are for a schedule's `at=` and `days=`. They are checked when they are entered, and by
+# the schedule. Apps, and version 0.4.0, see them as plain texts.
+TIMES = "text:at"
+DAYS = "text:days"
 
 LIMIT = 10**9  # of a number without MIN or MAX: a small integer on a board
 
@@ -43,18 +50,16 @@ def fitting(row, value):
     return None
 
 
+def described(row) -> dict:
+    """The row's fields by their names, for apps and scripts."""
+    fields = dict(zip("name type default min max unit options".split(), row))  # noqa: SIM905
+    fields["type"] = row[TYPE].split(":")[0]
+    return fields
+
+
 def bounds(row) -> tuple:
     """Of a number."""
     return -LIMIT if row[MIN] is None else row[MIN], LIMIT if row[MAX] is None else row[MAX]
-
-
-def time_of_day(text: str):
-    """As "07:30" or "07:30:15"; None if it isn't a time."""
-    text = "0" * (text[1:2] == ":") + text
-    shape = "".join(["0" if "0" <= c <= "9" else c for c in text[:9]])
-    if shape in ("00:00", "00:00:00") and text < "24" and max(text[3:5], text[6:]) < "60":
-        return text
-    return None
 
 
 def allowed(row) -> str:
@@ -67,6 +72,7 @@ def allowed(row) -> str:
         ).strip()
     if type_ == "choice":
         return "one of " + ", ".join(map(str, row[OPTIONS]))
-    if type_ == "text":
-        return "one line of at most %d characters" % row[MAX]
+    if row[MAX]:
+        like = ", like 06:00, 18:30" if type_ == TIMES else ", like mon,thu" * (type_ == DAYS)
+        return "one line of at most %d characters%s" % (row[MAX], like)
     return "true or false" if type_ == "switch" else "a time from 00:00 to 23:59"

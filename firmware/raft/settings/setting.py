@@ -3,7 +3,7 @@
 from raft import requests
 from raft.interpreter import IS_CLIENT
 from raft.settings.entry import entered, stored
-from raft.settings.rules import DEFAULT, NAME, PREFIX, fitting
+from raft.settings.rules import DEFAULT, NAME, PREFIX, described, fitting
 from raft.shared import decoded
 
 
@@ -22,7 +22,7 @@ class Setting:
     @property
     def declaration(self) -> dict:
         """The arguments of `Node.setting`, and `type`."""
-        return dict(zip("name type default min max unit options".split(), self.row))  # noqa: SIM905
+        return described(self.row)
 
     @property
     def value(self):

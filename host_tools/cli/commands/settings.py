@@ -19,7 +19,6 @@ from host_tools.ops.findings import bad_settings
 from host_tools.raftlib import setting_rules, shared
 from host_tools.ui import tables
 
-FIELDS = "name", "type", "default", "min", "max", "unit", "options"  # of a row
 SHOWN_CHARACTERS = 40  # of a value
 
 
@@ -50,7 +49,7 @@ def settings(cluster_file: Path, timeout: float, as_json: bool) -> None:
 
 def _as_object(one: Declaration, stored: bytes | None) -> dict[str, Any]:
     value = one.value_of(stored)
-    return dict(zip(FIELDS, one.row, strict=True)) | {
+    return one.fields | {
         "key": one.key.decode(),
         "value": value,
         "stored": None if stored is None else stored.decode(errors="replace"),

@@ -17,7 +17,6 @@ Levels = Callable[[int], Mapping[str, Any] | None]
 STATUS_S = 1.0
 READ_S = 2.0
 NEVER_S = 1_000_000  # as the age of data that were never read
-FIELDS = "name", "type", "default", "min", "max", "unit", "options"  # of a declaration
 
 
 class Owner:
@@ -120,7 +119,7 @@ def _job(job: schedules.Job) -> Row:
 def _settings(client: Client, statuses: settings.Statuses) -> Iterator[Row]:
     recorded = client._run(settings.read(client._asks))
     for one in settings.current(client._asks, recorded, statuses):
-        declaration = dict(zip(FIELDS, one.row, strict=True))
+        declaration = one.fields
         yield ["setting", declaration, one.value_of(client.get(one.key))]
 
 

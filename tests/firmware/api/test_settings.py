@@ -14,6 +14,8 @@ SWITCH = row_of("n", True)
 CHOICE = row_of("n", "eco", None, None, None, ["eco", "Comfort", "05"])
 STEPS = row_of("n", 1, None, None, None, (1, 5))
 TIME = row_of("n", "6:00")
+TIMES = row_of("n", "06:00, 18:00")
+DAYS = row_of("n", "mon-fri")
 TEXT = row_of("n", "", None, 5)
 
 
@@ -33,6 +35,8 @@ def test_what_people_type_is_read_by_the_type():
         (SWITCH, b"off", b"false"), (SWITCH, "ON", b"true"), (SWITCH, b"0", b"false"),
         (CHOICE, b"comfort", b'"Comfort"'), (CHOICE, b"05", b'"05"'), (STEPS, b"05", b"5"),
         (TIME, b"7:30", b'"07:30"'), (TIME, b'"23:59:59"', b'"23:59:59"'), (TEXT, b"12", b'"12"'),
+        (TIME, b"7:30 PM", b'"19:30"'), (TIMES, b"8:09, 6 pm", b'"8:09, 6 pm"'),
+        (DAYS, b"Sat", b'"Sat"'), (row_of("n", "sun"), b"rain", b'"rain"'),
         (TEXT, b"", b'""'), (TEXT, 'a"\\\u00fc', '"a\\"\\\\\u00fc"'.encode()),
     ):  # fmt: skip
         assert stored(entered(row, typed)) == value, (typed, stored(entered(row, typed)))
@@ -47,7 +51,9 @@ def test_what_is_ambiguous_or_out_of_range_is_refused():
         (SWITCH, (b"", b"2", b"of", b"null", None)),
         (CHOICE, (b"ec", b"5", b"")),
         (STEPS, (b"2", True)),
-        (TIME, (b"7", b"7.30", b"7:3", b"24:00", b"7:60", b"7:30 pm", b"07:30:60", b"07:30:001")),
+        (TIME, (b"7", b"7.30", b"7:3", b"24:00", b"7:60", b"13:30 pm", b"07:30:60", b"07:30:001")),
+        (TIMES, (b"06:00, 18.30", b"", b"06:00,", b"mon", 6)),
+        (DAYS, (b"mo-fr", b"", b"06:00")),
         (TEXT, (b"123456", b"a\nb", 12)),
     ):  # fmt: skip
         for value in values:
