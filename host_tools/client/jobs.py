@@ -63,9 +63,13 @@ def holder_of(lock: bytes | None) -> int:
     return int(locking.holder_in(lock)[1])
 
 
+def holds_of(client: Client, name: str) -> list[int] | None:
+    return schedules.holds(client.get(hold_format.hold_key(name.encode())))
+
+
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     """With what its holds, its lock and its history say."""
-    if holds := schedules.holds(client.get(hold_format.hold_key(job.name.encode()))):
+    if holds := holds_of(client, job.name):
         paused_s = max(holds[hold_format.OWNER_S], holds[hold_format.APP_S])
         if job.paused_s is not None and paused_s > job.paused_s:
             job = replace(job, paused_s=schedules.pause_left_s(paused_s))
@@ -109,12 +113,20 @@ def stop(client: Client, name: str) -> int | None:
     return before.number if before.result == schedules.RUNNING else None
 
 
+def can_stop_waiting_run(client: Client, name: str) -> bool:
+    """Whether a run is requested or waits for its output, and a stop would end that."""
+    record = ledger.Record(record_of(client, name)[0])
+    if record.problem != schedules.WAITING or record.is_requested:
+        return bool(record.is_requested)
+    return not any(map(lacks_holds, statuses(client, STATUS_S).values()))
+
+
 def pause(client: Client, name: str, seconds: float | None) -> None:
     pause_s = control.pause_length(seconds)  # raises ValueError before anything is sent
     seen = statuses(client, STATUS_S)
     if _is_schedule(client, name):
         require_new(client, name, seen, "a pause")
-    elif old := [b for b in schedules.reports_of(seen, name) if _lacks_holds(seen[b])]:
+    elif old := [b for b in schedules.reports_of(seen, name) if lacks_holds(seen[b])]:
         raise Refused(
             f"{name} is no schedule, so a version before 0.5.0 would ignore its pause: "
             f"`raftctl deploy` to board {text.listed(old)} first"
@@ -128,7 +140,7 @@ def unpause(client: Client, name: str) -> bool:
     return bool(order(client, name, 0).paused_s)
 
 
-def _lacks_holds(status: Mapping[str, Any]) -> bool:
+def lacks_holds(status: Mapping[str, Any]) -> bool:
     return status.get("version", "").startswith(("0.1.", "0.2.", "0.3.", "0.4."))
 
 
@@ -137,7 +149,7 @@ def _is_schedule(client: Client, name: str) -> bool:
     try:
         return bool(record_of(client, name))
     except Refused:
-        is_stored = schedules.holds(client.get(hold_format.hold_key(name.encode())))
+        is_stored = holds_of(client, name)
         if is_stored or schedules.reports_of(statuses(client, STATUS_S), name):
             return False
         raise
@@ -160,20 +172,21 @@ def order(client: Client, name: str, pause_s: int | None) -> ledger.Record:
         return record.encoded()
 
     try:
-        _change(client, hold_key, with_order)
+        change(client, hold_key, with_order)
     except NotCommitted:  # If a full store has no room for the key, the record alone has to do.
         if not (holds and before.is_stored) or client.get(hold_key):
             raise
     if before.is_stored:
-        _change(client, key, in_record)
+        change(client, key, in_record)
     return before
 
 
-def _change(client: Client, key: bytes, changed: Callable[[bytes | None], bytes]) -> None:
+def change(client: Client, key: bytes, changed: Callable[[bytes | None], bytes]) -> bytes:
+    """Replace the key's value by compare-and-set, and return the new one."""
     for _ in range(CAS_ATTEMPTS):
         value = client.get(key)
-        if client.cas(key, value, changed(value)):
-            return
+        if client.cas(key, value, new := changed(value)):
+            return new
     raise NotCommitted(CONTENDED)
 
 
@@ -187,7 +200,10 @@ def record_of(client: Client, name: str) -> tuple[bytes, Record]:
         if job.name == name and job.is_schedule:
             raise Refused(f"no board has started the schedule {name} yet: see `raftctl status`")
         if job.name == name:
-            raise Refused(f"{name} is an exclusive job or a lock, and only a schedule has runs")
+            raise Refused(
+                f"{name} is an exclusive job or a lock, and only a schedule has runs; "
+                "a pause stops any job"
+            )
     raise Refused(f"no schedule is called {name}: `raftctl jobs` lists them")
 
 

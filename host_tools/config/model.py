@@ -227,6 +227,11 @@ class Cluster:
         """The name and the settings of its app; empty if it has none."""
         return self.app if member.app is None else member.app
 
+    def without_apps(self) -> "Cluster":
+        """It has no client boards either, since those are nothing but their apps."""
+        nodes = {id: replace(node, app=None) for id, node in self.nodes.items()}
+        return replace(self, app={}, nodes=nodes, clients={})
+
     def running_app(self, member: Member) -> dict[str, Any]:
         """As `app_of`, but `[app]` isn't for a computer among boards."""
         is_computer = not member.mac and any(node.mac for node in self.nodes.values())

@@ -1,6 +1,8 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
 from host_tools.client import schedules, settings
+from host_tools.config.export_file import Entry
+from host_tools.ops import pauses
 from host_tools.raftlib import clock, history, hold_format, ledger, padded
 
 
@@ -23,6 +25,13 @@ def is_internal(key: bytes, value: bytes) -> bool:
     if key.startswith(hold_format.PREFIX):
         return len(value) == hold_format.SIZE and bool(schedules.holds(value))
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None
+
+
+def for_backup(entries: dict[bytes, Entry], prefix: bytes = b"") -> dict[bytes, Entry]:
+    """Of the internal keys only the pauses are left, if their keys start with that prefix."""
+    kept = {key: entry for key, entry in entries.items() if not is_internal(key, entry.value)}
+    saved = pauses.saved({key: entry.value for key, entry in entries.items()})
+    return {key: Entry(value) for key, value in saved.items() if key.startswith(prefix)} | kept
 
 
 def readable(key: bytes, value: bytes) -> bytes:

@@ -9,8 +9,8 @@ from host_tools.client.locks import marked
 from host_tools.client.status import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
-from host_tools.ops import fencing
-from host_tools.ops.internal_keys import is_internal
+from host_tools.ops import fencing, pauses
+from host_tools.ops.internal_keys import for_backup, is_internal
 from host_tools.raftlib import expiry, kv
 
 MAX_NAMED = 8  # keys in one message
@@ -24,7 +24,7 @@ def exported(client: Client, prefix: bytes) -> Contents:
     state = snapshot.read(client, prefix, with_ttls=True)
     after = marked(client, prefix)
     entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
-    entries = _without_internal(entries)
+    entries = for_backup(entries, prefix)
     entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; its number isn't used
     if before is None or after is None:
         return Contents(entries, prefix)
@@ -75,9 +75,10 @@ class Step:
 class Import:
     """Reads the cluster and plans; only `apply` writes. Raises Refused, NotCommitted.
 
-    steps: in the order that needs the least room. locks: the keys that are treated as locks: those
-    given, and those that the file or the cluster marks. Where an earlier version has left no marks,
-    a generated owner stands in for one, unless `force` is set.
+    steps: first the pauses, and then the rest in the order that needs the least room. pauses: the
+    file's, by key. longer_pauses: the cluster's that stay in their place. locks: the keys that are
+    treated as locks: those given, and those that the file or the cluster marks. Where an earlier
+    version has left no marks, a generated owner stands in for one, unless `force` is set.
     """
 
     def __init__(
@@ -86,6 +87,8 @@ class Import:
         self._client = client
         entries = _without_internal(contents.entries)  # earlier versions export them
         self._entries = _as_declared(client, entries)
+        self.pauses = pauses.saved({key: entry.value for key, entry in contents.entries.items()})
+        self.longer_pauses: dict[bytes, bytes] = {}
         self._force = force
         self._is_format_1 = contents.is_export and contents.locks is None
         if prune and not (self._entries or contents.prefix or force):
@@ -105,17 +108,21 @@ class Import:
         self.locks = self._declared | {key for key in live if self._is_lock(key, live[key], marks)}
         steps = [self._step(key, live.get(key)) for key in sorted(self._entries.keys() | live)]
         unmarked = set() if marks is None else self.locks - marks
-        self.steps = sorted(
+        pausing = self._plan_pauses()
+        self.steps = pausing + sorted(
             (s for s in steps if s.old != s.new or s.key in unmarked and _can_be_lock(s.old)),
             key=_order,
         )
         self.unchanged = sum(step.old == step.new for step in steps)
+        self.unchanged += len(self.pauses) - len(pausing)
         self.is_room_checked = self._check_room()
 
     def apply(self, step: Step) -> None:
         """Raises Refused, NotCommitted, Unknown."""
         client, key = self._client, step.key
-        if key in self.locks:
+        if key in self.pauses:
+            pauses.restore(client, key, self.pauses[key])
+        elif key in self.locks:
             self._write_lock(step)
         elif step.new is None:
             client.delete(key)
@@ -129,6 +136,17 @@ class Import:
                 self._write_lock(self._step(key, old))
             else:
                 client.put(key, step.new.value)
+
+    def _plan_pauses(self) -> list[Step]:
+        steps = []
+        for key, pause in sorted(self.pauses.items()):
+            live = self._client.get(key)
+            new = pauses.merged(self._client, key, live, pause)
+            if pauses.length_s(new) > pauses.length_s(pause):
+                self.longer_pauses[key] = new
+            if new != live or not pauses.is_in_force(self._client, key, new):
+                steps.append(Step(key, None if live is None else Entry(live), Entry(new)))
+        return steps
 
     def _write_lock(self, step: Step) -> None:
         for _ in range(CAS_ATTEMPTS):
@@ -158,7 +176,7 @@ class Import:
     def _read(self, pruned: bytes | None) -> dict[bytes, Entry]:
         """The cluster's keys that are in the file, or begin with the prefix `pruned`."""
         listed = [] if pruned is None else self._client.keys(pruned)
-        listed = [key for key in listed if key != LOCK_KEY.encode()]
+        listed = [key for key in listed if key != LOCK_KEY.encode() and key not in self.pauses]
         values = {key: self._client.get(key) for key in sorted({*self._entries, *listed})}
         internal = {key for key, value in values.items() if value and is_internal(key, value)}
         if taken := internal & self._entries.keys():

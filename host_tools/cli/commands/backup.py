@@ -16,9 +16,10 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
+from host_tools.client import Client, jobs
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
-from host_tools.ops import fencing
+from host_tools.ops import fencing, pauses
 from host_tools.ops.restore import Import, Step, exported, named, shown
 
 STDOUT = "-"
@@ -59,6 +60,8 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
         "Sessions and apps' own state machines aren't included.",
         err=True,
     )
+    if saved := pauses.saved({key: entry.value for key, entry in contents.entries.items()}):
+        click.echo(f"Pauses included: {named([*map(pauses.name_of, saved)])}.", err=True)
 
 
 def save(contents: Contents, output: str) -> None:
@@ -138,6 +141,8 @@ def import_(
 
     Values are written exactly as in the file. Only declared settings are checked and read by
     their types, and locks differ: their fencing numbers are raised, and --prune keeps them.
+
+    The pauses of jobs are written first. An import never shortens or ends a pause.
     """
     contents = _load(file)
     with connected(cluster_file, timeout) as client:
@@ -148,7 +153,8 @@ def import_(
             if not dry_run:
                 with resumable(done, len(plan.steps)):
                     plan.apply(step)
-            click.echo(_line(step, step.key in plan.locks))
+            click.echo(_line(step, plan))
+        _report_pauses(client, plan)
     click.echo(_summary(plan, dry_run))
     if contents.is_export and contents.locks is None:
         click.echo(
@@ -174,6 +180,20 @@ def import_(
         )
 
 
+def _report_pauses(client: Client, plan: Import) -> None:
+    for key, value in plan.longer_pauses.items():
+        name = shown(pauses.name_of(key))
+        click.echo(
+            f"{name} stays paused {pauses.words(value)}: the file's pause is shorter.", err=True
+        )
+    if plan.pauses and any(map(jobs.lacks_holds, client.statuses([client.leader]).values())):
+        click.echo(
+            "A version before 0.5.0 obeys only the pause of a schedule that it has started: "
+            "check `raftctl jobs` once the app runs.",
+            err=True,
+        )
+
+
 def _load(file: str) -> Contents:
     if file == STDIN and sys.stdin is None:
         raise Failure("there is no stdin to read", NOT_POSSIBLE)
@@ -191,11 +211,13 @@ def _verb(step: Step) -> str:
     return "delete" if step.new is None else "add" if step.old is None else "change"
 
 
-def _line(step: Step, is_lock: bool) -> str:
+def _line(step: Step, plan: Import) -> str:
     line = f"{_verb(step):6} {shown(step.key)}"
+    if step.key in plan.pauses and step.new:
+        return f"{line} (the job is paused {pauses.words(step.new.value)})"
     if step.old == step.new:
         return f"{line} (as a lock)"
-    if is_lock and step.new:
+    if step.key in plan.locks and step.new:
         return f"{line} (a lock: its fencing number is raised to {fencing.number(step.new.value)})"
     return line
 

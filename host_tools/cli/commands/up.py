@@ -58,6 +58,11 @@ at_once_option = click.option(
     metavar="FILE",
     help="MicroPython's .bin; repeat for several chips.  [default: from `raftctl firmware`]",
 )
+@click.option(
+    "--no-app",
+    is_flag=True,
+    help="Start only the nodes, without their apps, so that no job runs before `raftctl import`.",
+)
 @baud_option
 @force_option
 @prompts.options
@@ -68,6 +73,7 @@ def up(
     cluster_file: Path,
     names: tuple[str, ...],
     firmwares: tuple[Path, ...],
+    no_app: bool,
     baud: int,
     force: bool,
     yes: bool,
@@ -90,7 +96,9 @@ def up(
     for `raftctl add`. A failure on one board doesn't stop the others, unless the app fails: then
     they keep their version. The exit status is 2 if any board failed.
     """
-    _roll_out(nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json, baud)
+    _roll_out(
+        nodes, cluster_file, names, firmwares, yes, backup, force, at_once, as_json, baud, no_app
+    )
 
 
 @click.command()
@@ -148,8 +156,11 @@ def _roll_out(
     at_once: bool,
     as_json: bool,
     baud: int = ports.FLASH_BAUD,
+    no_app: bool = False,
 ) -> None:
     described = cluster.load(cluster_file)
+    if no_app:
+        described = described.without_apps()
     nodes = [int(name) for name in named if name.isdecimal()]
     places = [usb.pin(name) for name in named if not name.isdecimal()]
     _check(nodes, described)

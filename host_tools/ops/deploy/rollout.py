@@ -181,7 +181,9 @@ class Rollout:
             # is a member, it won't have to wait long.
             founders = [i for i, board in here.items() if not board or board.node is not None]
         edit.set_founders(self._cluster.path, founders)
-        self._cluster = cluster.load(self._cluster.path)
+        has_apps = any(map(self._cluster.app_of, self._cluster.everyone.values()))
+        edited = cluster.load(self._cluster.path)
+        self._cluster = edited if has_apps else edited.without_apps()
 
     def _find_nodes(
         self, nodes: list[int], asked: Mapping[str, Asked], members: Membership | None

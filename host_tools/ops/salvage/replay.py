@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents
-from host_tools.ops.internal_keys import is_internal
+from host_tools.ops.internal_keys import for_backup
 from host_tools.ops.salvage import snapshots
 from host_tools.ops.salvage.entries import Entries
 from host_tools.ops.salvage.records import Item, Record, scan
@@ -43,8 +43,8 @@ def salvage(image: bytes, with_unverified: bool = False) -> Salvaged:
     last = max([entries.last, *(fragment.index for fragment in fragments)])
     state, gaps = _replay(entries, fragments, last)
     contents = state.contents(with_unverified)
-    internal = {key for key, entry in contents.entries.items() if is_internal(key, entry.value)}
-    kept = {key: entry for key, entry in contents.entries.items() if key not in internal}
+    kept = for_backup(contents.entries)
+    internal = contents.entries.keys() - kept.keys()
     contents = replace(contents, entries=kept)
     # A ring that has wrapped had a snapshot, even if its last record is lost.
     ends = [fragment.index for fragment in fragments if fragment.is_last]

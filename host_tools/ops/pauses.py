@@ -1,0 +1,81 @@
+"""The pauses of jobs in a backup: each is a key `_hold/NAME` that has none of the other holds."""
+
+from collections.abc import Mapping
+
+from host_tools import text
+from host_tools.client import Client, jobs, schedules
+from host_tools.raftlib import control, hold_format, ledger, padded
+
+FIELDS = hold_format.OWNER_S, hold_format.APP_S
+LAG_S = 120  # A record repeats the pause of the holds, and the two are counted down separately.
+
+
+def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+    """The keys and values that stand for the pauses among those of a store."""
+    found = {}
+    for key, value in values.items():
+        if key.startswith(hold_format.PREFIX) and len(value) == hold_format.SIZE:
+            found[key] = _longer(None, value)
+    for key, value in values.items():
+        if key.startswith(ledger.PREFIX) and schedules.record(value):
+            # Version 0.4.0 keeps a pause only in the schedule's record.
+            hold_key = hold_format.hold_key(key.removeprefix(ledger.PREFIX))
+            paused_s, held_s = ledger.Record(value).paused_s, length_s(found.get(hold_key))
+            if not held_s or paused_s > held_s + LAG_S:
+                owners = padded.padded(hold_format.first_holds(paused_s), hold_format.SIZE)
+                found[hold_key] = _longer(found.get(hold_key), owners)
+    return {key: value for key, value in found.items() if length_s(value)}
+
+
+def length_s(value: bytes | None) -> int:
+    return max(_fields(value)[field] for field in FIELDS)
+
+
+def merged(client: Client, key: bytes, live: bytes | None, pause: bytes) -> bytes:
+    """The holds `live` with that saved pause. Of two pauses, the longer one stays."""
+    record_key = _record_key(key)
+    present = saved({key: live or b"", record_key: client.get(record_key) or b""})
+    return _longer(_longer(live, present.get(key)), pause)
+
+
+def restore(client: Client, key: bytes, pause: bytes) -> None:
+    """Raises ClusterError."""
+    holds = jobs.change(client, key, lambda live: merged(client, key, live, pause))
+
+    def in_record(value: bytes | None) -> bytes:
+        control.order_record(record := ledger.Record(value), _fields(holds), length_s(holds))
+        return record.encoded()
+
+    if schedules.record(client.get(_record_key(key))):
+        jobs.change(client, _record_key(key), in_record)
+
+
+def is_in_force(client: Client, key: bytes, pause: bytes) -> bool:
+    """False if the job's record, which version 0.4.0 goes by, lacks that pause."""
+    record = ledger.Record(client.get(_record_key(key)))
+    return not record.is_stored or record.paused_s > max(0, length_s(pause) - LAG_S)
+
+
+def words(value: bytes) -> str:
+    """Continues "It is paused ..."."""
+    seconds = schedules.pause_left_s(length_s(value))
+    return "without an end" if seconds is None else f"for {text.duration(1000 * seconds)}"
+
+
+def name_of(key: bytes) -> bytes:
+    return key.removeprefix(hold_format.PREFIX)
+
+
+def _record_key(key: bytes) -> bytes:
+    return ledger.PREFIX + name_of(key)
+
+
+def _fields(value: bytes | None) -> list[int]:
+    return schedules.holds(value) or list(hold_format.NO_HOLDS)
+
+
+def _longer(value: bytes | None, other: bytes | None) -> bytes:
+    holds = _fields(value)
+    for field in FIELDS:
+        holds[field] = min(max(holds[field], _fields(other)[field]), hold_format.FOR_EVER_S)
+    return padded.padded(holds, hold_format.SIZE)

@@ -1,0 +1,34 @@
+"""What a backup keeps of a job's holds and its record."""
+
+import json
+
+import pytest
+
+from host_tools.config.export_file import Entry
+from host_tools.ops.internal_keys import for_backup
+from host_tools.raftlib import hold_format, ledger, padded
+
+
+@pytest.mark.parametrize(
+    "held, recorded_s, saved",
+    [
+        (None, 0, None),
+        ((0, 0), 0, None),
+        (None, 50, (50, 0)),
+        ((0, 0), 50, (50, 0)),
+        ((0, 600), 660, (0, 600)),
+        ((0, 600), 9000, (9000, 600)),
+        ((10**8, 600), 0, (10**8, 600)),
+    ],
+)
+def test_only_the_pauses_are_kept(held, recorded_s, saved):
+    record = ledger.Record(None)
+    record.paused_s = recorded_s
+    entries = {b"_jobs/a": Entry(record.encoded())}
+    if held:
+        entries[b"_hold/a"] = Entry(padded.padded([1, 7, *held, 70, 3600, 60, 1], hold_format.SIZE))
+
+    kept = {key: json.loads(entry.value) for key, entry in for_backup(entries).items()}
+
+    assert kept == ({b"_hold/a": [1, 0, *saved, 0, 0, 0, 0]} if saved else {})
+    assert not for_backup(entries, b"_jobs/")

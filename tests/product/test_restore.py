@@ -1,0 +1,73 @@
+"""A restore by the steps of manual/backup.md. Judged by the pins."""
+
+import pytest
+
+from host_tools.config import export_file
+from host_tools.ops.restore import Import, exported
+from tests.product.observers import relay_periods
+from tests.product.scenes import running, until
+
+pytestmark = pytest.mark.slow
+APP = """
+dose_s = node.setting("dose_s", 6)
+@node.%s
+async def dose(run):
+    relay.on()
+    await asyncio.sleep(dose_s.value)
+"""
+SCHEDULE, EXCLUSIVE = 'schedule("pump", every_s=10)', 'exclusive("pump")'
+
+
+def restore(client, file):
+    plan = Import(client, export_file.loads("file", file), True, (), False)
+    for step in plan.steps:
+        plan.apply(step)
+    return plan
+
+
+@pytest.mark.parametrize("job", [SCHEDULE, EXCLUSIVE])
+def test_no_job_runs_before_its_pause_and_its_settings_are_back(tmp_path, job):
+    with running(tmp_path, APP % job) as pump, pump.computer.client(30) as client:
+        simulation = pump.simulation
+        until(pump, pump.holder)
+        client.put("settings/dose_s", "1")
+        client.pause_job("pump")
+        file = export_file.dumps(exported(client, b""))
+        for board in pump.boards:
+            board.cut_power()
+            board.erase()
+        erased_at = simulation.now
+
+        for board in pump.boards:
+            board.deploy(simulation.config(board.id))
+            board.restore_power()
+        simulation.run(15)
+        assert not client.keys("")
+        assert restore(client, file).steps[0].key == b"_hold/pump"
+        pump.start()
+        simulation.run(40)
+        assert all(period.start <= erased_at for period in relay_periods(pump.boards, 0))
+
+        assert client.unpause_job("pump")
+        until(pump, pump.holder)
+        until(pump, lambda: not pump.holder(), 1.5)
+
+
+def test_an_import_stops_a_run_and_never_shortens_a_pause(tmp_path):
+    with running(tmp_path, APP % SCHEDULE, 1) as pump, pump.computer.client() as client:
+        until(pump, pump.holder)
+        unpaused = export_file.dumps(exported(client, b""))
+        client.pause_job("pump", 600)
+        paused = export_file.dumps(exported(client, b""))
+        client.pause_job("pump")
+
+        assert [*restore(client, paused).longer_pauses] == [b"_hold/pump"]
+        assert not restore(client, unpaused).pauses
+        assert client.jobs()[0].paused_s is None
+
+        until(pump, lambda: not pump.holder())
+        client.unpause_job("pump")
+        until(pump, pump.holder)
+        restore(client, paused)
+        until(pump, lambda: not pump.holder(), 2)
+        assert client.jobs()[0].paused_s == 600
