@@ -188,7 +188,7 @@ class Node:
         The first three may be settings or functions. Raises ValueError for a bad argument.
         """
     def job_control(self, name: str) -> _types.JobControl:
-        """Return the controls of that schedule. Raises ValueError for a bad name."""
+        """Return the controls of that job. Raises ValueError for a bad name."""
     def output(
         self,
         pin: int,

@@ -169,7 +169,7 @@ class JobState(TypedDict):
     paused_s: int | None
 
 class JobControl:
-    """Reads and controls a schedule, from any board."""
+    """Reads and controls a schedule, or pauses an exclusive job, from any board."""
 
     async def state(self) -> JobState:
         """Return its state. Raises ClusterError, or ValueError if no board has started it."""
@@ -181,11 +181,11 @@ class JobControl:
     async def run(self, on: int = 0) -> None:
         """Request a run on the board with that id, or on any. Raises ClusterError or ValueError."""
     async def stop(self) -> None:
-        """Stop the present run. Raises ClusterError or ValueError."""
+        """End what is running, waiting or due. Raises ClusterError or ValueError."""
     async def pause(self, seconds: int | None = None) -> None:
-        """Skip its runs for that long, or until `unpause`. Raises ClusterError or ValueError."""
+        """Stop the job for that long, or until `unpause`. Raises ClusterError or ValueError."""
     async def unpause(self) -> None:
-        """End a pause. Raises ClusterError or ValueError."""
+        """End the app's pause, but not the owner's. Raises ClusterError or ValueError."""
 
 class Watch:
     """Yields (index, key, value) for each change. A deleted key has the value None."""

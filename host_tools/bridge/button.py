@@ -1,4 +1,4 @@
-"""A declared button, which runs, stops, pauses or unpauses a schedule."""
+"""A declared button, which runs or stops a schedule, or pauses or unpauses any job."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

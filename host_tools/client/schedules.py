@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from host_tools.client.settings import Statuses
-from host_tools.raftlib import control, hold_format, ledger, padded
+from host_tools.raftlib import control, counters, hold_format, ledger, padded
 
 PREFIX = ledger.PREFIX
 NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
@@ -99,7 +99,8 @@ def holds(value: bytes | None) -> list[int] | None:
 
 
 def is_free(lock_value: bytes | None) -> bool:
-    return not lock_value or lock_value.isdigit()
+    lock = counters.parse_lock(lock_value or None)
+    return bool(lock) and not lock[1]
 
 
 def pause_left_s(seconds: int) -> int | None:

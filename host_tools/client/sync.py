@@ -178,11 +178,11 @@ class Client(Asking):
         return started.number, started.board
 
     def stop_job(self, name: str) -> int | None:
-        """End the run that is going on, and return its number; None if there is none."""
+        """End what is running, waiting or due. Returns the run's number if it had started."""
         return jobs.stop(self, name)
 
     def pause_job(self, name: str, seconds: float | None = None) -> None:
-        """Stop the schedule, and skip its runs for that long; by default until `unpause_job`."""
+        """Stop a schedule or an exclusive job for that long; by default until `unpause_job`."""
         jobs.pause(self, name, seconds)
 
     def unpause_job(self, name: str) -> bool:

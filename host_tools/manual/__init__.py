@@ -13,8 +13,8 @@ GUIDES = (
     "members", "replacing", "backup", "security", "keys", "upgrading", "troubleshooting",
 )  # fmt: skip
 REFERENCE = (
-    "apps", "settings", "schedules", "locks", "outputs", "page", "client-boards", "links", "desk",
-    "view", "raftctl", "scripts", "python", "configuration", "boards", "flashing", "events",
+    "apps", "settings", "schedules", "time", "locks", "outputs", "page", "client-boards", "links",
+    "desk", "view", "raftctl", "scripts", "python", "configuration", "boards", "flashing", "events",
     "state-machines", "limits", "index",
 )  # fmt: skip
 DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"

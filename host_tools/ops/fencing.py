@@ -7,12 +7,12 @@ A counter, a setting or a date can look the same, so the shape alone never makes
 import re
 
 from host_tools.config.cluster import MAX_NODE
+from host_tools.raftlib import counters, kv, locking
 
 GAP = 1_000_000  # more than a lock is expected to have issued since the export
 MAX_NUMBER = 999_000_000  # a lock's number has 9 digits, and must be able to go on
 IMPORT_OWNER = b"raftctl-import"  # takes no lock, so its UNLOCK marks one and disturbs no holder
 
-_LOCK = re.compile(rb"(\d{1,9})(?: (.{1,32}) (\d{1,9}))?", re.DOTALL)
 # raft/locks/locking.py: the node's id and 30 random bits. Earlier versions don't pad those to ten
 # digits, and have at least six in 9,999 of 10,000 cases.
 _APP_OWNER = re.compile(rb"([1-9]\d{0,2})-([1-9]\d{5,9}|0\d{9})")
@@ -20,22 +20,26 @@ _APP_OWNER = re.compile(rb"([1-9]\d{0,2})-([1-9]\d{5,9}|0\d{9})")
 _COMMAND_OWNER = re.compile(rb"(?:\S{0,19}-|(?![0-9a-f]{20})\S{20})[0-9a-f]{12}")
 
 
+def parsed(value: bytes | None) -> tuple[int | None, bytes, int]:
+    """(number, owner, until). The number is None unless the value can be a lock's."""
+    lock = counters.parse_lock(value or b"")  # type: ignore[no-untyped-call]
+    return lock if lock and len(lock[1]) <= kv.MAX_OWNER else (None, b"", 0)
+
+
 def number(value: bytes | None) -> int | None:
     """The fencing number, if the value can be a lock's."""
-    match = _LOCK.fullmatch(value or b"")
-    return int(match[1]) if match else None
+    return parsed(value)[0]
 
 
 def owner(value: bytes | None) -> bytes:
     """Empty unless the value can be that of a held lock."""
-    match = _LOCK.fullmatch(value or b"")
-    return match and match[2] or b""
+    return parsed(value)[1]
 
 
 def board(value: bytes | None) -> int | None:
     """The id of the board whose app holds the lock with that value."""
-    match = re.fullmatch(rb"(\d{1,3})-\d{1,10}", owner(value))
-    return int(match[1]) if match else None
+    is_command = _COMMAND_OWNER.fullmatch(owner(value))  # A host's name may be a number.
+    return None if is_command else locking.holder_in(value)[1] or None
 
 
 def has_generated_owner(value: bytes | None) -> bool:
@@ -62,8 +66,8 @@ def restored(saved: bytes, live: bytes | None) -> bytes:
         return live
     if old + GAP > MAX_NUMBER:
         raise ValueError(f"its number is too high to be raised by {GAP:,}: use another lock")
-    _, space, holder = (live or b"").partition(b" ")
-    return b"%d" % (old + GAP) + space + holder
+    _, holder, until = parsed(live)
+    return b"%d %s %d" % (old + GAP, holder, until) if holder else b"%d" % (old + GAP)
 
 
 def tagged(raised: bytes) -> bytes:
@@ -73,8 +77,8 @@ def tagged(raised: bytes) -> bytes:
     the next run has only this form to go by. A free lock gets IMPORT_OWNER with its time over, so
     it can be taken at once, and the UNLOCK that marks it leaves the bare number.
     """
-    until = int(raised.rpartition(b" ")[2]) if owner(raised) else 0
-    return b"%d %s %09d" % (number(raised) or 0, owner(raised) or IMPORT_OWNER, until)
+    issued, holder, until = parsed(raised)
+    return b"%d %s %09d" % (issued or 0, holder or IMPORT_OWNER, until)
 
 
 def is_tagged(saved: bytes | None, live: bytes | None) -> bool:

@@ -8,7 +8,7 @@ from host_tools import text
 from host_tools.client import schedules
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.health import Statuses, Trouble
-from host_tools.raftlib import CLIENT, verdict
+from host_tools.raftlib import CLIENT, hold_format, verdict
 
 # By the type of a problem in the verdict. {board}: the board that reports it.
 REMEDIES = {
@@ -35,11 +35,15 @@ class _Job(NamedTuple):
 
 
 def summaries(
-    statuses: Statuses, free: Collection[str] = (), busy_holders: Mapping[str, int] | None = None
+    statuses: Statuses,
+    free: Collection[str] = (),
+    busy_holders: Mapping[str, int] | None = None,
+    holds: Mapping[str, list[int] | None] | None = None,
 ) -> Iterator[Trouble]:
     """One for each job. It has a remedy only if something is wrong. free: locks that are.
 
-    busy_holders: by job, as far as they are known; None if no node is busy.
+    busy_holders: by job, as far as they are known; None if no node is busy. holds: of the
+    jobs without a holder.
     """
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
@@ -56,7 +60,11 @@ def summaries(
             what, remedy = "; ".join([held, *others]), ""
         elif busy_holders is not None and name not in free:
             what = what.replace(UNREPORTED, f"{UNREPORTED}, but a busy node may run it", 1)
-        if paused_s := max(job.paused_s for job in boards):
+        own = (holds or {}).get(name) or hold_format.NO_HOLDS
+        if rest_s := own[hold_format.REST_S]:
+            what += f"; after an overrun, all boards rest for up to {text.duration(1000 * rest_s)}"
+        pauses = own[hold_format.OWNER_S], own[hold_format.APP_S]
+        if paused_s := max(*pauses, *(job.paused_s for job in boards)):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         yield _printable(f"job {name}", what, remedy)
 

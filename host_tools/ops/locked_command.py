@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from host_tools import compat
 from host_tools.client import Client, ClusterError, Refused
+from host_tools.ops import fencing
 
 NUMBER_VARIABLE = "RAFTCTL_FENCING_NUMBER"
 MIN_TTL_S, MAX_TTL_S = 3, 3600  # of 2 s, too little is left to renew it and to end a command
@@ -101,12 +102,12 @@ class LockedCommand:
         offset = None  # of this computer's clock from cluster time
         while (left_s := give_up_at - compat.clock()) > 0:
             with suppress(ClusterError):
-                words = (self._client.get(self._name) or b"").split()  # NUMBER OWNER UNTIL
-                if len(words) < 3 or not words[-1].isdigit():
+                _, owner, until = fencing.parsed(self._client.get(self._name))
+                if not owner:
                     return True
                 if offset is None:
-                    offset = compat.clock() + seconds - int(words[-1])
-                if compat.clock() >= int(words[-1]) + offset:
+                    offset = compat.clock() + seconds - until
+                if compat.clock() >= until + offset:
                     return True
             time.sleep(min(READ_S, left_s))
         return False

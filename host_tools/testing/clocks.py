@@ -65,10 +65,7 @@ class Clocks:
     def advance(self, seconds: int) -> None:
         self._simulation.timeline.start_utc += seconds
         for clock in self._all():
-            clock._utc_ms += 1000 * seconds
-            if clock._offer:
-                utc, utc_ms, ticks = clock._offer
-                clock._offer = utc, utc_ms + 1000 * seconds, ticks
+            clock.pass_unticked(1000 * seconds)
 
     def _all(self) -> list[Any]:
         return [*filter(None, (clock_of(one.boot) for one in self._simulation.boards.values()))]

@@ -1,9 +1,12 @@
 """Finds jobs that no board runs, during one seed."""
 
+from typing import Any
+
 from host_tools.testing.findings import ENDED, IDLE
 from host_tools.testing.observer import Job
 from host_tools.testing.project import Project
 from host_tools.testing.run_checks import RunChecks
+from host_tools.testing.runs import is_held_back
 
 IDLE_S = 45  # beside its lock's time to live and its pause, for which a job may go undone
 
@@ -45,21 +48,26 @@ class Jobs:
 
     def _check_idle(self, key: str, job: Job, able: set[int]) -> None:
         now = self._project.now
-        pause_s = min((self._pause_s(key, id) for id in able), default=0)
+        on_boards = [self._on_board(key, id) for id in able]
+        pause_s = min((one.pause_s if one else 0 for one in on_boards), default=0)
         # A board that was out of reach starts its pause again.
         state = job.starts, pause_s, pause_s and able
         before, since = self._idle.get(key, (None, 0))
-        if job.running or state != before or not able:
+        if (
+            job.running
+            or state != before
+            or not able
+            or any(map(is_held_back, filter(None, on_boards)))
+        ):
             self._idle[key] = state, now
         elif now - since > IDLE_S + job.ttl_s + pause_s:
             text = f"no board has run {job.name} for {now - since:.0f} s, though a majority was up"
             self._observer.report_now(IDLE, job.name, text)
 
-    def _pause_s(self, lock: str, id: int) -> int:
-        """For which that board holds back, since the job has failed there or given way."""
+    def _on_board(self, lock: str, id: int) -> Any:
+        """The firmware's Job on that board, or None."""
         boot = self._project._simulation.boards[id].boot
-        job = (getattr(boot and boot.node, "known_jobs", None) or {}).get(lock.encode())
-        return int(job.pause_s) if job else 0
+        return (getattr(boot and boot.node, "known_jobs", None) or {}).get(lock.encode())
 
     def _report_end(self, lock: str, job: Job) -> None:
         """A job without a load may be meant to end; so may one that switches it just once."""

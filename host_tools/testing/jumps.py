@@ -37,7 +37,7 @@ class Jumps:
         now, holder = self._simulation.now, schedule.holder()
         wait_s: int | None = schedule.instances()[holder].due_s if holder else None
         awaits_time = holder and holder.chip.is_online() and schedule.record.problem == "time"
-        if wait_s is not None or awaits_time or schedule.is_running():
+        if wait_s is not None or awaits_time or schedule.is_running() or schedule.is_resting():
             self._planned_at[schedule.name] = now
             return None if schedule.record.result == RUNNING else wait_s
         pause_s = min((schedule.job(boot).pause_s for boot in schedule.instances()), default=0)

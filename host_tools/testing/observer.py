@@ -1,6 +1,7 @@
 """Watches a simulation's apps: their exceptions, resets, jobs and outputs."""
 
 import asyncio
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
@@ -23,6 +24,7 @@ from host_tools.text import listed
 MAX_FINDINGS = 100
 # A stall that was caused from outside may make the watchdog bite that much later, as it should.
 STALL_EXCUSES_MS = 20_000
+MEANT_LOSS = re.compile("_pin_|was_paused")  # of a lock: by an output's limit, or by a pause
 RESET_CAUSES = {
     "watchdog": "its watchdog: a task has blocked for too long",
     "panic": "machine.reset()",
@@ -172,7 +174,7 @@ class Observer:
         if event and event.what == "proof" and (fault := event.facts["fault"]) in PROOF_ADVICE:
             pin = event.facts["pin"]
             self.warn(f"{fault} of pin {pin}", f"pin {pin} {PROOF_ADVICE[fault]}")
-        if event and event.what == "lock_lost" and "_pin_" not in event.facts["error"]:
+        if event and event.what == "lock_lost" and not MEANT_LOSS.search(event.facts["error"]):
             lock = printable(event.facts["name"])
             message = (
                 f"board {board.id} lost the lock {lock} without any fault, so its job starts again "

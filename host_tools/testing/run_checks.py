@@ -98,7 +98,7 @@ class RunChecks:
         is_due = now_s >= self._due_s or record.result == RUNNING
         is_excused = has_changed or not pauses or record.problem or schedule.is_running()
         simulated_s = schedule.now_s() - schedule.jumped_s
-        if is_excused or not is_due:
+        if is_excused or schedule.is_resting() or not is_due:
             self._waiting_since = simulated_s
         elif simulated_s - self._waiting_since > LATE_S + schedule.ttl_s + min(pauses.values()):
             self._report_due()
@@ -116,7 +116,7 @@ class RunChecks:
         """Return the boards' time, or 0 if none knows it."""
         schedule, record, holder = self._schedule, self._schedule.record, self._schedule.holder()
         now_s: int = max(
-            (c._utc_ms // 1000 for c in map(clock_of, schedule.instances()) if c and c.set_at),
+            (c.utc_ms // 1000 for c in map(clock_of, schedule.instances()) if c and c.set_at),
             default=0,
         )
         if holder and (times := getattr(schedule.instances()[holder].timing, "timetable", None)):

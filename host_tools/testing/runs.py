@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import wraps
 from typing import Any
 
-from host_tools.raftlib import ledger
+from host_tools.raftlib import hold_format, ledger
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
 
@@ -18,6 +18,11 @@ MODULES = "locks.locking", "locks.job", "schedules.run"
 MAX_MISSED = 10_000  # that are listed at a time
 
 Function = Callable[..., Awaitable[object]]
+
+
+def is_held_back(job: Any) -> bool:
+    """Whether no board may take the lock of that Job of the firmware."""
+    return bool(job.holds[hold_format.REST_S] or job.paused_s and not job.schedule)
 
 
 @dataclass
@@ -58,7 +63,8 @@ class Scheduled:
         self.record = ledger.Record(None)
         self.calls: list[Call] = []
         self.runs: dict[int, Run] = {}  # by number
-        self.missed = self.jumped_s = self._index = 0
+        self.passed_over: dict[int, str] = {}  # the results of runs that never started, by number
+        self.missed = self.ended = self.jumped_s = self._index = 0
         self.is_requested = False  # whether a request has caused the last start
         self._simulation = simulation
         self._instances: dict[int, tuple[Boot, Any]] = {}
@@ -72,16 +78,30 @@ class Scheduled:
     def is_paused(self) -> bool:
         return bool(self.record.paused_s)
 
+    def is_resting(self) -> bool:
+        return any(is_held_back(one.job) for one in self.instances().values())
+
     def add(self, boot: Boot, instance: Any) -> None:
         self._instances[boot.board.id] = boot, instance
         instance.job.skipped_ms = 1000 * self.jumped_s
-        note_start = instance.timing.note_start
+        note_start, store_record = instance.timing.note_start, instance.store_record
 
         def watched(record: Any, view: Any, is_due: bool) -> None:
             self.is_requested = not is_due
             note_start(record, view, is_due)
 
-        instance.timing.note_start = watched
+        def storing(value: bytes | None, record: Any) -> Any:
+            self._note_decision(ledger.Record(value).number, record)
+            return store_record(value, record)
+
+        instance.timing.note_start, instance.store_record = watched, storing
+
+    def _note_decision(self, before: int, record: Any) -> None:
+        """One decision can pass over several due times, and the record shows only the last."""
+        for number in range(before + 1, record.number + 1)[-MAX_MISSED:]:
+            self.passed_over[number] = STOPPED if record.result == STOPPED else SKIPPED
+        if record.result == RUNNING:
+            self.passed_over.pop(record.number, None)
 
     def instances(self) -> dict[Boot, Any]:
         """The firmware's Schedule on each board that is up."""
@@ -160,16 +180,18 @@ class Runs:
         return watched
 
     def update(self) -> None:
-        """List the runs that only a record shows: those missed, or cut before their function."""
+        """List the runs that only a record shows: those whose function was never called."""
         for one in self.schedules.values():
             one.read_record()
             missed = min(one.record.missed - one.missed, MAX_MISSED)
             self.listed += [Run(one.name, None, self._date(), MISSED) for _ in range(missed)]
             one.missed = one.record.missed
-            if number := one.record.number - (one.record.result == RUNNING):
-                run = self._run(one, number)
-                if one.record.result in (SKIPPED, STOPPED):
-                    run.result = one.record.result
+            before, one.ended = one.ended, one.record.number - (one.record.result == RUNNING)
+            for number in range(before + 1, one.ended + 1)[-MAX_MISSED:]:
+                if not (run := self._run(one, number)).boards:
+                    run.result = one.passed_over.pop(number, CUT)
+            if one.ended and one.record.result in (SKIPPED, STOPPED):
+                self._run(one, one.ended).result = one.record.result
 
     def _poll(self) -> None:
         self.update()

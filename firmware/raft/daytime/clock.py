@@ -76,7 +76,6 @@ class Clock(Timekeeper):
     """zone: see timetable.py."""
 
     _is_first = False  # whether the last read has shown that no board has ever had the time
-    was_lost = False  # whether a request has found no board that knows it, as after an outage
 
     def __init__(self, node) -> None:
         super().__init__(node)
@@ -109,7 +108,7 @@ class Clock(Timekeeper):
     def adopt(self, utc_ms: int, set_at: int, source: str) -> None:
         """Take a time that the cluster has had. A provisional one then counts as a reading."""
         self.seconds()
-        own_ms, own = self._utc_ms, not self.is_settled and self.source
+        own_ms, own = self.utc_ms, not self.is_settled and self.source
         self.step_to(utc_ms, set_at, source)
         self.is_settled, self.has_news = True, False
         if own:
@@ -117,6 +116,12 @@ class Clock(Timekeeper):
 
             self.doubt = None
             weigh(self, own_ms, own, False)
+
+    def pass_unticked(self, ms: int) -> None:
+        """For a simulation: that much time has passed, though the ticks haven't moved."""
+        self.utc_ms += ms
+        if self._offer:
+            self._offer = self._offer[0], self._offer[1] + ms, self._offer[2]
 
     async def _share(self) -> None:
         while True:
@@ -161,7 +166,6 @@ class Clock(Timekeeper):
     async def _act(self, state, set_at: int) -> None:
         self._is_first = not set_at
         is_unanswered = self._is_first or state == ASKED and self._same_polls == SETTLE_POLLS
-        self.was_lost |= state == ASKED and self._same_polls >= SETTLE_POLLS // 2
         if self.set_at and not self.is_settled and is_unanswered:
             from raft.daytime.readings import settle
 

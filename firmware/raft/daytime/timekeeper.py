@@ -17,7 +17,7 @@ class Timekeeper:
 
     is_settled: the time isn't provisional. has_news: the other boards have yet to get it. doubt:
     None, or [the source whose last reading was a jump, that of the time which holds, the jump in
-    seconds].
+    seconds]. utc_ms: the time at the last call of `seconds`.
     """
 
     source = ""
@@ -29,16 +29,16 @@ class Timekeeper:
 
     def __init__(self, node) -> None:
         self.node = node
-        self.set_at = self.stepped_ms = self._utc_ms = 0
+        self.set_at = self.stepped_ms = self.utc_ms = 0
         self._ticks = ticks_ms()
         self.readings: dict = {}  # by source: (its offset from the steady time, that time then)
 
     def seconds(self):
         """The time, or None. It must be called more often than the ticks wrap."""
         now = ticks_ms()
-        self._utc_ms += ticks_diff(now, self._ticks)
+        self.utc_ms += ticks_diff(now, self._ticks)
         self._ticks = now
-        return self._utc_ms // 1000 if self.set_at else None
+        return self.utc_ms // 1000 if self.set_at else None
 
     def utc(self):
         """The same, but None also while there is reason not to use it."""
@@ -48,13 +48,13 @@ class Timekeeper:
     def steady_ms(self) -> int:
         """A time that never steps."""
         self.seconds()
-        return self._utc_ms - self.stepped_ms
+        return self.utc_ms - self.stepped_ms
 
     def differs(self, utc_ms: int) -> bool:
-        return not self.seconds() or abs(utc_ms - self._utc_ms) >= STEP_MS
+        return not self.seconds() or abs(utc_ms - self.utc_ms) >= STEP_MS
 
     def step_to(self, utc_ms: int, set_at: int, source: str) -> None:
-        is_news, step_ms = self.differs(utc_ms), utc_ms - self._utc_ms
+        is_news, step_ms = self.differs(utc_ms), utc_ms - self.utc_ms
         is_jump = abs(step_ms) > 1000 * JUMP_S
         if is_news:
             step_s = step_ms // 1000 if self.set_at else 0
@@ -63,4 +63,4 @@ class Timekeeper:
             self.doubt = None  # its source's next reading shows whether that still disagrees
         self.has_own_chip &= not is_jump
         self.stepped_ms += step_ms
-        self._utc_ms, self.set_at, self.source = utc_ms, set_at, source
+        self.utc_ms, self.set_at, self.source = utc_ms, set_at, source

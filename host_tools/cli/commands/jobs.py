@@ -13,6 +13,7 @@ from rich.text import Text
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import Client, ClusterError, Job, Run, busy, run_request, schedules
+from host_tools.client.jobs import can_stop_waiting_run
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import jobs as advice
@@ -59,13 +60,13 @@ def _seconds(ctx: click.Context, param: object, given: str | None) -> int | None
     metavar="SECONDS",
     help="With --run: withdraw the request if the run hasn't started by then.",
 )
-@click.option("--stop", metavar="NAME", help="End this schedule's run now. It isn't resumed.")
-@click.option("--pause", metavar="NAME", help="Stop this schedule, and skip its runs.")
+@click.option("--stop", metavar="NAME", help="End this schedule's run, also one that waits.")
+@click.option("--pause", metavar="NAME", help="Stop this job on all boards, and skip its runs.")
 @click.option(
     "--for", "for_s", metavar="DURATION", callback=_seconds,
     help="With --pause: such as 30m, 12h or 2d.  [default: until --unpause]",
 )  # fmt: skip
-@click.option("--unpause", metavar="NAME", help="End this schedule's pause.")
+@click.option("--unpause", metavar="NAME", help="End this job's pause.")
 @cluster_option
 @timeout_option
 @json_option
@@ -82,7 +83,7 @@ def jobs(
     timeout: float,
     as_json: bool,
 ) -> None:
-    """Show jobs and their runs; run, stop or pause a schedule.
+    """Show jobs and their runs; run, stop or pause one.
 
     Lists each schedule and exclusive job with the board that holds it. `runs` counts the runs that
     started or were skipped, `cut` those of them that were cut short or failed, and `missed` those
@@ -127,9 +128,15 @@ def _run(client: Client, name: str, on: int, wait_s: float) -> Report:
 
 
 def _stop(client: Client, name: str) -> Report:
+    is_waiting = can_stop_waiting_run(client, name)
     number = client.stop_job(name)
     sentence = f"Run {number} of {name} is stopped: its outputs go off within two seconds."
-    sentence = sentence if number else f"{name} has no run to stop."
+    if not number:
+        sentence = (
+            f"The waiting run of {name} is stopped."
+            if is_waiting
+            else f"{name} has no run to stop."
+        )
     return {"name": name, "number": number}, sentence
 
 
@@ -192,7 +199,7 @@ def _print(cluster: Cluster, found: list[Job], is_any_busy: bool) -> None:
     for column in table.columns[2:4]:
         column.no_wrap = False
     for job in found:
-        cells: list[object] = ["not scheduled"]
+        cells: list[object] = ["not scheduled", "paused" * job.skips_next]
         if job.is_schedule:
             cells = [_last(cluster, job), _next(cluster, job), job.runs, job.cut, job.missed]
         table.add_row(*(Text(_safe(cell)) for cell in (job.name, job.holder or UNTOLD, *cells)))
@@ -235,7 +242,7 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
             "no board reports it: `raftctl status` shows boards that are off or without their app; "
             f"if no app has it any more, delete the key {key}"
         )
-    elif not (job.holder or job.is_free):
+    elif not (job.holder or job.is_free or job.skips_next and not job.is_schedule):
         yield f"no board reports holding it{why}: see `raftctl status`"
     elif job.problem in REMEDIES:
         yield f"{schedules.REMARKS[job.problem]}{why}: {REMEDIES[job.problem]}"

@@ -18,7 +18,7 @@ from host_tools.cli.options import (
     json_option,
 )
 from host_tools.client import Client, ClusterError, schedules, settings
-from host_tools.client.jobs import holder_of
+from host_tools.client.jobs import holder_of, holds_of
 from host_tools.client.status import leader_of, rightful, wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
@@ -95,6 +95,7 @@ def status(
         everyone = {**statuses, **heard}
         needs_locks = (records or busy and is_led) and not (check or as_json)
         locks = _unclaimed_locks(client, everyone) if needs_locks else {}
+        holds = _holds(client, everyone) if is_led and not (check or as_json) else {}
     expected = client_boards.expected(cluster)
     found = verdict.judge(statuses, heard, expected, records, misfits, busy, cluster.nodes)
     if as_json:
@@ -118,7 +119,7 @@ def status(
             click.echo(found.text)
         free = [name for name, lock in locks.items() if schedules.is_free(lock)]
         held = {name: holder_of(lock) for name, lock in locks.items() if holder_of(lock) in busy}
-        summaries = jobs.summaries(everyone, free, held if busy else None)
+        summaries = jobs.summaries(everyone, free, held if busy else None, holds)
         of_jobs = *summaries, *jobs.troubles(everyone, records or {})
         _show(cluster, statuses, clients, [*lagging, *of_jobs], flash, busy)
     if cluster.clock.problem and not check:
@@ -221,6 +222,15 @@ def _unclaimed_locks(client: Client, statuses: health.Statuses) -> dict[str, byt
     names = [job.name for job in schedules.jobs(statuses, {}) if job.name and not job.holder]
     try:
         return {name: client.get(name) for name in names}
+    except ClusterError:
+        return {}
+
+
+def _holds(client: Client, statuses: health.Statuses) -> dict[str, list[int] | None]:
+    """A status shows neither an exclusive job's pause nor the rest after an overrun."""
+    names = [job.name for job in schedules.jobs(statuses, {}) if not job.holder]
+    try:
+        return {name: holds_of(client, name) for name in names}
     except ClusterError:
         return {}
 

@@ -13,6 +13,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards, findings, remote_logs
 from host_tools.ops.deploy.boot_check import OF_BOARD
 from host_tools.ops.ota import Updater
+from host_tools.raftlib import locking
 from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.jobs import Jobs
 
@@ -111,11 +112,10 @@ class _Watch:
                 value = self._client.get(lock)
             except ClusterError:
                 return "no leader answers"
-            # "number owner expiry" while it is held; an owner begins with its board's id
-            owner = b"".join((value or b"").split()[1:2]).partition(b"-")[0]
-            if owner.isdigit() and not self._has_new_app(int(owner), statuses):
-                return f"board {int(owner)}, which wasn't deployed to, holds the lock {lock}"
-            if owner and self._locks.setdefault(lock, value) == value:
+            _, board, expiry = locking.holder_in(value)
+            if board and not self._has_new_app(board, statuses):
+                return f"board {board}, which wasn't deployed to, holds the lock {lock}"
+            if expiry and self._locks.setdefault(lock, value) == value:
                 return f"the lock {lock} wasn't renewed, and hasn't expired yet"
         return ""
 

@@ -4,6 +4,8 @@ import re
 
 import pytest
 
+from host_tools.cli.commands import jobs as command
+from host_tools.cli.commands import status
 from host_tools.client import NotCommitted, Refused
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import jobs
@@ -144,3 +146,63 @@ def test_simulate_finds_nothing_in_a_sound_app(tmp_path, app, warning):
     assert not outcome.findings and outcome.driven == {(26, 1): True}
     assert warning in " ".join(outcome.warnings.values())
     assert ("no_proof of pin 26" in outcome.warnings) == ("1 / 0" in app)
+
+
+TOP_OFF = """
+relay = node.output(26, "pump", max_on_s=10)
+@node.exclusive("pump")
+async def top_off(number):
+    relay.on()
+    %s
+    await asyncio.sleep(3600)
+"""
+
+
+def test_simulate_finds_nothing_in_a_paused_exclusive_job(tmp_path):
+    app = TOP_OFF % 'await node.job_control("pump").pause()'
+
+    assert not Run(Options(projects.make(tmp_path, app, 1), 2), 1, False).complete().findings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("job", ['exclusive("pump")', 'schedule("pump", every_s=30)'])
+def test_simulate_finds_only_the_overrun_in_a_job_that_rests(tmp_path, job):
+    app = (TOP_OFF % "").replace('exclusive("pump")', job)
+    outcome = Run(Options(projects.make(tmp_path, app), 8), 1, False).complete()
+
+    assert {finding.type for finding in outcome.findings} <= {"stuck"}
+
+
+def test_the_pause_of_an_exclusive_job_is_shown(tmp_path, capsys):
+    with Project(projects.make(tmp_path, TOP_OFF % "", 1)) as project:
+        client = project._client
+        project.wait_for(lambda: project.driving(26))
+        client.pause_job("pump")
+        project.run(3)
+        command._list(client, False)
+        statuses = client.statuses()
+        (summary,) = jobs.summaries(statuses, holds=status._holds(client, statuses))
+
+        assert "paused until" in summary.line and not summary.remedy
+        table = capsys.readouterr().out
+        assert re.search("not scheduled +paused", table) and "no board" not in table
+
+
+def test_a_waiting_run_is_stopped_and_listed(tmp_path):
+    with Project(projects.make(tmp_path, SHARING, 1)) as project:
+        project.jump_to_run("lawn")
+        project.run(15)
+        assert "waiting run of beds is stopped" in command._stop(project._client, "beds")[1]
+        project.run(25)
+
+        assert [(run.result, run.boards) for run in project.runs("beds")] == [("stopped", [])]
+
+
+def test_each_time_that_a_pause_skips_is_listed(tmp_path):
+    with Project(projects.make(tmp_path, SHARING, 1)) as project:
+        project.run(15)
+        project._client.pause_job("lawn")
+        project._jumps.advance_date(3 * 86400)
+        project.run(5)
+
+        assert [run.result for run in project.runs("lawn")] == ["skipped"] * 3
