@@ -36,6 +36,8 @@ class RunChecks:
     def add_warnings(self, has_faults: bool) -> None:
         """Call at the end of the seed."""
         schedule, name = self._schedule, self._name
+        for text in sorted(schedule.warnings):
+            self._warn(f"{name}: {text}")
         if has_faults:
             return
         ended = [call for call in schedule.calls if call.is_over]

@@ -9,6 +9,7 @@ from typing import Any
 from host_tools.raftlib import hold_format, ledger
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
+from host_tools.toolchain.analysis.takeovers import OVERLAP, Takeovers
 
 RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
 SKIPPED, STOPPED = "skipped", "stopped"
@@ -62,6 +63,7 @@ class Scheduled:
         self.name, self.is_daily, self.ttl_s, self.late_s = name, is_daily, ttl_s, late_s
         self.record = ledger.Record(None)
         self.calls: list[Call] = []
+        self.warnings: set[str] = set()  # of steps at which a takeover would cut a run
         self.runs: dict[int, Run] = {}  # by number
         self.passed_over: dict[int, str] = {}  # the results of runs that never started, by number
         self.missed = self.ended = self.jumped_s = self._index = 0
@@ -102,6 +104,20 @@ class Scheduled:
             self.passed_over[number] = STOPPED if record.result == STOPPED else SKIPPED
         if record.result == RUNNING:
             self.passed_over.pop(record.number, None)
+
+    def watch_steps(self, run: Any) -> None:
+        """run: the firmware's ResumableRun."""
+        sleep, takeovers = run.sleep, Takeovers(self.ttl_s)
+
+        async def watched(seconds: float, repeat: bool | None = None) -> None:
+            if run.sleepers:
+                self.warnings.add(OVERLAP)
+            elif isinstance(seconds, int | float) and 0 <= seconds < ledger.ALL_DONE_S:
+                takeovers.add_step(run.mask(), repeat, int(1000 * seconds))
+                self.warnings |= takeovers.warnings
+            await sleep(seconds, repeat)
+
+        run.sleep = watched
 
     def instances(self) -> dict[Boot, Any]:
         """The firmware's Schedule on each board that is up."""
@@ -209,6 +225,8 @@ class Runs:
         if run.result != DONE:  # a run is also resumed if only the record of its end was lost
             run.result = RUNNING
         run.boards.append(board)
+        if argument.IS_RESUMABLE:
+            schedule.watch_steps(argument)
         now_s, is_requested = schedule.now_s(), schedule.is_requested
         schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))
         return schedule.calls[-1]

@@ -19,8 +19,8 @@ from host_tools.ops import board_setup
 from host_tools.ops.deploy import key_warnings, plan
 from host_tools.ops.deploy import settings as stored_settings
 from host_tools.toolchain import budget, building, machines, symbols
+from host_tools.toolchain.analysis import resuming, timing, tls
 from host_tools.toolchain.analysis import settings as app_settings
-from host_tools.toolchain.analysis import timing, tls
 from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.budget import Budget
@@ -96,6 +96,7 @@ def _builds(
         ]
         if app:
             notes += [*apps[member.id].warnings(), *timing.notes(described, member, apps)]
+            notes += resuming.warnings(apps[member.id])
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
             rooms.append(built.budget.room_kb)

@@ -61,7 +61,7 @@ class Evaluator:
                     items = self._value(path, loop.iter, scope)
                     rounds = [item for item, _ in zip(items, range(MAX_ITEMS + 1), strict=False)]
                     if 0 < len(rounds) <= MAX_ITEMS and not scope:
-                        scopes = [dict(_unpacked(loop.target, item)) for item in rounds]
+                        scopes = [dict(unpacked(loop.target, item)) for item in rounds]
         for inner in scopes:
             for child in children:
                 yield from self.calls(path, child, inner)
@@ -133,9 +133,9 @@ def _bindings(tree: ast.Module) -> dict[str, list[ast.AST | None]]:
     return dict(bound)
 
 
-def _unpacked(target: ast.AST, value: Any) -> Iterator[tuple[str, Any]]:
+def unpacked(target: ast.AST, value: Any) -> Iterator[tuple[str, Any]]:
     if isinstance(target, ast.Name):
         yield target.id, value
     elif isinstance(target, ast.Tuple):
         for inner, item in zip(target.elts, value, strict=True):
-            yield from _unpacked(inner, item)
+            yield from unpacked(inner, item)

@@ -45,9 +45,9 @@ class Declared:
 
     def __init__(self, main: Path, settings: Mapping[str, Any], board: int) -> None:
         sources = conflicts.sources_beside(main)
-        self._trees = {path: conflicts.parsed(file) for path, file in sources.items()}
+        self.trees = {path: conflicts.parsed(file) for path, file in sources.items()}
         self.settings = app_settings.config(settings)["app"]  # as a board gets them
-        self._evaluator = Evaluator(self._trees, {"settings": self.settings, "id": board})
+        self._evaluator = Evaluator(self.trees, {"settings": self.settings, "id": board})
         self._inverted: dict[ast.Call, str] = {}  # the calls with safe=1, and their files
         self.outputs = frozenset(
             output
@@ -80,7 +80,7 @@ class Declared:
 
     def names(self, attribute: str) -> bool:
         """Whether it asks any object for that."""
-        nodes = (node for tree in self._trees.values() for node in ast.walk(tree))
+        nodes = (node for tree in self.trees.values() for node in ast.walk(tree))
         return any(getattr(node, "attr", "") == attribute for node in nodes)
 
     def warnings(self, is_for_board: bool = True) -> list[str]:
@@ -88,15 +88,15 @@ class Declared:
         return [
             conflicts.Conflict(f"{APPS}/{path}", call.lineno, INVERTED).line
             for call, path in self._inverted.items()
-            if switching.is_switched(call, self._trees.values())
+            if switching.is_switched(call, self.trees.values())
         ] + [
             conflicts.Conflict(f"{APPS}/{use.path}", use.number, use.advice).line
-            for use in cpython_only.find(self._trees)
+            for use in cpython_only.find(self.trees)
             if is_for_board
         ]
 
     def _calls(self, *methods: str) -> Iterator[tuple[str, ast.Call, Scope]]:
-        for path, tree in self._trees.items():
+        for path, tree in self.trees.items():
             if any(getattr(node, "attr", "") in methods for node in ast.walk(tree)):
                 for call, scope in self._evaluator.calls(path, tree, {}):
                     if getattr(call.func, "attr", "") in methods:

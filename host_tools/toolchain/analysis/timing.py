@@ -8,6 +8,7 @@ from host_tools.raftlib import interval, node_parameters, spelling
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 
 KEYWORDS = node_parameters("schedule")
+SERVER_WAIT_S = 300  # ROUTER_MS of firmware/raft/daytime/readings.py, and the boards' start
 ADD_ZONE = 'add a section [clock] to cluster.toml with yours, such as timezone = "Europe/Berlin"'
 NO_SOURCE = (
     "the app needs the time of day, which is lost whenever all boards are off at once: run "
@@ -79,11 +80,24 @@ def notes(cluster: Cluster, member: Member, apps: dict[int, Declared]) -> Iterat
     if not cluster.clock.timezone:
         for call in app.node_calls("local_time")[:1]:
             yield f"{call.place(call.tree)}: without a time zone, local time is UTC: {ADD_ZONE}"
+    has_chip = any(other.node_calls("set_time") for other in apps.values())
+    if has_chip and cluster.clock.server:
+        yield from _short_waits(app)
     has_source = (
         cluster.clock.server
         or not all(node.mac for node in cluster.nodes.values())  # a computer shares its clock
-        or any(other.node_calls("set_time") for other in apps.values())
+        or has_chip
     )
     is_daily = any(map(_is_daily, app.node_calls("schedule")))
     if not has_source and (is_daily or app.node_calls("utc", "local_time")):
         yield NO_SOURCE
+
+
+def _short_waits(app: Declared) -> Iterator[str]:
+    for call in filter(_is_daily, app.node_calls("schedule")):
+        late_s = call.values.get("late_s")
+        if isinstance(late_s, int) and late_s <= SERVER_WAIT_S:
+            yield (
+                f"{call.place(call.tree)}: after an outage, a clock chip's time may wait for the "
+                f"SNTP server for minutes, and a run is missed: keep late_s above {SERVER_WAIT_S}"
+            )

@@ -139,3 +139,16 @@ def test_only_what_a_schedule_uses_is_linked(project, tmp_path, text, linked):
     used = features.of(app.usage, app.firmware, everything=False)
 
     assert list(used.timing) == linked.split() and ("schedule" in used.attributes) == bool(linked)
+
+
+@pytest.mark.parametrize(
+    "late_s, has_chip, has_server, count",
+    [(300, 1, 1, 1), (301, 1, 1, 0), (60, 0, 1, 0), (60, 1, 0, 0)],
+)
+def test_late_s_must_outlast_the_wait_for_the_server(project, late_s, has_chip, has_server, count):
+    text = f"node.schedule('a', at='6:00', late_s={late_s})" + "\nnode.set_time(utc)" * has_chip
+    loaded, app = project(text, ZONE + 'server = "127.0.0.1"' * has_server)
+
+    notes = timing.notes(loaded, loaded.nodes[1], {1: app})
+
+    assert ["above 300" in note for note in notes] == [True] * count

@@ -1,0 +1,169 @@
+"""Finds loops of a scheduled function that measure an amount, and so start again at a takeover.
+
+Such a loop ends by a count that a handler or a task keeps, by a sum of readings, or by the change
+of a reading since the loop began. A loop that counts its own rounds is replayed correctly, and one
+that waits for a level, such as an end switch, needs no memory. Variables go by their names alone.
+"""
+
+import ast
+from collections.abc import Collection, Iterable, Iterator
+from typing import NamedTuple
+
+from host_tools.toolchain.analysis.steps import Functions, called_name
+from host_tools.toolchain.analysis.switching import Function
+
+# Calls that give the same on every board
+STEADY = {
+    "abs", "bool", "ceil", "divmod", "enumerate", "float", "floor", "get", "int", "items", "len",
+    "list", "local", "max", "min", "pop", "range", "round", "sorted", "sum", "ticks_add",
+    "ticks_diff", "zip",
+}  # fmt: skip
+WRITES = "add", "cas", "put", "set", "update"
+RESETS = "clear", "reset", "tare", "value", "zero"
+
+
+class _Assignment(NamedTuple):
+    """inputs: its value, and the conditions around it. is_sum: it builds on the old value."""
+
+    name: str
+    line: int
+    inputs: list[ast.AST]
+    is_sum: bool
+
+
+class Loops:
+    """Of one app. settings: the variables that hold its declared settings."""
+
+    def __init__(self, functions: Functions, settings: Collection[str]) -> None:
+        self._functions = functions
+        self._steady = STEADY | {*settings}
+
+    def measuring(self, path: str, function: Function) -> Iterator[tuple[str, int]]:
+        """The path and the line of each, in that function and in those that it calls."""
+        called = {function: path} | self._called([function])
+        others = [one for _, one in self._functions.values() if one not in called]
+        counts = {name for one in others for name in _counts(one)}
+        for one, own_path in called.items():
+            loops = [node for node in ast.walk(one) if isinstance(node, ast.While | ast.For)]
+            for loop in loops:
+                around = [outer for outer in loops if loop in ast.walk(outer)]
+                sleeps = "sleep" in _names(self._with_called([loop]))
+                if sleeps and not any(self._is_stored(one, outer) for outer in around):
+                    if self._measures(one, loop, counts - _locals(one)):
+                        yield own_path, loop.lineno
+
+    def _measures(self, function: Function, loop: ast.stmt, counts: set[str]) -> bool:
+        exits = _exits(loop)
+        deciding = _behind(function, exits)
+        inside = [one for one in deciding if one.line >= loop.lineno]
+        if counts & _names(self._with_called(exits + _inputs(deciding))):
+            return True
+        sums = _inputs(one for one in inside if one.is_sum)
+        if self._sensors(sums + _inputs(_behind(loop, sums))):
+            return True
+        renewed = {one.name for one in inside}
+        before = _inputs(one for one in deciding if one.name not in renewed)
+        for statement in ast.walk(function):
+            match statement:
+                case ast.Expr(ast.Call() as call) if call.lineno < loop.lineno:
+                    before += [call] * (called_name(call) in RESETS)
+        return bool(self._sensors(before) & self._sensors(exits + _inputs(inside)))
+
+    def _is_stored(self, function: Function, loop: ast.stmt) -> bool:
+        """Whether it writes to an object of the store on which its end depends."""
+        written = set()
+        for node in _walk(self._with_called([loop])):
+            match node:
+                case ast.Await(ast.Call(ast.Attribute(owner, method))) if method in WRITES:
+                    written.add(_name(owner))
+        ends = _exits(loop) + ([loop.iter] if isinstance(loop, ast.For) else [])
+        return bool(written & _names(self._with_called(ends + _inputs(_behind(function, ends)))))
+
+    def _sensors(self, trees: list[ast.AST]) -> set[str]:
+        """The objects and functions from which those expressions take readings."""
+        return {
+            _name(getattr(call.func, "value", call.func))
+            for call in _walk(self._with_called(trees))
+            if isinstance(call, ast.Call)
+            and called_name(call) not in self._steady | self._functions.keys()
+        }
+
+    def _called(self, trees: list[ast.AST]) -> dict[Function, str]:
+        """The app's functions that those call, also indirectly, with their paths."""
+        found: dict[Function, str] = {}
+        pending = list(trees)
+        while pending:
+            for call in ast.walk(pending.pop()):
+                if isinstance(call, ast.Call) and called_name(call) in self._functions:
+                    path, function = self._functions[called_name(call)]
+                    pending += [function] * (function not in found)
+                    found[function] = path
+        return found
+
+    def _with_called(self, trees: list[ast.AST]) -> list[ast.AST]:
+        return [*trees, *self._called(trees)]
+
+
+def _walk(trees: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    return (node for tree in trees for node in ast.walk(tree))
+
+
+def _name(node: ast.AST) -> str:
+    if isinstance(node, ast.Subscript):
+        return _name(node.value)
+    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
+
+
+def _names(trees: Iterable[ast.AST]) -> set[str]:
+    return set(map(_name, _walk(trees))) - {""}
+
+
+def _inputs(assignments: Iterable[_Assignment]) -> list[ast.AST]:
+    return [tree for one in assignments for tree in one.inputs]
+
+
+def _guarded(node: ast.AST, tests: list[ast.AST]) -> Iterator[tuple[ast.AST, list[ast.AST]]]:
+    """Each node in it, with the tests of the `if` statements around that."""
+    yield node, tests
+    for child in ast.iter_child_nodes(node):
+        yield from _guarded(child, [*tests, node.test] if isinstance(node, ast.If) else tests)
+
+
+def _exits(loop: ast.stmt) -> list[ast.AST]:
+    """The conditions that end it."""
+    found: list[ast.AST] = [loop.test] if isinstance(loop, ast.While) else []
+    for node, tests in _guarded(loop, []):
+        found += tests * isinstance(node, ast.Break | ast.Return)
+    return found
+
+
+def _assignments(tree: ast.AST) -> Iterator[_Assignment]:
+    for node, tests in _guarded(tree, []):
+        match node:
+            case ast.AugAssign(target, _, value):
+                yield _Assignment(_name(target), node.lineno, [value, *tests], True)
+            case ast.Assign(targets, value):
+                for name in (_name(one) for t in targets for one in getattr(t, "elts", [t])):
+                    is_sum = isinstance(value, ast.BinOp) and name in map(
+                        _name, (value.left, value.right)
+                    )
+                    yield _Assignment(name, node.lineno, [value, *tests], is_sum)
+
+
+def _behind(tree: ast.AST, expressions: list[ast.AST]) -> list[_Assignment]:
+    """The assignments in that tree on which those expressions depend."""
+    assignments, names = list(_assignments(tree)), _names(expressions)
+    while more := _names(_inputs(one for one in assignments if one.name in names)) - names:
+        names |= more
+    return [one for one in assignments if one.name in names]
+
+
+def _locals(function: Function) -> set[str]:
+    nodes = list(ast.walk(function))
+    shared = {n for one in nodes if isinstance(one, ast.Global | ast.Nonlocal) for n in one.names}
+    return {n.id for n in nodes if isinstance(n, ast.Name) and type(n.ctx) is ast.Store} - shared
+
+
+def _counts(function: Function) -> set[str]:
+    """The variables outside it that it adds to."""
+    return {one.name for one in _assignments(function) if one.is_sum} - _locals(function)

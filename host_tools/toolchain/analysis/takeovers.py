@@ -1,0 +1,50 @@
+"""Says which of a run's steps a takeover would cut, by the firmware's rules for lead times."""
+
+# mypy: allow-untyped-calls
+
+from host_tools.raftlib import leads
+from host_tools.text import listed
+
+OVERLAP = "a takeover cuts a run whose sleeps overlap: await one run.sleep() after the other"
+UNMARKED = (
+    "a takeover cuts the run, since the time before it switches {pins} on may be a lead time: give "
+    "the run.sleep() before that repeat=True if it is one, or else repeat=False"
+)
+CHANGED = (
+    "a takeover cuts the run once it has switched {pins} off, since a step with repeat=True can't "
+    "be repeated as it was: keep that on, switch it off before that step, or write repeat=False"
+)
+
+
+class Takeovers:
+    """Follows the steps of one run."""
+
+    def __init__(self, ttl_s: int) -> None:
+        self.warnings: set[str] = set()
+        self._ttl_s = ttl_s
+        self._leads = leads.Leads()
+        self._mask = 0
+        self._obstacle = ""
+
+    def add_step(self, mask: int, repeat: bool | None, length_ms: int) -> None:
+        """mask: a bit for each pin that is on."""
+        self._leads.begin_step(mask, repeat, length_ms)
+        self._leads.owe(length_ms)  # A board that resumes after this step has skipped all of it.
+        if not length_ms:
+            return
+        obstacle = self._leads.obstacle() or leads.UNMARKED * self._costs_too_much(mask, repeat)
+        joined, gone = mask & ~self._mask, self._mask & ~mask
+        if obstacle and obstacle != self._obstacle:
+            text, pins = (CHANGED, gone) if obstacle == leads.CHANGED else (UNMARKED, joined)
+            self.warnings.add(text.format(pins=_named(pins or mask)))
+        self._mask, self._obstacle = mask, obstacle
+
+    def _costs_too_much(self, mask: int, repeat: bool | None) -> bool:
+        """An unmarked lead time is taken from the step, which may lose `ttl_s` at most."""
+        lead = self._leads.first(mask)
+        return bool(lead and not (lead.is_marked or repeat) and lead.owed_ms > 1000 * self._ttl_s)
+
+
+def _named(mask: int) -> str:
+    pins = [pin for pin in range(mask.bit_length()) if mask >> pin & 1]
+    return f"pin{'s' * (len(pins) > 1)} {listed(pins)}"
