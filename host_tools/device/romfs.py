@@ -20,6 +20,14 @@ ROM = "/rom"  # its path on a board
 LABEL, SUBTYPE, BYTES = "romfs", 0x8F, 0x20000
 FUNCTION = b"rom_ioctl\0"  # of the module `vfs`, where there is ROMFS: its name is in the firmware
 MAGIC_BYTES = 3
+RESIDENT = "board/start.mpy"
+# A package has only one folder, so this takes that module's place among the other files.
+REDIRECT = b"""import board, sys
+path, board.__path__ = board.__path__, "/rom/board"
+del sys.modules["board.start"]
+from board.start import main
+board.__path__ = path
+"""
 
 # append(data) writes on from `at`. Without its first bytes it is no file system, which is for them
 # to say when all the rest is there: MicroPython would go astray in half a one.
@@ -84,6 +92,19 @@ def image(files: Mapping[str, bytes]) -> bytes:
             writer.mkfile(path.split("/")[1], files[path])
         writer.closedir()
     return bytes(writer.finalise())
+
+
+def fitted(library: Mapping[str, bytes], size: int) -> tuple[bytes, dict[str, bytes]]:
+    """The image for a partition of that size, and the files that go to the file system instead.
+
+    Of `board/`, only one module stays in the heap. So the others can make room at no lasting cost.
+    """
+    whole = image(library)
+    if len(whole) <= size or RESIDENT not in library:
+        return whole, {}
+    spilled = {p: data for p, data in library.items() if p.startswith("board/") and p != RESIDENT}
+    kept = {path: data for path, data in library.items() if path not in spilled}
+    return image(kept), spilled | {"board/start.py": REDIRECT}
 
 
 def hash_there(repl: Repl, size: int) -> str:

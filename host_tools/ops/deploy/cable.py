@@ -119,7 +119,7 @@ def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[
     Raises DeployError if the memory plan counts on that ROMFS, and the library doesn't fit.
     """
     library = {path: data for path, data in made.items() if archive.is_library(path)}
-    image = romfs.image({path: library[path] for path in library if path not in FOR_UPDATES})
+    image, spilled = romfs.fitted({p: library[p] for p in library if p not in FOR_UPDATES}, rom)
     if len(image) > rom >= romfs.BYTES and is_small:
         raise DeployError(
             f"the node's code for this app takes {len(image):,} bytes, and the board's ROMFS has "
@@ -127,7 +127,7 @@ def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[
         )
     if len(image) > rom:
         return archive.packed(made)
-    return {ROM: image} | {path: data for path, data in made.items() if path not in library}
+    return {ROM: image, **spilled} | {path: data for path, data in made.items() if path not in library}
 
 
 def _check(port: str, facts: Facts, mac: str, wanted: Mapping[str, bytes]) -> None:

@@ -80,6 +80,18 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
         assert client.get("lamp") == b"on"
 
 
+def test_rare_code_runs_from_files_if_romfs_lacks_the_room(desk, monkeypatch):
+    fitted = romfs.fitted
+    monkeypatch.setattr(romfs, "fitted", lambda library, size: fitted(library, 0))
+
+    done = desk.done("up", "--firmware", str(desk.folder / "rom"))
+
+    assert {ROM, "board/start.py", "board/boot.mpy"} <= set(done["written"])
+    with desk.client() as client:
+        client.put("lamp", b"on")
+        assert client.get("lamp") == b"on"
+
+
 def test_no_application_loses_its_place_and_nothing_stored_moves() -> None:
     app, *behind = KIND.partitions[2:]
     most = romfs.FUNCTION.ljust(app.size - romfs.BYTES)
