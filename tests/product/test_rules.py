@@ -79,11 +79,13 @@ def test_an_app_ends_its_own_pause_and_never_the_owners(tmp_path, program):
         until(pump, pump.holder, 10)
 
         call(pump, "pause_job", "pump", 70)
-        as_app(pump, "pause", 1)
-        as_app(pump, "unpause")
+        count = len(periods(pump))
+        for _ in range(11):
+            as_app(pump, "pause", 1)
+            as_app(pump, "unpause")
 
-        assert not pump.simulation.run(63, pump.holder)
-        until(pump, pump.holder, 20)
+        assert not pump.simulation.run(3, pump.holder) and len(periods(pump)) == count
+        until(pump, pump.holder, 12)
 
 
 def test_a_pause_holds_on_all_boards_in_a_full_store_and_through_an_outage(tmp_path):
@@ -100,6 +102,51 @@ def test_a_pause_holds_on_all_boards_in_a_full_store_and_through_an_outage(tmp_p
 
         assert not pump.simulation.run(30, pump.holder)
         assert call(pump, "unpause_job", "pump") and until(pump, pump.holder, 3)
+
+
+def test_a_long_pause_ends_on_time(tmp_path):
+    with running(tmp_path, STEADY, 1) as pump:
+        until(pump, pump.holder)
+        call(pump, "pause_job", "pump", 400)
+        pump.simulation.run(399)
+
+        assert not pump.holder() and until(pump, pump.holder, 5)
+
+
+def test_a_stop_without_a_holder_ends_no_run_that_is_due_later(tmp_path):
+    program = watering("at='6:00, 6:00:20'", "60 if run.number == 1 else 1")
+    with running(tmp_path, program, 1, date=SIX - 8, max_on_s=3) as pump:
+        until(pump, lambda: said(pump, "result=cut"))
+        call(pump, "stop_job", "pump")
+
+        until(pump, lambda: said(pump, "result=done"), 60)
+
+
+def test_requests_for_one_lock_keep_their_order_and_its_pause_stops_them(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX + 600) as pump:
+        pump.simulation.run(8)
+        with pump.computer.client() as client:
+            for name in "drain", "fill", "dose":
+                orders.request_run(client, name)
+                pump.simulation.run(4)
+            pump.simulation.run(25)
+            assert started(pump) == ["drain", "fill", "dose"]
+
+            client.run_job("drain")
+            client.pause_job("pump", 5)
+        until(pump, lambda: said(pump, "result=stopped"), 5)
+
+
+def test_a_schedule_that_keeps_failing_holds_up_no_other_on_its_lock(tmp_path):
+    program = """
+    async def water(run):
+        await run.sleep(1 / (run.job.key == b"beds"))
+
+    node.schedule("lawn", at="6:00, 6:00:05", lock="pump")(water)
+    node.schedule("beds", at="6:00:08", lock="pump")(water)
+    """
+    with running(tmp_path, program, 1, date=SIX - 20) as pump:
+        until(pump, lambda: said(pump, "name=beds number=1 result=done"), 33)
 
 
 def test_a_pause_that_is_renewed_starts_again(tmp_path):

@@ -31,7 +31,8 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     _begin_pause(job, pause_s, has_declined)
     job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
     events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
-    if taking.is_abandoned and not job.sharers:  # An overrun counts for all boards.
+    # An overrun counts for all boards. That of a run on a shared lock counts for its schedule.
+    if taking.is_abandoned and taking not in [one.shared.taking for one in job.sharers]:
         from raft.locks.holds import rest_after_overrun
 
         job.node.beside("job", rest_after_overrun, job, job.pause_s, taking.ttl_s)

@@ -7,17 +7,18 @@ clock.
 from raft.kv import MAX_KEY
 
 PREFIX = b"_hold/"
-SIZE = 48
+SIZE = 52
 
-SERIAL = 1  # changes with each order, so that a pause which is renewed starts again
+OWNER_SERIAL = 1  # changes with each pause of the owner, so that a renewed one starts again
 OWNER_S = 2  # the owner's pause
 APP_S = 3  # the app's pause
 REST_S = 4  # the rest after an overrun
 SERIES_S = 5  # in which another overrun doubles the rest
 LAST_REST_S = 6
-STOP = 7  # 1 from a stop until the schedule's holder has carried it out
+STOP = 7  # 1 from a stop until nothing is running or due
+APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
 
-NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0
+NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0
 FOR_EVER_S = 10**8  # of a pause without an end
 
 

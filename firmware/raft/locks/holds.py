@@ -2,10 +2,12 @@
 
 from raft.locks.hold_format import (
     APP_S,
+    APP_SERIAL,
     FOR_EVER_S,
     LAST_REST_S,
     NO_HOLDS,
     OWNER_S,
+    OWNER_SERIAL,
     REST_S,
     SERIES_S,
     SIZE,
@@ -23,51 +25,61 @@ ATTEMPTS = 5
 
 async def review(job, value, paused_s: int) -> None:
     """Note that value in the job, and count its times down. paused_s: see `first_holds`."""
-    if value != job.hold_value:
-        job.hold_value, job.hold_seen_s = value, job.clock_ms() // 1000 + 1
-    holds = fields_in(value, NO_HOLDS) or list(NO_HOLDS)
-    job.holds, job.paused_s = tuple(holds), max(holds[OWNER_S], holds[APP_S])
-    job.review_at_s = job.hold_seen_s + _next_change_s(holds)
-    if value is None and job.state == "running":  # The key is reserved before the store is full.
-        job.review_at_s = job.clock_ms() // 1000 + CHECKPOINT_S
-        await _store(job, None, first_holds(paused_s))
+    is_new_holder = job.state == "running" and not job.review_at_s
+    _note(job, value)
+    if is_new_holder and (value is None or paused_s and not job.paused_s):
+        # This reserves the key before the store is full, and adopts a pause of an earlier version.
+        await _store(job, first_holds(paused_s))
     elif job.clock_ms() // 1000 >= job.review_at_s:
-        await _store(job, value, _counted_down(job, holds))
+        await _store(job, _counted_down(job))
 
 
-def _next_change_s(holds: list) -> int:
-    running = [left_s for left_s in holds[OWNER_S : SERIES_S + 1] if 0 < left_s < FOR_EVER_S]
-    return min(running + [CHECKPOINT_S]) if running else FOR_EVER_S
+def _note(job, value) -> None:
+    """Each time ends by this board's clock, counted from when the board first saw it."""
+    holds, now_s = fields_in(value, NO_HOLDS) or NO_HOLDS, job.clock_ms() // 1000
+    ends, job.review_at_s = list(job.hold_ends), now_s + FOR_EVER_S
+    for field in range(OWNER_S, SERIES_S + 1):
+        left_s, end_s = holds[field], now_s + 1 + holds[field]
+        ends[field] = end_s if _is_renewed(job.holds, holds, field) else min(ends[field], end_s)
+        if 0 < left_s < FOR_EVER_S:
+            job.review_at_s = min(job.review_at_s, ends[field] - max(0, left_s - CHECKPOINT_S))
+    job.hold_value, job.holds, job.hold_ends = value, holds, ends
+    job.paused_s = max(holds[OWNER_S], holds[APP_S])
 
 
-def _counted_down(job, holds: list) -> list:
-    passed_s = max(0, job.clock_ms() // 1000 - job.hold_seen_s)
+def _is_renewed(old, new, field: int) -> bool:
+    serial = OWNER_SERIAL if field == OWNER_S else APP_SERIAL if field == APP_S else LAST_REST_S
+    return new[field] > old[field] or new[serial] != old[serial]
+
+
+def _counted_down(job) -> list:
+    holds = list(job.holds)
     for field in range(OWNER_S, SERIES_S + 1):
         if holds[field] < FOR_EVER_S:
-            holds[field] = max(0, holds[field] - passed_s)
+            holds[field] = max(0, min(holds[field], job.hold_ends[field] - job.clock_ms() // 1000))
     return holds
 
 
 async def clear(job, field: int) -> None:
     """Unless the holds have changed since they were read."""
-    holds = _counted_down(job, list(job.holds))
+    holds = list(job.holds)
     holds[field] = 0
-    await _store(job, job.hold_value, holds)
+    await _store(job, holds)
 
 
 async def rest_after_overrun(job, first_s: int, ttl_s: int) -> None:
     """Make all boards wait as long as a single board would, after the lock has expired."""
     for _ in range(ATTEMPTS):
-        holds = _counted_down(job, list(job.holds))
+        holds = _counted_down(job)
         rest_s = min(max(first_s, 2 * holds[LAST_REST_S] if holds[SERIES_S] else 0), MAX_REST_S)
         holds[REST_S], holds[SERIES_S], holds[LAST_REST_S] = rest_s + ttl_s, SERIES_LENGTH_S, rest_s
-        if await _store(job, job.hold_value, holds):
+        if await _store(job, holds):
             return
         await job.read_holds(0)
 
 
-async def _store(job, value, holds: list) -> bool:
+async def _store(job, holds: list) -> bool:
     try:
-        return await job.swap(hold_key(job.key), value, padded(holds, SIZE))
+        return await job.swap(hold_key(job.key), job.hold_value, padded(holds, SIZE))
     except ClusterError:
         return False

@@ -79,11 +79,11 @@ class Job:
     failed_ms = 0  # the uptime then
     _left_run = 0  # the last run that it has left to other boards
     fault = ""  # see board/app/proof.py
-    # holds.py writes these: its holds, their longer pause, their value, since when this board has
-    # seen that, and when it counts them down next
-    holds: tuple = NO_HOLDS
+    # holds.py writes these: its holds, when each ends here, their value, the longer pause, and when
+    # it counts them down next. The last is 0 once this board has taken the lock.
+    holds = hold_ends = NO_HOLDS
     hold_value = None
-    paused_s = hold_seen_s = review_at_s = 0
+    paused_s = review_at_s = 0
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0

@@ -7,7 +7,7 @@ versions obey it. raftctl and the Python clients share the functions; apps get c
 
 import struct
 
-from raft.locks.hold_format import APP_S, FOR_EVER_S, OWNER_S, SERIAL, STOP
+from raft.locks.hold_format import APP_S, APP_SERIAL, FOR_EVER_S, OWNER_S, OWNER_SERIAL, STOP
 from raft.locks.locking import holder_in
 from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.schedules.ledger import ALL_DONE_S
@@ -42,14 +42,13 @@ def pause_length(seconds) -> int:
 
 def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's."""
-    # What has become due in a pause must not start at its end, even if no holder has seen it.
-    if pause_s is None or not pause_s and (holds[OWNER_S] or holds[APP_S]):
+    if pause_s is None:
         holds[STOP] = 1
-    if pause_s is not None:
-        holds[APP_S] = 0
-        holds[OWNER_S if is_owner else APP_S] = pause_s
-    if pause_s != 0:
-        holds[SERIAL] = (holds[SERIAL] + 1) % 100
+        return
+    field, serial = (OWNER_S, OWNER_SERIAL) if is_owner else (APP_S, APP_SERIAL)
+    holds[APP_S] = 0
+    holds[field] = pause_s
+    holds[serial] = (holds[serial] + (0 < pause_s < FOR_EVER_S)) % 1000
 
 
 def order_record(record, holds: list, pause_s) -> None:

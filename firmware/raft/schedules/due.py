@@ -4,7 +4,7 @@ Each function takes the daily.Daily. The memory (ledger.py) is stored before the
 result only once the stored record has it. So a failure between the two writes loses nothing.
 """
 
-from raft.daytime.timetable import next_time, offset_at
+from raft.daytime.timetable import local_time, next_time, offset_at
 from raft.schedules.decision import pass_over
 from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 
@@ -39,11 +39,13 @@ def _last_run(memory: list, view, jump_s: int) -> int:
 
 
 def moved(daily, record) -> int:
-    """An edit has removed the announced time. The nearest one without a result stands for it."""
-    later = daily.after(record.next_due)
+    """An edit has removed the announced time. Its day's nearest without a result stands for it."""
+    due, zone = record.next_due, daily.zone
+    later, day = daily.after(due), local_time(zone, due)[2]
     earlier = _before(daily, later)
-    is_nearer = record.next_due - earlier < later - record.next_due
-    return earlier if is_nearer and earlier > record.memory[HANDLED] else later
+    if local_time(zone, earlier)[2] != day or earlier <= record.memory[HANDLED]:
+        return later
+    return later if local_time(zone, later)[2] == day and later - due < due - earlier else earlier
 
 
 def settle_due(daily, record, view, refusal: str) -> bool:

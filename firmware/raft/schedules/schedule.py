@@ -89,6 +89,9 @@ class Schedule:
                 await self._watch_run(view.run)
             if (self.is_leading and job.taking.left_ms() > 0 or view.run) and job.has_settings():
                 pause_ms = await self._lead(value)
+            elif job.holds[STOP] and not self.record.problem and self.record.result != "running":
+                if self.timing.due_in_ms(self.record, view) > 0:  # There is nothing to stop.
+                    await job.clear_hold(STOP)
         except ClusterError as e:
             job.explain(e)
             pause_ms = RETRY_MS
@@ -175,7 +178,8 @@ class Schedule:
                 self._stamp_offset_s = expiry - self.ttl_s - job.node.events.uptime() // 1000
             record.memory = self._memory[:]
             view.stamp = self._stamp_offset_s + job.clock_ms() // 1000
-        view.paused_s, view.is_stopped = job.paused_s, job.holds[STOP]
+        view.paused_s = job.paused_s
+        view.is_stopped = bool(job.holds[STOP] or self.shared and self.shared.job.paused_s)
         is_resting = any([output.is_resting() for output in job.outputs])
         view.is_ready = not (view.run or is_resting or self.shared and self.shared.must_wait(self))
         reason = job.reason
@@ -227,7 +231,7 @@ class Schedule:
         if self.shared:
             self.shared.update_need(self, action == WAIT, wait_ms)
         self.wake()
-        if view.is_stopped and is_settled:
+        if job.holds[STOP] and is_settled:
             await job.clear_hold(STOP)
 
     def sit_out(self) -> None:

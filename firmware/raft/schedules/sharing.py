@@ -1,12 +1,14 @@
 """Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
 
 from raft.interpreter import sleep_ms
+from raft.locks.hold_format import REST_S
 from raft.locks.job import POLL_MS
 from raft.locks.locking import LockLost
 from raft.schedules.schedule import UNSTARTED_S
 
 YIELD_MS = 1000  # after a run, in which a task that waits takes the lock
 EARLY_MS = 2000
+TIE_MS = 2000  # Boards may see two requests within that time in different orders.
 INTERRUPTED_S = 1 << 29
 
 
@@ -16,12 +18,18 @@ def waited_s(record, utc: int, late_s: int):
     It depends on no board's own count, so that two holders never wait for each other.
     """
     if record.result == "running":
-        return INTERRUPTED_S
+        return INTERRUPTED_S if record.every_s or utc else None
     if record.paused_s or record.problem not in ("", "waiting"):
         return None
     if record.every_s:
         return -record.wait_s if record.wait_s <= 0 else None
     return utc - record.next_due if utc and 0 <= utc - record.next_due <= late_s else None
+
+
+def _can_start(schedule) -> bool:
+    """A schedule that has failed may lack a holder for minutes, and holds up no other then."""
+    has_failed = schedule.record.result == "failed" or schedule.job.holds[REST_S]
+    return schedule.record.problem == "waiting" or not has_failed
 
 
 class Sharing:
@@ -81,6 +89,16 @@ class Sharing:
         utc = max([one.view.utc for one in sharers])
         for one in sharers:
             seconds = waited_s(one.record, utc, one.timing.late_s)
-            if seconds is not None and seconds > longest_s:
+            if seconds is not None and seconds > longest_s and _can_start(one):
                 first, longest_s = one, seconds
-        return first is schedule
+        if longest_s >= 0:
+            return first is schedule
+        # Requests follow the runs that are due, in their own order.
+        waiting = [one for one in sharers if one.record.problem == "waiting"]
+        return all(
+            [
+                one.view.ordered_ms + TIE_MS > schedule.view.ordered_ms
+                for one in waiting
+                if one.record.is_requested
+            ]
+        )

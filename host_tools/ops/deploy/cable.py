@@ -127,7 +127,9 @@ def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[
         )
     if len(image) > rom:
         return archive.packed(made)
-    return {ROM: image, **spilled} | {path: data for path, data in made.items() if path not in library}
+    return {ROM: image, **spilled} | {
+        path: data for path, data in made.items() if path not in library
+    }
 
 
 def _check(port: str, facts: Facts, mac: str, wanted: Mapping[str, bytes]) -> None:

@@ -101,7 +101,7 @@ def decided(world, seen):
     if action == START:
         new = new._replace(run=(record.number, ""))
     if new.value == world.value and not world.run:
-        new = new._replace(holds=(*new.holds[:STOP], 0))
+        new = new._replace(holds=(*new.holds[:STOP], 0, 0))
     kept, views = view_of(world.views[world.holder], world.holder), [*world.views]
     kept.note_stored()
     views[world.holder] = tuple(sorted(vars(kept).items()))
@@ -170,11 +170,11 @@ def ordered(world, pause_s, is_owner):
     holds, record = list(world.holds), Record(world.value)
     control.order_holds(holds, pause_s, is_owner)
     control.order_record(record, holds, pause_s)
-    if is_owner and (pause_s is None or world.is_paused) and world.owed is not None:
+    if pause_s is None and world.owed is not None:
         world = world._replace(stopped=world.now)
     if is_owner and pause_s is not None:
         world = world._replace(is_paused=bool(pause_s))
-    return world._replace(holds=(1, 0, *holds[2:]), value=record.encoded())
+    return world._replace(holds=(1, 0, *holds[2:-1], 0), value=record.encoded())
 
 
 def disturbances(world, half):

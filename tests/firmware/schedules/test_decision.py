@@ -91,6 +91,10 @@ def test_an_app_without_resume_cuts_a_run_that_has_a_booking():
         ("4:00", {}, SIX - 600, {"result": "missed", "next_due": SIX + 22 * HOUR}),
         ("5:45", {"next_due": SIX + 23 * HOUR}, SIX - 600, {"action": IDLE, "missed": 0}),
         ("5:40", {"due": SIX - 1200, "result": "missed"}, SIX - 600, {"action": IDLE, "number": 1}),
+        ("20:00", {}, SIX - 10 * HOUR + 60, {"action": IDLE, "missed": 0}),
+        ("5:00, 6:10", {}, SIX - 600, {"action": IDLE, "next_due": SIX + 600}),
+        ("5:45, 9:00", {}, SIX - 600, {"action": START}),
+        ("5:00", {"next_due": SIX + 17 * HOUR}, SIX - 600, {"action": START}),
         ("6:00, 6:10", {}, SIX + 700, {"action": START, "missed": 1, "due": SIX + 600}),
         ("6:00", {"due": SIX - 11 * HOUR}, SIX, {"result": "skipped"}),
         ("6:00", {"due": SIX - 12 * HOUR}, SIX, {"action": START}),
@@ -116,7 +120,9 @@ def test_a_time_of_day(at, fields, utc, expected):
 @pytest.mark.parametrize(
     "fields, utc, expected",
     [
-        (RUNNING, 0, INTERRUPTED_S),
+        (RUNNING, SIX, INTERRUPTED_S),
+        (RUNNING | {"every_s": 9}, 0, INTERRUPTED_S),
+        (RUNNING, 0, None),
         ({"next_due": SIX}, SIX + 5, 5),
         ({"next_due": SIX}, SIX - 5, None),
         ({"next_due": SIX}, SIX + HOUR + 1, None),

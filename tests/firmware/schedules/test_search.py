@@ -19,7 +19,7 @@ def test_the_rules_hold(setting, bounds):
     [
         (due, "pass_over", lambda record, result, count: None, "rule 1"),
         (due, "_last_run", lambda memory, view, jump_s: memory[due.LAST], "rule 2"),
-        (control, "STOP", control.SERIAL, "rule 6"),
+        (control, "STOP", control.OWNER_SERIAL, "rule 6"),
         (control, "APP_S", control.OWNER_S, "rule 6"),
     ],
 )
