@@ -165,7 +165,10 @@ class Guarded:
         text = "%s() of the state machine has failed: %.80r" % (method, error)
         if text != self._reported:
             self._reported = text
-            print_exception(error)
+            if logger := getattr(self._node.events, "logger", None):
+                logger.exception("%s", text, exc_info=error)
+            else:
+                print_exception(error)
             self._node.events("machine_fault", name=self._name, call=method, error="%.80r" % error)
 
 

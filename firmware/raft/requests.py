@@ -88,7 +88,7 @@ def put(key, value, ttl_s=None):
     command = _command(PUT, key) + _checked_value(value)
     if ttl_s is None:
         return command
-    if not isinstance(ttl_s, int) or not 1 <= ttl_s <= MAX_EXPIRY_S:
+    if ttl_s is True or not isinstance(ttl_s, int) or not 1 <= ttl_s <= MAX_EXPIRY_S:
         raise ValueError("ttl_s is a whole number from 1 to %d" % MAX_EXPIRY_S)
     return EXPIRING + struct.pack("<I", ttl_s) + command[1:]
 

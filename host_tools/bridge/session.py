@@ -22,6 +22,7 @@ from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import settings as declarations
+from host_tools.client.status import rightful
 from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
 from host_tools.ops.health import Statuses
@@ -209,7 +210,7 @@ class Session:
         if await self._health.update(statuses):
             self._statuses_due.set()  # an election or a restart may be over by the next round
         if self._leader:
-            await self._read_declared(statuses)
+            await self._read_declared(rightful(statuses))
         self._publish()
 
     async def _read_declared(self, statuses: Statuses) -> None:

@@ -17,6 +17,7 @@ from host_tools.client import operations, schedules
 from host_tools.client.pending import NotCommitted, Refused
 from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.settings import Statuses
+from host_tools.client.status import rightful
 from host_tools.raftlib import (
     control,
     counters,
@@ -49,7 +50,7 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses
             break
         if asks.now() >= end:
             raise NotCommitted(f"no node answers: {client.advice}")
-    return nodes | client._client_statuses(client_board_s)
+    return {**rightful(nodes), **client._client_statuses(client_board_s)}
 
 
 def read(client: Client) -> list[Job]:

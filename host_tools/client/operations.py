@@ -100,12 +100,16 @@ def local(asks: Exchange, key: str | bytes, node: int) -> Steps[Copy]:
         raise ValueError(f"there is no node {node}")
     query = requests.read(requests.get_query(as_bytes(key)), messages.LOCAL)
     question = Each([node] if node else asks.nodes(), messages.READ, query)
+    problem = ""
     while reply := (yield question):
         answering, status, _, result = reply
         if status == messages.OK:
             age_ms, answer = requests.age_of(result)
             age_s = None if age_ms is None else age_ms / 1000
             return Copy(requests.get_answer(answer), age_s, answering)
+        problem = f"node {answering} answers, but can't serve its copy: `raftctl status` shows why"
+    if problem:
+        raise NotCommitted(problem)
     if not node:
         raise NotCommitted(asks.unheard())
     raise NotCommitted(f"node {node} has not answered within {asks.timeout:g} s: {asks.advice}")
@@ -182,6 +186,9 @@ def recover(asks: Exchange, node: int, survivors: Iterable[int]) -> Steps[None]:
     if reply is None:
         raise Unknown(f"node {node} has not answered within {asks.timeout:g} s; {OPEN_CHANGE}")
     _, status, _, result = reply
+    if status in (messages.LOST, messages.NOT_LEADER, messages.BUSY):
+        # The node has the new members at once, and steps down if too few of them answer.
+        raise Unknown(f"node {node} has not confirmed the recovery; {OPEN_CHANGE}")
     if status != messages.OK:
         raise Refused(text(result) or f"node {node} can't do that now; try again")
 

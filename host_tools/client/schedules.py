@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from host_tools.client.settings import Statuses
+from host_tools.client.status import rightful
 from host_tools.raftlib import control, counters, hold_format, ledger, padded
 
 PREFIX = ledger.PREFIX
@@ -149,7 +150,7 @@ def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
         if key.startswith(PREFIX) and (found := record(value))
     }
     reports: dict[str, dict[int, list[Any]]] = {name: {} for name in records}
-    for board, status in sorted(statuses.items()):
+    for board, status in sorted(rightful(statuses).items()):
         for name, report in status.get("jobs", {}).items():
             reports.setdefault(name, {})[board] = report
     return [_job(name, reports[name], records.get(name)) for name in sorted(reports)]

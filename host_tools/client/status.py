@@ -71,6 +71,11 @@ def rightful(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, Mapping[str
     return {node: status for node, status in statuses.items() if node not in foreign}
 
 
+def all_trusted(statuses: Mapping[int, Mapping[str, Any]]) -> bool:
+    """Whether no node still waits for its vote, as a founder does that has started late."""
+    return not any(status.get("doubt") or status.get("empty") for status in statuses.values())
+
+
 def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
     """The node that leads in the newest term of those that answer; 0: none."""
     statuses = rightful(statuses)
@@ -81,7 +86,9 @@ def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
 
 def members_of(statuses: Mapping[int, Mapping[str, Any]]) -> dict[str, Any]:
     """The newest configuration of those that nodes know: ids by `voters`, `standby`..."""
-    known: list[dict[str, Any]] = [status["members"] for status in rightful(statuses).values()]
+    known: list[dict[str, Any]] = [
+        s["members"] for s in rightful(statuses).values() if "members" in s
+    ]
     return max(known, key=lambda members: members["index"], default=NO_MEMBERS)
 
 

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 
 from host_tools import text
 from host_tools.client import Client, ClusterError
-from host_tools.client.status import leader_of
+from host_tools.client.status import all_trusted, leader_of
 from host_tools.compat import IS_WINDOWS
 from host_tools.config.cluster import Cluster
 from host_tools.device import event_words, log_parser
@@ -322,9 +322,10 @@ class Demo:
         return leader_of(self._statuses)
 
     def _is_complete(self) -> bool:
-        """Whether all nodes answer, and agree on a leader."""
+        """Whether all nodes answer, have their votes, and agree on a leader."""
         leaders = {status["leader"] for status in self._statuses.values()}
-        return len(self._statuses) == len(self._cluster.nodes) and len(leaders - {0}) == 1
+        is_whole = len(self._statuses) == len(self._cluster.nodes) and all_trusted(self._statuses)
+        return is_whole and len(leaders - {0}) == 1
 
     def _has_no_leader(self) -> bool:
         """Whether all running nodes answer, and none of them leads."""

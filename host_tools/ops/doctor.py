@@ -6,13 +6,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from host_tools.client.status import foreign_of
 from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
 from host_tools.device.probe import Link, Probed
-from host_tools.ops import foundings, health, verdict
+from host_tools.ops import foundings, health, majority, verdict
 from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure, overfull, shortages
 from host_tools.ops.remote_logs import NETWORK
@@ -419,12 +420,16 @@ def _cluster(
             yield Finding(ERROR, f"node {member.id}", what, remedy)
     voters = set(described.voters) if described else known
     without = [board for board in boards if board.runs in (LEARNER, OUT)]
-    damage = health.damaged_majority(statuses, busy)
+    # If voters are merely silent, the boards on cables tell more than the statuses.
+    is_stuck = majority.unable(statuses, busy) and not verdict.leader_among(statuses, busy)
+    damage = majority.missing(statuses, busy, voters) if is_stuck else None
+    foreign = foreign_of(statuses)
+    boards = [board for board in boards if board.asked.node not in foreign]
     for board in without:
         if board.asked.node in voters and not (damage or any(foundings.troubles(statuses))):
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
-    standing -= {node for node in busy if busy[node].get("doubt")}
+    standing -= majority.unable(statuses, busy).keys()
     needed = len(voters) // 2 + 1
     if damage:
         yield Finding(ERROR, *damage)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from host_tools.client.status import _fullest, members_of, usage_of
+from host_tools.client.status import _fullest, foreign_of, members_of, rightful, usage_of
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.raftlib import Store
 from host_tools.text import duration, failed, reason, size
@@ -51,8 +51,9 @@ def silences(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     return [
         f"node {node}, a voter, has been silent for {duration(ms)}: start it, or `raftctl remove "
         f"{node}`, or `raftctl replace {node} NEW`"
-        for status in statuses.values()
+        for status in rightful(statuses).values()
         for node, ms in sorted(status["silent"].items())
+        if int(node) not in foreign_of(statuses)
     ]
 
 
@@ -61,7 +62,9 @@ def strangers(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     members = members_of(statuses)
     known = {node for ids in members.values() if isinstance(ids, list) for node in ids}
     return [
-        f"node {node} is no member: `raftctl add {node}`" for node in statuses if node not in known
+        f"node {node} is no member: `raftctl add {node}`"
+        for node in rightful(statuses)
+        if node not in known
     ]
 
 
@@ -122,7 +125,7 @@ def shortages(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
         return []
     used, most = status["state"]
     ram = most - min(status.get("long_values", (0, 0)))
-    rooms = {ram, *(other.get("room", ram) for other in statuses.values())}
+    rooms = {ram, *(other.get("room", ram) for other in rightful(statuses).values())}
     whose = f", the room of node {status.get('smallest', status['node'])}" * (len(rooms) > 1)
     return [
         f"keys and values take {size(used)} of {size(most)}{whose}: a full store refuses new keys "

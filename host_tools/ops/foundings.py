@@ -32,27 +32,20 @@ def _foreign(statuses: Statuses) -> Iterator[Trouble]:
         yield Trouble(f"node {node}", what, remedy)
 
 
-def _empty(statuses: Statuses) -> Iterator[Trouble]:
+def empty_members(statuses: Statuses) -> list[int]:
+    """A node that waits to be added has an empty log too, which is no trouble."""
     empty = [node for node, status in statuses.items() if status.get("empty")]
-    voters = set(members_of(statuses)["voters"])
-    for node in empty:
-        what = "its log is empty, though the cluster has run before, so it has no vote"
-        remedy = "if its log is in another folder, start it with that; otherwise "
-        if len(voters.difference(empty)) > len(voters) // 2:
-            remedy += "start the other voters, whose leader brings it up to date"
-        else:
-            remedy += _without_majority(statuses, empty)
-        yield Trouble(f"node {node}", what, f"{remedy}; {MANUAL}")
+    members = members_of(statuses)
+    known = {node for ids in members.values() if isinstance(ids, list) for node in ids}
+    return [node for node in empty if node in known or not known]
 
 
-def _without_majority(statuses: Statuses, empty: list[int]) -> str:
-    written = sorted({peer for node in empty for peer in statuses[node].get("foreign", ())})
-    holders = text.nodes(written) if written else "the others"
-    return (
-        f"to keep the data of {holders}, start all nodes that have a log, "
-        f"switch off {text.nodes(empty)} and run `raftctl recover`, "
-        f"or to start afresh, switch off {holders} and restart {text.nodes(empty)}"
-    )
+def _empty(statuses: Statuses) -> Iterator[Trouble]:
+    """How the cluster gets a leader again is left to majority.py."""
+    for node in empty_members(statuses):
+        what = "its log is empty, so it has no vote until a leader has brought it up to date"
+        remedy = f"if its log is in another folder, start it with that; {MANUAL}"
+        yield Trouble(f"node {node}", what, remedy)
 
 
 def _erasing(node: int) -> str:

@@ -3,10 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from host_tools import text
-from host_tools.client.busy import HEAP_REMEDY, newest
+from host_tools.client.busy import HEAP_REMEDY
 from host_tools.client.membership import Membership
-from host_tools.client.status import leader_of, members_of
+from host_tools.client.status import foreign_of, rightful
 from host_tools.raftlib import limits
 
 Statuses = Mapping[int, Mapping[str, Any]]
@@ -49,7 +48,8 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
         if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
             what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"
             yield Trouble(f"node {node}", what, f"reset it; if that repeats, {HEAP_REMEDY}")
-    yield from _last_index(max((status.get("last", 0) for status in statuses.values()), default=0))
+    ends = [status.get("last", 0) for status in rightful(statuses).values()]
+    yield from _last_index(max(ends, default=0))
 
 
 def _full_log_remedy(node: int, status: Mapping[str, Any]) -> str:
@@ -87,38 +87,16 @@ def unanswering(statuses: Statuses, membership: Membership) -> Iterator[Trouble]
             yield Trouble(f"node {node}", what, f"if that lasts, {LINK_REMEDY}")
 
 
-def damaged_majority(statuses: Statuses, short: Statuses | None = None) -> Trouble | None:
-    """If the trusted voters would be no majority, even with those that don't answer.
-
-    short: the statuses of busy nodes.
-    """
-    short = short or {}
-    replies = {**short, **statuses}
-    if not any(status.get("doubt") for status in replies.values()):
-        return None
-    if leader_of(statuses) or any(short[node]["leader"] == node for node in short):
-        return None
-    # A node that has lost its whole log may know no members.
-    voters = members_of(statuses)["voters"] or newest(short).get("voters") or sorted(replies)
-    damaged = [node for node in voters if replies.get(node, {}).get("doubt")]
-    if len(voters) - len(damaged) > len(voters) // 2:
-        return None
-    what = f"the flash of {text.nodes(damaged)} was damaged or wiped, so no majority can vote"
-    if len(damaged) == len(voters):
-        remedy = "`raftctl salvage` saves the intact keys"
-    else:
-        remedy = f"switch off {text.nodes(damaged)}, start all others, and `raftctl recover`"
-    return Trouble("cluster", what, f"{remedy}; {DAMAGE_MANUAL}")
-
-
 def notes(statuses: Statuses) -> Iterator[Trouble]:
     """Worth knowing, though the cluster works."""
     for node, status in statuses.items():
         if count := status.get("repaired"):
             what = f"it repaired {count} flipped bit{'s' * (count > 1)} of its flash log at startup"
             yield Trouble(f"node {node}", what, "if that number grows, replace the board")
-    versions = [s["state_version"] for s in statuses.values() if "state_version" in s]
+    versions = [s["state_version"] for s in rightful(statuses).values() if "state_version" in s]
     outdated = {member: (own, lowest) for own, lowest, member in sorted(versions) if member}
     for member, (own, lowest) in outdated.items():
+        if member in foreign_of(statuses):
+            continue  # No upgrade would help it.
         what = f"it holds the cluster at version {lowest} of the replicated state, instead of {own}"
         yield Trouble(f"node {member}", what, "start it, and upgrade it with `raftctl deploy`")

@@ -101,5 +101,6 @@ def _check_removal(told: Membership, node: int) -> None:
         silent = next(voter for voter in rest if voter not in standing)
         raise Refused(
             f"without node {node}, {len(standing)} of {len(rest)} voters answer, and {needed} are "
-            f"needed: remove node {silent} first, which doesn't answer"
+            f"needed: remove node {silent} first, which doesn't follow the leader "
+            "(`raftctl status` shows why)"
         )

@@ -109,11 +109,13 @@ class Reached:
     """A node that answers. status: as it has told. described: its cluster, with its place.
 
     places: the same, with those where it may be when it has started anew.
+    is_foreign: its log is of another founding, which only the others' statuses show.
     """
 
     status: Mapping[str, Any]
     described: Cluster
     places: tuple[Cluster, ...]
+    is_foreign: bool = False
 
     @property
     def deployed(self) -> str:
@@ -122,7 +124,7 @@ class Reached:
 
     @property
     def has_vote(self) -> bool:
-        return self.status["role"] not in (LEARNER, OUT, CLIENT)
+        return self.status["role"] not in (LEARNER, OUT, CLIENT) and not self.is_foreign
 
     @property
     def micropython(self) -> str:

@@ -12,7 +12,7 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted
 from host_tools.client.busy import TooBusy
-from host_tools.client.status import leader_of
+from host_tools.client.status import all_trusted, leader_of
 from host_tools.config.cluster import Cluster
 from host_tools.device.loader import Loader
 from host_tools.device.repl import Repl
@@ -252,7 +252,8 @@ class SelfTest:
 
         def has_caught_up() -> bool:
             applied = [self._statuses.get(node, {}).get("applied", 0) for node in self._nodes]
-            return min(applied) >= commit and bool(leader_of(self._statuses))
+            is_led = bool(leader_of(self._statuses))
+            return min(applied) >= commit and is_led and all_trusted(self._statuses)
 
         self._until(lambda: len(self._counter.acknowledged_at) >= wanted, seconds, "writes fail")
         self._until(has_caught_up, seconds, "a node doesn't catch up")

@@ -8,7 +8,7 @@ from typing import Any
 
 from host_tools.client import schedules
 from host_tools.client.busy import HEAP_REMEDY, detailed, newest
-from host_tools.client.status import foreign_of, leader_of, members_of
+from host_tools.client.status import foreign_of, leader_of, members_of, rightful
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.health import DAMAGE_MANUAL, Statuses, Trouble
@@ -50,7 +50,7 @@ def judge(
     for node, short in busy.items():
         fault = "damaged" if short.get("doubt") else "busy"
         summaries.setdefault(node, (fault, short["leader"], *rules.UNREACHABLE[2:]))
-    last = max((status["last"] for status in nodes.values()), default=0)
+    last = max((status["last"] for status in rightful(nodes).values()), default=0)
     members = members_among(nodes, busy, listed)
     found = rules.judge(members, leader, last, summaries, runs, expected)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])

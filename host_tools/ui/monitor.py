@@ -156,6 +156,12 @@ class Glance:
             if row.node is not None and row.role and not row.is_gone and "term" in row.facts
         }
 
+    def leader(self) -> int:
+        """A node without a leader may be of another founding, so its term doesn't count."""
+        unled = {row.node for row in self.rows() if not row.facts.get("leader")}
+        unled -= {row.node for row in self.rows() if row.role in ("leader", "candidate")}
+        return leader_of({n: status for n, status in self.statuses().items() if n not in unled})
+
     def troubles(self) -> list[str]:
         """A sentence for each app that resets or blocks its board, and for each self-restart."""
         facts = {row.node: row.facts for row in self.rows() if row.node and not row.is_gone}
@@ -247,7 +253,7 @@ class Terminal(Screenful):
 
     def head(self) -> Group:
         rows = self._glance.rows()
-        leader = leader_of(self._glance.statuses())
+        leader = self._glance.leader()
         title = f"{len(rows)} boards, leader: {leader or 'none'}"
         return Group(
             Text(title, "bold", end=""),

@@ -10,7 +10,7 @@ from host_tools.client import ClusterError, NotCommitted, Unknown
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import CLIENT_PORT, PORT
 from host_tools.folders import FIRMWARE
-from host_tools.ops import foundings, verdict
+from host_tools.ops import foundings, majority, verdict
 from host_tools.simulation import Simulation
 from tests.support.release import checked_out
 
@@ -70,7 +70,8 @@ class Site:
         """(the verdict's problems, the advice), once all nodes have had the time to meet."""
         self.simulation.run(6)
         statuses = self.client.statuses()
-        advice = "\n".join(trouble.line for trouble in foundings.troubles(statuses))
+        troubles = *foundings.troubles(statuses), majority.missing(statuses, {})
+        advice = "\n".join(trouble.line for trouble in troubles if trouble)
         return verdict.judge(statuses, {}, (), {}).problems, advice
 
 
@@ -299,6 +300,7 @@ def test_the_old_log_of_a_release_is_refused(site, released, is_upgraded):
     site.start(3, firmware=FIRMWARE if is_upgraded else released)
 
     assert site.report()[0] == [("node 3", "foreign")] and not site.votes(3)
+    assert [site.boards[id].node.codec.repeated for id in (1, 2)] == [0, 0]
 
 
 @pytest.mark.slow

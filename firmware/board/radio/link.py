@@ -53,6 +53,7 @@ class Link(Endpoint):
         self.radio = EspNow()
         self.macs: dict[int, bytes] = {}
         self.indirect = node.greeter.asked
+        self._refused = 0
         self._node = node
         self._wifi = wifi
         machines = crc32(b" ".join(node.sessions.machine.names())) & 0xFFFF
@@ -153,7 +154,9 @@ class Link(Endpoint):
     def lacks_udp(self) -> bool:
         """Whether the board has a network, but reaches no peer there (board/radio/health.py)."""
         node = self._node
-        if not self._wifi.ssid:
+        # A peer of another founding stays in `indirect`, though its answers arrive.
+        before, self._refused = self._refused, node.greeter.refused
+        if not self._wifi.ssid or before != self._refused:
             return False
         if len(self.indirect) >= len(node.others()):
             return True

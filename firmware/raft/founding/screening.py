@@ -60,7 +60,10 @@ class Screen:
         return self.screened.was_there(frame, n)
 
     def open(self, frame, n: int) -> bool:
-        stage = _stage_in(frame) if self.screened.open(frame, n) else 0
+        if not self.screened.open(frame, n):
+            return False
+        self._node.codec.repeated -= 1  # The codec will count this sound frame as a replay.
+        stage = _stage_in(frame)
         if stage and stage != self._stage:
             claim = claim_in(b"")
             claim.stage = self._stage = stage

@@ -139,7 +139,7 @@ def _trouble(node) -> dict:
         found["behind"] = core.goal() - core.commit
     if node.stuck and not node.store.has_room(MAX_DATA):
         found["log_full"] = True
-    if core._is_new and core.members.ids:
+    if core._is_new:
         found["empty"] = True
     if node.greeter.foreign:
         found["foreign"] = sorted(node.greeter.foreign)

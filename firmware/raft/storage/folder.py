@@ -37,6 +37,7 @@ def exists(path: str) -> bool:
 
 def make_folder(path: str) -> None:
     """Create a folder that only this user can read. One that exists is left as it is."""
+    path = path.rstrip("/") or path  # FAT makes no folder whose name ends with a slash
     if exists(path):
         return
     try:
@@ -59,7 +60,7 @@ class FolderLock:
     """
 
     def __init__(self, path: str) -> None:
-        self._path = path
+        self._path = path = path.rstrip("/") or path
         self._handle: Any = None
         if path in _locked or self._is_refused():
             self._close_handle()

@@ -18,10 +18,15 @@ def _written(value) -> bytes:
         return b"{" + b", ".join([_key(key) + b": " + _written(value[key]) for key in value]) + b"}"
     if isinstance(value, (list, tuple)):
         return b"[" + b", ".join([_written(item) for item in value]) + b"]"
-    return _scalar(value.decode() if isinstance(value, bytes) else value)
+    return _scalar(value)
 
 
 def _scalar(value) -> bytes:
+    if isinstance(value, bytes):
+        try:
+            value = value.decode()
+        except UnicodeError:
+            raise ValueError("JSON can't store bytes that aren't UTF-8")
     if isinstance(value, str):
         return _string(json.dumps(value).encode(), 0)[0]
     if isinstance(value, float) and value - value != 0:
@@ -32,7 +37,7 @@ def _scalar(value) -> bytes:
 
 
 def _key(key) -> bytes:
-    data = _scalar(key.decode() if isinstance(key, bytes) else key)
+    data = _scalar(key)
     return data if data[:1] == b'"' else b'"' + data + b'"'
 
 

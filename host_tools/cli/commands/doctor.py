@@ -20,6 +20,7 @@ from host_tools.cli.options import (
     cluster_option,
     json_option,
 )
+from host_tools.client.status import rightful
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import DEFAULT_FILE, Cluster
 from host_tools.config.model import ESPNOW
@@ -85,7 +86,9 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     silent = [board for board in found if isinstance(board, Silent)]
     findings = judging.findings(examined, silent, described, marks, statuses, remote, busy)
     findings += unknown
-    answering = {node: status for node, status in {**statuses, **clients}.items() if status}
+    answering = {
+        node: status for node, status in {**rightful(statuses), **clients}.items() if status
+    }
     summaries = jobs.summaries(answering, busy_holders={} if busy else None)
     findings += [Finding(WARNING, *job) for job in summaries if job.remedy]
     findings += [Finding(WARNING, *job) for job in jobs.troubles(answering, {})]

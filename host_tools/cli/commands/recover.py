@@ -15,11 +15,11 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
-from host_tools.client import Client, Refused
+from host_tools.client import Client, Refused, Unknown
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
-from host_tools.ops import foundings, health, key_rotation, quorum, verdict
+from host_tools.ops import foundings, key_rotation, majority, quorum, verdict
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -53,9 +53,6 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         _check_unled(leader_of(statuses))
         if busy := next(verdict.busy_troubles(client.short_statuses), None):  # else left out
             raise Failure(busy.line, NOT_COMMITTED)
-        if slip := next(foundings.troubles(statuses), None):
-            advice = "Only nodes with the log that you want to keep may run during `recover`."
-            raise Failure(f"{slip.line}. {advice}", NOT_POSSIBLE)
         _check_majority(statuses, told)
         survivors = [node for node in statuses if node in told.nodes]
         best = max(survivors, key=lambda node: _log(statuses[node]))
@@ -93,18 +90,23 @@ def _check_unled(leader: int) -> None:
 def _check_majority(statuses: Statuses, told: Membership) -> None:
     """Raises Failure where there is nothing to recover, or nothing to recover it from."""
     alive = [voter for voter in told.voters if voter in statuses]
-    if len(alive) > len(told.voters) // 2:
-        if damage := health.damaged_majority(statuses):
-            raise Failure(f"{damage.what}: {damage.remedy}", NOT_POSSIBLE)
+    is_majority = len(alive) > len(told.voters) // 2
+    lack = majority.missing(statuses, {}, told.voters)
+    slip = next(foundings.troubles(statuses), None)
+    if lack and (slip or is_majority):
+        raise Failure(f"{lack.what}: {lack.remedy}", NOT_POSSIBLE)
+    if slip:
+        advice = "Only nodes with the log that you want to keep may run during `recover`."
+        raise Failure(f"{slip.line}. {advice}", NOT_POSSIBLE)
+    if is_majority:
         raise Failure(
             f"{len(alive)} of {len(told.voters)} voters answer, a majority: wait until one of them "
             "leads (`raftctl status`)",
             NOT_POSSIBLE,
         )
     if not alive:
-        raise Failure(
-            "no voter answers: start those that are left, and then `raftctl recover`", NOT_POSSIBLE
-        )
+        remedy = lack.remedy if lack else "start those that are left, and then `raftctl recover`"
+        raise Failure(f"no voter answers: {remedy}", NOT_POSSIBLE)
 
 
 def _log(status: Mapping[str, Any]) -> tuple[bool, int, int]:
@@ -133,7 +135,7 @@ def _recovered(client: Client, best: int, survivors: Sequence[int]) -> int:
     """The leader, when that is done. Raises Refused, Unknown, Failure."""
     try:
         client.recover(best, survivors)
-    except Refused:
+    except (Refused, Unknown):
         # It may be done, its answer lost, and what was sent again refused.
         if list(client.members().nodes) != survivors:
             raise

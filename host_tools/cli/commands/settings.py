@@ -13,6 +13,7 @@ from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import settings as declared
 from host_tools.client.settings import Declaration
+from host_tools.client.status import rightful
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import time_of_day
 from host_tools.ops.findings import bad_settings
@@ -34,7 +35,7 @@ def settings(cluster_file: Path, timeout: float, as_json: bool) -> None:
     """
     with connected(cluster_file, timeout) as client:
         recorded = client._run(declared.read(client._asks))
-        statuses = time_of_day.node_statuses(client)
+        statuses = rightful(time_of_day.node_statuses(client))
         listed = declared.current(client._asks, recorded, statuses)
         rows = [(one, client.get(one.key)) for one in listed]
     if as_json:

@@ -24,7 +24,16 @@ from host_tools.config.cluster import Cluster
 from host_tools.device import app_failures, detect, healing, ports
 from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops import client_boards, foundings, health, jobs, page, time_of_day, verdict
+from host_tools.ops import (
+    client_boards,
+    foundings,
+    health,
+    jobs,
+    majority,
+    page,
+    time_of_day,
+    verdict,
+)
 from host_tools.ops.findings import (
     bad_settings,
     doubted_times,
@@ -92,7 +101,7 @@ def status(
         records = {} if flash else _records(client, verdict.record_keys(statuses, heard, busy))
         is_led = verdict.leader_among(statuses, busy) and not flash
         misfits = _misfits(client) if is_led else []
-        everyone = {**statuses, **heard}
+        everyone = {**rightful(statuses), **heard}
         needs_locks = (records or busy and is_led) and not (check or as_json)
         locks = _unclaimed_locks(client, everyone) if needs_locks else {}
         holds = _holds(client, everyone) if is_led and not (check or as_json) else {}
@@ -152,13 +161,13 @@ def _show(
     ):  # fmt: skip
         for sentence in sentences(statuses):
             click.echo(sentence)
-    everyone = {**statuses, **heard}
+    everyone = {**rightful(statuses), **heard}
     for sentence in (*bad_settings(everyone), *doubted_times(everyone)):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     ghosts = *foundings.troubles(statuses), *verdict.ghosts(cluster, statuses, busy)
     for trouble in (*ghosts, *verdict.busy_troubles(busy), *health.troubles(statuses), *troubles):
         click.echo(trouble.line)
-    for sentence in _time(cluster, {**statuses, **heard}):
+    for sentence in _time(cluster, everyone):
         click.echo(UNPRINTABLE.sub("\ufffd", sentence))
     if not flash and (line := page.line(cluster, dict.fromkeys([*everyone, *busy], ""))):
         click.echo(line)
@@ -173,21 +182,8 @@ def _require_service(client: Client, statuses: health.Statuses, busy: health.Sta
     leader = verdict.leader_among(statuses, busy)
     if not statuses and not busy:
         raise Failure(f"no node answers: {client.advice}", NOT_COMMITTED)
-    if not leader and (slip := next(foundings.troubles(statuses), None)):
-        raise Failure(slip.line, NOT_COMMITTED)
-    if damage := health.damaged_majority(statuses, busy):
-        raise Failure(f"{damage.what}: {damage.remedy}", NOT_COMMITTED)
-    voters = verdict.members_among(statuses, busy, client.cluster.nodes)["voters"]
-    replies = {**busy, **rightful(statuses)}
-    answering = [node for node in voters if node in replies and not replies[node].get("doubt")]
-    needed = len(voters) // 2 + 1
-    if len(answering) < needed:
-        raise Failure(
-            f"{len(answering)} of {len(voters)} voters answer and can vote, {needed} are needed: "
-            "start the others, or wait if they restart; if they are gone for good, "
-            "`raftctl recover`",
-            NOT_COMMITTED,
-        )
+    if lack := majority.missing(statuses, busy, client.cluster.voters):
+        raise Failure(f"{lack.what}: {lack.remedy}", NOT_COMMITTED)
     if not leader:
         raise Failure("no leader: try again in a moment", NOT_COMMITTED)
     if statuses.get(leader, {}).get("overfull"):

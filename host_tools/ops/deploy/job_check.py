@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from host_tools.client import Client, ClusterError
-from host_tools.client.status import leader_of
+from host_tools.client.status import leader_of, rightful
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards, findings, remote_logs
 from host_tools.ops.deploy.boot_check import OF_BOARD
@@ -84,7 +84,7 @@ class _Watch:
             time.sleep(LOOK_S)
 
     def _statuses(self) -> Statuses:
-        found = dict(self._client.statuses())
+        found = rightful(self._client.statuses())
         for board in self._described.clients.keys() & self._boards:
             if status := client_boards.status(self._described, board):
                 found[board] = status

@@ -84,6 +84,11 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
             f"node {node} has a firmware that can't be replaced over the network yet: plug its "
             "board in this time, and deploy again"
         )
+    if reached.is_foreign and not reached.status["leader"]:
+        raise DeployError(
+            f"node {node} has the log of another founding, so it would find no leader and roll "
+            "the update back: `raftctl status` shows what to do"
+        )
     if "offline" in config["board"]:
         raise DeployError(
             f'node {node} would leave the network with link = "espnow": plug its board in, and '

@@ -15,6 +15,7 @@ doesn't know waits until it is added, or else new boards could make a second clu
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,7 @@ from typing import Any
 from host_tools.client import address_book, busy
 from host_tools.client.membership import Membership
 from host_tools.client.settings import Statuses
+from host_tools.client.status import foreign_of
 from host_tools.config import boards, cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
@@ -118,6 +120,7 @@ class Rollout:
         self._name_busy(jobs, short)
         if members or short:
             self._check_rooms(jobs, statuses, short)
+        foreign = _mark_foreign(jobs, statuses)
 
         running = [] if self._at_once else order.one_by_one(jobs, members)
         others = [job for job in jobs if job not in running]
@@ -125,14 +128,14 @@ class Rollout:
         seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
         voters = members.voters if members else self._cluster.voters
         seen |= {node for node in short if node in voters and not short[node].get("doubt")}
-        majority = order.Majority(self._cluster, seen)
+        majority = order.Majority(self._cluster, seen - foreign)
 
         is_led = bool(running) and majority.voters().can_lead
         self._each(others, self._check_update)
         self._each(others, self._install)
         for batch in self._batches(others, [job for job in jobs if job.was_up]):
             self._each(batch, lambda job: self._deploy(job, is_led and not job.is_stranger))
-        majority.seen |= {job.member.id for job in others if job.has_vote}
+        majority.seen |= {job.member.id for job in others if job.has_vote} - foreign
 
         tried = set[str]()  # apps
         for job in running:
@@ -396,3 +399,13 @@ def _jobs_of(job: Job) -> Jobs:
     """What only one board at a time runs of its app."""
     chip = boards.load(job.member.board, project=job.project).chip
     return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()
+
+
+def _mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:
+    """Returns the nodes of another founding. `statuses` may lack them, as no leader hears them."""
+    reached = {job.member.id: job.reached.status for job in jobs if job.reached}
+    foreign = set(foreign_of({**reached, **statuses}))
+    for job in jobs:
+        if job.reached and job.member.id in foreign:
+            job.reached = replace(job.reached, is_foreign=True)
+    return foreign

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, operations, schedules, settings
+from host_tools.client.status import rightful
 from host_tools.ops import client_boards, verdict
 from host_tools.raftlib import setting_rules
 
@@ -57,7 +58,7 @@ class Owner:
         records: dict[bytes, bytes] | None = None
         try:
             if verdict.leader_among(nodes, busy):
-                self._settings = [*_settings(client, everyone)]
+                self._settings = [*_settings(client, rightful(everyone))]
                 keys = verdict.record_keys(nodes, clients, busy)
                 if not nodes:  # all are busy, so only the store names their schedules
                     keys = client.keys(schedules.PREFIX)

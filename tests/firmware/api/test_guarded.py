@@ -2,6 +2,7 @@
 
 # mypy: allow-untyped-defs
 
+from raft.api.logged import LoggedEvents
 from raft.fsm.machines import Machines
 from raft.guarded import Guarded
 from raft.refusals import Busy
@@ -108,3 +109,33 @@ def test_a_snapshot_that_does_not_come_back_is_reported() -> None:
         host.guard.restore(b"b")
         host.guard.apply(b"c", 0)
         assert host.reports == reports
+
+
+def test_a_text_is_no_snapshot() -> None:
+    class Textual(Notes):
+        def snapshot(self):
+            return "state"
+
+    host = Host(Textual())
+    raises(Busy, host.guard.snapshot)
+    assert host.reports == 1 and "list of bytes" in host.guard.problem
+
+
+def test_a_traceback_goes_to_the_nodes_logger() -> None:
+    errors = []
+
+    class Logger:
+        def log(self, *arguments):
+            pass
+
+        def exception(self, *arguments, exc_info):
+            errors.append(type(exc_info))
+
+    class Faulty(Notes):
+        def is_valid(self, payload):
+            raise KeyError
+
+    class LoggedHost(Host):
+        events = LoggedEvents(1, Logger())
+
+    assert not LoggedHost(Faulty()).guard.is_valid(b"a") and errors == [KeyError]

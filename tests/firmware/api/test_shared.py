@@ -217,3 +217,15 @@ def test_what_others_put_under_its_name_stops_no_program() -> None:
     assert settings.keys() == ["a", "b", "c"] and len(settings) == 3
     assert settings["b"] == "[" * 1023 + "]"
     assert settings["c"] == b"\xff"
+
+
+def test_a_flag_in_the_place_of_ttl_s_is_refused() -> None:
+    raises(ValueError, done, dict_of()[0].set("a", 1, True))
+
+
+def test_bytes_that_are_no_text_can_be_replaced_but_not_stored() -> None:
+    settings, cluster = dict_of()
+    cluster.put(b"settings/a", b"\xff")
+
+    assert "UTF-8" in str(raises(ValueError, done, settings.cas("a", b"\xff", b"\xff")))
+    assert done(settings.cas("a", b"\xff", 1))

@@ -4,6 +4,7 @@ import os
 import sys
 
 from raft.api.log_owner import Owner
+from raft.interpreter import IS_CPYTHON
 from raft.refusals import StoreError
 from raft.storage.files import FileDevice
 from raft.storage.folder import FolderLock, make_folder
@@ -179,3 +180,23 @@ def test_a_new_folder_is_private_and_has_one_user_by_whichever_name():
             assert os.stat(folder + "/log")[0] & 0o777 == 0o700
         lock.unlock_folder()
         FolderLock(folder + "/log").unlock_folder()
+
+
+def test_a_short_file_is_noticed_without_the_record_of_the_owner():
+    with Folder() as folder:
+        device = written(folder)
+        shorten(folder + "/0/0", 100)
+        os.remove(folder + "/owner.json")
+
+        assert owner_of(folder).check_files(device) == [0]
+
+
+def test_no_write_succeeds_after_the_folder_is_deleted():
+    with Folder() as folder:
+        device = opened(folder + "/log", SECTORS)
+        device.writeblocks(0, b"a", 0)
+        if sys.platform != "win32":  # which deletes no open file
+            remove(folder + "/log")
+            # MicroPython notices it only when it opens the next file.
+            raises(StoreError, device.writeblocks, 0 if IS_CPYTHON else 1, b"b", 1)
+        device.close()

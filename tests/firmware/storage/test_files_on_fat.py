@@ -11,6 +11,7 @@ from host_tools.local import launcher
 SCRIPT = """
 import vfs
 from raft.storage.files import FileDevice
+from raft.storage.folder import make_folder
 
 data = memoryview(bytearray(b"old data" * 20000))
 
@@ -26,7 +27,8 @@ class Card:
 
 vfs.VfsFat.mkfs(Card())
 vfs.mount(vfs.VfsFat(Card()), "/sd")
-device, buffer = FileDevice("/sd/log", 8), bytearray(1000)
+make_folder("/sd/log/")
+device, buffer = FileDevice("/sd/log/", 8), bytearray(1000)
 device.writeblocks(0, b"a")
 for offset in 3000, 0:
     device.readblocks(0, buffer, offset)

@@ -9,7 +9,7 @@ import pytest
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
-from host_tools.ops import capacity, health, jobs, members, quorum, verdict
+from host_tools.ops import capacity, jobs, majority, members, quorum, verdict
 from host_tools.ops.deploy.order import Majority
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
@@ -130,8 +130,8 @@ def test_a_job_that_a_busy_node_may_hold_is_not_called_abandoned():
 def test_damage_counts_on_a_busy_node_too():
     first, second = (follower(node, leader=0, doubt=20) for node in (1, 2))
 
-    assert "nodes 1 and 2" in health.damaged_majority({1: first}, {2: second}).what
-    assert not health.damaged_majority({1: first}, {2: second | {"doubt": 0}})
+    assert "nodes 1 and 2" in majority.missing({1: first}, {2: second}).what
+    assert not majority.missing({1: first}, {2: second | {"doubt": 0}, 3: follower(3, leader=0)})
 
 
 REPORTING = """

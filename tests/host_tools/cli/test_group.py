@@ -244,7 +244,8 @@ def test_status_tells_why_a_learner_has_no_vote(file: Path, flash: tuple[str, ..
     [
         (
             (answers_status("leader", 3, 1), answers_status("learner", 3, 1, 7), silent),
-            "1 of 3 voters answer and can vote, 2 are needed: start the others, or",
+            "1 of 3 voters answer and can vote, 2 are needed (the log of node 2 is damaged or "
+            "wiped): start node 3, or",
         ),
         (
             (silent, silent, silent),

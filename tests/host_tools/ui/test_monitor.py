@@ -622,3 +622,11 @@ def test_five_boards_that_print_without_a_pause_lose_no_line(
             + (f", writers late by {late_ms:.0f} ms at most" if rate else " (as fast as it can)")
         )
     assert rate or measured > BOARDS * RATE
+
+
+def test_the_higher_term_of_a_node_without_a_leader_does_not_hide_the_leader() -> None:
+    glance, stray = Glance(), text_of("[raft] n3 0001600 precandidate last=630 term=9")
+    for item in *fed(text_of(LEADER)), *LogParser("/dev/ttyUSB1").feed(stray, AT):
+        glance.take(item)
+
+    assert glance.statuses()[3]["term"] == 9 and glance.leader() == 2

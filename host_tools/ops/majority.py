@@ -1,0 +1,59 @@
+"""The advice for a cluster in which too few voters can vote, whatever keeps each from voting."""
+
+from collections.abc import Collection
+
+from host_tools import text
+from host_tools.client.status import foreign_of
+from host_tools.ops import foundings, verdict
+from host_tools.ops.health import DAMAGE_MANUAL, Statuses, Trouble
+
+
+def unable(statuses: Statuses, busy: Statuses) -> dict[int, str]:
+    """The nodes that answer but can't vote, each with the state of its log."""
+    found = {n: "damaged or wiped" for n, one in {**busy, **statuses}.items() if one.get("doubt")}
+    found |= dict.fromkeys(foundings.empty_members(statuses), "empty")
+    found |= dict.fromkeys(foreign_of(statuses), "of another founding")
+    return dict(sorted(found.items()))
+
+
+def missing(statuses: Statuses, busy: Statuses, listed: Collection[int] = ()) -> Trouble | None:
+    """None if a majority can vote. busy: short statuses. listed: the voters of cluster.toml."""
+    replies, faults = {**busy, **statuses}, unable(statuses, busy)
+    # A node that has lost its whole log may know no members.
+    voters = verdict.members_among(statuses, busy, listed)["voters"] or sorted(listed or replies)
+    able = [node for node in voters if node in replies and node not in faults]
+    silent = [node for node in voters if node not in replies]
+    needed = len(voters) // 2 + 1
+    if len(able) >= needed:
+        return None
+    what = f"{len(able)} of {len(voters)} voters answer and can vote, {needed} are needed"
+    causes = [
+        f"the log of {text.nodes([node for node in faults if faults[node] == fault])} is {fault}"
+        for fault in dict.fromkeys(faults.values())
+    ]
+    what += f" ({'; '.join(causes)})" if causes else ""
+    remedy = _recovery(able, list(faults)) if able else _salvage(replies)
+    if silent:
+        restart, are = ("they restart", "they are") if silent[1:] else ("it restarts", "it is")
+        start = f"start {text.nodes(silent)}, or wait if {restart}, and check again"
+        remedy = f"{start}; if {are} gone for good, {remedy}"
+    return Trouble("cluster", what, remedy)
+
+
+def _recovery(able: list[int], others: list[int]) -> str:
+    if not others:
+        return "`raftctl recover`"
+    return (
+        f"switch off {text.nodes(others)} and run `raftctl recover`, which keeps the data of "
+        f"{text.nodes(able)}; {foundings.MANUAL}"
+    )
+
+
+def _salvage(replies: Statuses) -> str:
+    """`recover` needs a voter that trusts its log."""
+    holders = [node for node, one in replies.items() if one.get("last") or one.get("doubt")]
+    source = text.nodes(holders) if holders else "any node that still has a log"
+    return (
+        f"save the keys of {source} with `raftctl salvage`, erase all nodes before you start any "
+        f"again, and `raftctl import` the keys; {DAMAGE_MANUAL}"
+    )

@@ -1,0 +1,119 @@
+"""What the host says about wrong and empty logs is true, and its advice works when followed."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from host_tools.client import NotCommitted, Unknown, schedules
+from host_tools.ops import doctor, findings, health, majority
+from host_tools.ops.deploy import network
+from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.ota import Reached
+from host_tools.ops.salvage import replay
+from tests.product.test_foundings import begin_afresh, site_of
+
+
+def remedy_of(site):
+    site.simulation.run(6)
+    return majority.missing(site.client.statuses(), {}).remedy
+
+
+def wipe(site, *ids):
+    site.erase(*ids)
+    site.simulation.run(3)
+    site.start(*ids)
+
+
+def salvaged_keys(site, id):
+    return replay.salvage(bytes(site.boards[id].flash.data), False).contents.entries
+
+
+def test_added_voters_with_empty_logs_count_as_empty():
+    with site_of(3, joining=(2, 3)) as site:
+        site.join(1)
+        site.start(2)
+        assert site.report() == ([], "")  # It only waits to be added.
+        for id in 2, 3:
+            site.client.add_member(site.boards[id].member)
+            site.join(id)
+        site.put("mode", "kept")
+        wipe(site, 2, 3)
+
+        assert site.report()[0][1:] == [("node 2", "empty"), ("node 3", "empty")]
+        assert remedy_of(site).startswith("switch off nodes 2 and 3 and run `raftctl recover`")
+        site.stop(2, 3)
+        site.client.recover(1, [1])
+        assert site.client.get("mode") == b"kept"
+
+
+def test_untrusted_and_empty_voters_count_together():
+    with site_of() as site:
+        site.join(1, 2, 3)
+        site.client.transfer(1)
+        site.put("mode", "kept")
+        site.erase(2, 3)
+        site.start(2, 3)
+        assert remedy_of(site).startswith("switch off nodes 2 and 3")
+        wipe(site, 1)
+
+        assert remedy_of(site).startswith("save the keys of nodes 2 and 3 with `raftctl salvage`")
+        assert b"mode" in salvaged_keys(site, 2)
+        site.erase(1, 2, 3)
+        site.join(1, 2, 3)
+
+
+def test_a_log_that_only_a_learner_has_is_salvaged():
+    with site_of(2, joining=(2,)) as site:
+        site.join(1)
+        site.put("mode", "kept")
+        site.start(2)
+        site.client.add_member(replace(site.boards[2].member, voter=False))
+        site.simulation.run(4)
+        wipe(site, 1)
+
+        assert remedy_of(site).startswith("save the keys of node 2 with `raftctl salvage`")
+        assert b"mode" in salvaged_keys(site, 2)
+
+
+def test_an_absent_voter_is_named_before_a_foreign_one():
+    with site_of() as site:
+        begin_afresh(site)
+        site.stop(2)
+        site.start(3)
+
+        assert remedy_of(site).startswith("start node 2,")
+        site.join(2)
+
+
+def test_a_recovery_that_cannot_commit_has_an_unknown_outcome():
+    with site_of(5) as site:
+        site.join(1, 2, 3, 4, 5)
+        site.stop(2, 3, 4, 5)
+        site.simulation.run(3)
+
+        with pytest.raises(Unknown, match="not confirmed"):
+            site.client.recover(1, [1, 2])
+        assert site.boards[1].node.core.members.ids == (1, 2)
+
+
+def test_nothing_that_a_foreign_node_reports_is_taken_for_the_clusters():
+    with site_of() as site:
+        begin_afresh(site)
+        site.start(3)
+        site.simulation.run(6)
+        statuses, cluster = site.client.statuses(), site.client.cluster
+        with pytest.raises(NotCommitted, match="node 3 answers, but"):
+            site.client.local("mode", 3)
+    statuses[3] |= {"jobs": {"pump": ["running", 1, ""]}, "silent": {"1": 10**6}}
+    statuses[1]["silent"] = {"3": 10**6}
+    boards = [doctor.as_told(cluster.nodes[id], statuses[id], Path()) for id in statuses]
+    reached = Reached(statuses[3] | {"deployed": "mark"}, cluster, (), is_foreign=True)
+
+    found = doctor.findings(boards, [], None, {}, statuses)
+
+    assert [one.where for one in found if one.severity == doctor.ERROR] == ["node 3"]
+    assert not [*health.notes(statuses), *schedules.jobs(statuses, {})]
+    assert not findings.silences(statuses) and not reached.has_vote
+    with pytest.raises(DeployError, match="another founding"):
+        network.check(reached, {"id": 3}, Path(), False)
