@@ -14,6 +14,7 @@ from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import sessions
 from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.founded import until_founded
 
 pytestmark = pytest.mark.slow
 
@@ -30,6 +31,7 @@ def running(file: Path, interpreter: str = CPYTHON, **desk: Any) -> Iterator[Pro
     with Processes(cluster, interpreter, lambda node, line: None) as processes:
         for node in cluster.nodes:
             processes.start(node)
+        until_founded(file)
         yield processes
 
 

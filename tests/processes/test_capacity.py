@@ -21,6 +21,7 @@ from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from host_tools.raftlib import messages
 from tests.support.clusters import free_cluster, write
+from tests.support.founded import until_founded
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -87,6 +88,7 @@ def computers(folder: Path, *states_kb: int) -> Iterator[Computers]:
         for node, state_kb in enumerate(states_kb, 1):
             made.run(node, state_kb)
         until(lambda: all(made.limit(node) == min(states_kb) * KB for node in made.nodes))
+        until_founded(folder / "cluster.toml")
         yield made
 
 

@@ -13,6 +13,7 @@ from host_tools.config.cluster import flash_kb_needed
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster
+from tests.support.founded import until_founded
 from tests.support.node_process import each_interpreter
 from tests.support.release import checked_out
 from tests.support.waiting import until
@@ -62,6 +63,7 @@ def test_a_key_outlives_its_leader_and_a_watch_sees_it_end(tmp_path, interpreter
         client.put("alive/kept", "1", ttl_s=3)  # the very first request: members are announcing
         client.put("alive/kept", "2")
         client.put("long", "", ttl_s=86400)
+        until_founded(cluster.path)
         with client.watch("alive/") as changes:
             began = time.monotonic()
             client.put("alive/1", "yes", ttl_s=2)

@@ -15,6 +15,7 @@ from host_tools.config.cluster import Cluster, Dead, load, on_free_ports
 from host_tools.config.edit import add_node
 from host_tools.local.launcher import CPYTHON
 from tests.support.clusters import INTERPRETERS, free_cluster, write
+from tests.support.founded import until_founded
 from tests.support.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
@@ -34,6 +35,7 @@ def running(
     with LocalCluster(cluster, interpreter, timeout_s=20.0) as desk:
         desk.start_all()
         desk.until_members(lambda told: len(told.voters) == nodes)
+        until_founded(desk.file)
         yield desk
         assert not [line for _, line in desk.lines if " alarm " in line or " crash " in line]
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from host_tools.client import Client
+from host_tools.client.status import all_trusted
 from host_tools.config.cluster import Cluster
 from host_tools.local.load import Load
 from host_tools.local.supervisor import Processes
@@ -94,7 +95,9 @@ def wait_until_level(client: Client, nodes: list[int]) -> int:
         if len(statuses) == len(nodes) and len(leaders) == 1 and leaders != {0}:
             if goal is None:
                 goal = max(status["commit"] for status in statuses.values())
-            if min(status["applied"] for status in statuses.values()) >= goal:
+            if min(status["applied"] for status in statuses.values()) >= goal and all_trusted(
+                statuses
+            ):
                 return int(leaders.pop())
         time.sleep(LOOK_S)
     reached = {i: (status["leader"], status["applied"]) for i, status in statuses.items()}

@@ -16,6 +16,7 @@ from host_tools.cli import main
 from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
 from tests.boards.apps.broker import HOST, free_port
 from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
+from tests.support.founded import until_founded
 
 pytestmark = pytest.mark.slow
 
@@ -161,6 +162,7 @@ def test_a_killed_leader_and_a_lost_majority_show(rig):
     dashboard = rig.dashboard
     bridge = active(rig)
     rig.until(lambda: dashboard.state("node 3 Uptime").isdigit())
+    until_founded(rig.client.cluster.path)
     leader = rig.client.members().leader
 
     rig.nodes.kill(leader)

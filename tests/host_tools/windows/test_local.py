@@ -30,6 +30,7 @@ from tests.host_tools.windows.wine import (
     until_ended,
     until_shown,
 )
+from tests.support.founded import until_founded
 
 pytestmark = pytest.mark.slow
 
@@ -93,6 +94,7 @@ def test_three_nodes_serve_commands_and_clients_and_outlive_a_killed_one(
     assert "another node runs in" in said and folder.name in said
 
     # when the leader is killed
+    until_founded(file)
     client = stack.enter_context(Client(file, float(PATIENT[1])))
     client.get(KEY)
     leader = client.leader
