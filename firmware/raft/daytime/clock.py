@@ -15,7 +15,7 @@ offer, writes ASKED. While no board knows the time, nothing more is written.
 import json
 
 from raft import requests
-from raft.daytime.timekeeper import CHIP, OWNER, Timekeeper
+from raft.daytime.timekeeper import CHIP, OWNER, STOPPED, Timekeeper
 from raft.daytime.timetable import local_time
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.requests import ClusterError
@@ -111,7 +111,7 @@ class Clock(Timekeeper):
         own_ms, own = self.utc_ms, not self.is_settled and self.source
         self.step_to(utc_ms, set_at, source)
         self.is_settled, self.has_news = True, False
-        if own:
+        if own and own != STOPPED:
             from raft.daytime.readings import weigh
 
             self.doubt = None

@@ -25,14 +25,20 @@ EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
 def take_reading(clock, utc_ms: int, source: str) -> bool:
     """Returns whether it is believed."""
     utc = utc_ms // 1000
-    has_stopped, clock.given = utc == clock.given and clock.differs(utc_ms), utc
-    has_stopped = has_stopped and source == CHIP
+    has_stopped = source == CHIP and _stands_still(clock, utc)
     if has_stopped or not EARLIEST_DAY <= utc // DAY_S < LATEST_DAY:
         clock.node.events("clock_refused", source=source, utc=utc)
         if has_stopped and clock.set_at:
             _note_stop(clock, utc)
         return False
     return _judge(clock, utc_ms, source, _confirms(clock, utc_ms, source))
+
+
+def _stands_still(clock, utc: int) -> bool:
+    """Note that reading of the chip. Returns whether it has given the same for too long."""
+    if not clock.given or clock.given[0] != utc:
+        clock.given = utc, clock.steady_ms()
+    return clock.steady_ms() - clock.given[1] >= STEP_MS
 
 
 def _judge(clock, utc_ms: int, source: str, is_confirmed: bool) -> bool:

@@ -23,8 +23,8 @@ class Timekeeper:
     source = ""
     doubt: "Any" = None
     is_settled = has_news = False
-    # For readings.py: the last reading; whether one has been confirmed; whether this
-    # board's chip agrees with the time
+    # For readings.py: the chip's last reading, with the steady time when it appeared; whether
+    # a reading has been confirmed; whether this board's chip agrees with the time
     given = is_confirmed = has_own_chip = 0
 
     def __init__(self, node) -> None:

@@ -172,3 +172,19 @@ node.run()
     assert {f"apps/{name}.mpy" for name in files} < set(done["written"])
     facts = desk.board.events("told")[0].facts
     assert facts == {"a": "2", "b": "7", "c": "3", "d": "5", "e": "4"}
+
+
+def test_up_can_leave_the_app_out_until_the_keys_are_imported(desk: OneBoard, write: Write) -> None:
+    write(BEGINNING + "print('the app has started')\nnode.run()")
+    file = desk.folder / "firmware.bin"
+    file.write_bytes(firmware(CHIP, KIND.firmware_offset))
+
+    desk.done("up", "--no-app", "--firmware", str(file))
+    with desk.client() as client:
+        client.put("lamp", b"on")
+    assert "the app has started" not in desk.board.text
+
+    desk.done("up", "--firmware", str(file))
+    desk.board.until(lambda: "the app has started" in desk.board.text)
+    with desk.client() as client:
+        assert client.get("lamp") == b"on"

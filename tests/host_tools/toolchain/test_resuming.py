@@ -119,6 +119,5 @@ def test_a_count_in_the_store_outlasts_a_takeover(tmp_path, outage_at, result):
                     board.set_input(33, level)
                 project.run(0.5)
 
-        print("LITRES", litres, run)
         assert 50 <= litres <= 65 and run.result == result
         assert len(run.boards) == 1 + (outage_at < 60)
