@@ -142,7 +142,7 @@ def unpause(client: Client, name: str) -> bool:
 
 
 def lacks_holds(status: Mapping[str, Any]) -> bool:
-    return status.get("version", "").startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+    return str(status.get("version", "")).startswith(("0.1.", "0.2.", "0.3.", "0.4."))
 
 
 def _is_schedule(client: Client, name: str) -> bool:

@@ -72,3 +72,7 @@ def test_a_year_has_one_run_a_day_in_the_hour_that_changes():
             unusual.append((local_time(BERLIN, utc)[1:4], (utc - before) // 3600))
 
     assert unusual == [((3, 25, 3), 24), ((3, 26, 2), 23), ((10, 29, 2), 25)]
+
+
+def test_days_that_are_not_listed_are_passed_over():
+    assert next_time(parse("6:00", "sat"), None, 0) == (2 * 24 + 6) * 3600  # from a Thursday
