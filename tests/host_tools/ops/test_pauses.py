@@ -8,6 +8,8 @@ from host_tools.config.export_file import Entry
 from host_tools.ops.internal_keys import for_backup
 from host_tools.raftlib import hold_format, ledger, padded
 
+OTHERS = len(hold_format.NO_HOLDS[hold_format.APP_S + 1 :])  # the fields after the pauses
+
 
 @pytest.mark.parametrize(
     "held, recorded_s, saved",
@@ -26,9 +28,9 @@ def test_only_the_pauses_are_kept(held, recorded_s, saved):
     record.paused_s = recorded_s
     entries = {b"_jobs/a": Entry(record.encoded())}
     if held:
-        entries[b"_hold/a"] = Entry(padded.padded([1, 7, *held, 70, 3600, 60, 1], hold_format.SIZE))
+        entries[b"_hold/a"] = Entry(padded.padded([1, 7, *held, *[1] * OTHERS], hold_format.SIZE))
 
     kept = {key: json.loads(entry.value) for key, entry in for_backup(entries).items()}
 
-    assert kept == ({b"_hold/a": [1, 0, *saved, 0, 0, 0, 0]} if saved else {})
+    assert kept == ({b"_hold/a": [1, 0, *saved, *[0] * OTHERS]} if saved else {})
     assert not for_backup(entries, b"_jobs/")

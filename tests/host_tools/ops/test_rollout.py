@@ -96,6 +96,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
         program = f'\n[app]\nname = "{app}"\n' if app else ""
         described.path.write_text(described.to_toml() + program)
+        described = replace(described, app={"name": app} if app else {})
         found = [
             Asked(
                 f"tty{node}", "esp32", mac(node), "1.26.1",
