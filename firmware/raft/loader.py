@@ -58,7 +58,7 @@ ON_DEMAND = (
     "raft.settings.form raft.settings.publish "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "
-    "raft.values.json_text raft.values.listing raft.values.padded raft.verdict "
+    "raft.values.json_text raft.values.listing raft.verdict "
     "raft.wire.client_codec raft.wire.hellos "
 )
 

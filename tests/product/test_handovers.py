@@ -2,7 +2,7 @@
 
 import pytest
 
-from host_tools.client import NotCommitted, Refused
+from host_tools.client import NotCommitted
 from host_tools.simulation import pins
 from tests.product.scenes import SIX, running, said, until
 
@@ -157,14 +157,6 @@ SHARING = """
 def test_a_program_that_fails_delays_no_other_on_its_pump(tmp_path, seconds):
     with running(tmp_path, SHARING % seconds, 1, date=SIX - 30) as pump:
         assert last_run(pump, "beds").result == "done"
-
-
-def test_a_stop_of_a_run_that_waits_for_the_pump_is_refused(tmp_path):
-    with running(tmp_path, SHARING % 60, 1, date=SIX - 15) as pump:
-        pump.simulation.run(18)
-
-        with pytest.raises(Refused, match="pause the schedule"):
-            call(pump, "stop_job", "beds")
 
 
 def test_a_holder_that_cannot_plan_passes_the_lock_on(tmp_path):

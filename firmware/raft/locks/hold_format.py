@@ -5,6 +5,7 @@ clock.
 """
 
 from raft.kv import MAX_KEY
+from raft.values.padded import padded
 
 PREFIX = b"_hold/"
 SIZE = 52
@@ -27,6 +28,10 @@ def first_holds(paused_s: int) -> list:
     holds = list(NO_HOLDS)
     holds[OWNER_S] = paused_s
     return holds
+
+
+def encoded_holds(holds: list) -> bytes:
+    return padded(holds, SIZE)
 
 
 def hold_key(name: bytes) -> bytes:

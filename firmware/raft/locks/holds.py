@@ -10,12 +10,12 @@ from raft.locks.hold_format import (
     OWNER_SERIAL,
     REST_S,
     SERIES_S,
-    SIZE,
+    encoded_holds,
     first_holds,
     hold_key,
 )
 from raft.requests import ClusterError
-from raft.values.padded import fields_in, padded
+from raft.values.padded import fields_in
 
 CHECKPOINT_S = 60
 MAX_REST_S = 600
@@ -80,6 +80,6 @@ async def rest_after_overrun(job, first_s: int, ttl_s: int) -> None:
 
 async def _store(job, holds: list) -> bool:
     try:
-        return await job.swap(hold_key(job.key), job.hold_value, padded(holds, SIZE))
+        return await job.swap(hold_key(job.key), job.hold_value, encoded_holds(holds))
     except ClusterError:
         return False

@@ -1,10 +1,10 @@
 """Stores the commands of control.py for an app. Each function takes its controller.Control."""
 
-from raft.locks.hold_format import APP_S, NO_HOLDS, OWNER_S, SIZE, first_holds, hold_key
+from raft.locks.hold_format import APP_S, NO_HOLDS, OWNER_S, encoded_holds, first_holds, hold_key
 from raft.requests import NotCommitted, cas
 from raft.schedules.ledger import PREFIX, Record, is_old_holder
 from raft.values.counters import parse_lock
-from raft.values.padded import fields_in, padded
+from raft.values.padded import fields_in
 
 ATTEMPTS = 20
 CONTENDED = "the job's record keeps changing: try again"
@@ -47,7 +47,7 @@ async def send_order(handle, pause_s) -> None:
 
 async def _swap_holds(handle, began, value, holds: list) -> bool:
     try:
-        return await _swap(handle, began, hold_key(handle.key), value, padded(holds, SIZE))
+        return await _swap(handle, began, hold_key(handle.key), value, encoded_holds(holds))
     except NotCommitted as e:
         if value or e.is_outage:
             raise

@@ -63,7 +63,7 @@ GENERATED_MUTANTS = {
         ("raft.locks.backoff", "bool(board) and board not in self._boards", "True"),
     ),
     "computer-takes-the-pump": Mutant(
-        13, "computer_first", "got only",
+        13, "computer_first", "never got its step",
         ("spectator", "self.decline(output.job)", "pass"),
     ),
     "client-waits-for-old-ttl": Mutant(
