@@ -15,13 +15,12 @@ from host_tools.folders import FIRMWARE
 
 PACKAGES = "daytime", "locks", "schedules"
 FLAGS = "TYPE_CHECKING", "MAY_USE_CLOCK"  # which only tools act on
-TESTS = [
-    *(f"tests/firmware/{name}" for name in PACKAGES),
-    *(f"tests/product/test_{name}.py" for name in (
-        "schedules", "rules", "wrong_times", "time_of_day", "jobs", "generated",
-    )),
-]  # fmt: skip
-TIMEOUT_S = 900
+UNIT_TESTS = [f"tests/firmware/{name}" for name in PACKAGES]
+SCENES = [
+    f"tests/product/test_{name}.py"
+    for name in ("schedules", "rules", "wrong_times", "time_of_day", "jobs", "generated")
+]
+STAGES = (UNIT_TESTS, 60), (SCENES, 600)  # the cheaper first, each with its timeout in seconds
 
 
 def conditions(path):
@@ -33,27 +32,33 @@ def conditions(path):
             yield path, node.test, False
 
 
+def passes(tests, timeout_s):
+    chosen = ["-m", "not slow", "-k", "not micropython and not linked"]
+    command = [sys.executable, "-B", "-m", "pytest", "-xq", "--tb=no", *chosen, *tests]
+    try:
+        status = subprocess.run(command, capture_output=True, timeout=timeout_s).returncode
+    except subprocess.TimeoutExpired:
+        return False
+    assert status in (0, 1, 2), "pytest couldn't run"
+    return status == 0
+
+
 def is_caught(path, node, constant):
     source = path.read_bytes()
     lines = source.splitlines(keepends=True)
     start = sum(map(len, lines[: node.lineno - 1])) + node.col_offset
     end = sum(map(len, lines[: node.end_lineno - 1])) + node.end_col_offset
-    chosen = ["-m", "not slow", "-k", "not micropython and not linked"]
-    command = [sys.executable, "-B", "-m", "pytest", "-xq", *chosen, *TESTS]
     try:
         path.write_bytes(b"%s%r%s" % (source[:start], constant, source[end:]))
-        status = subprocess.run(command, capture_output=True, timeout=TIMEOUT_S).returncode
-    except subprocess.TimeoutExpired:
-        return True
+        return not all(passes(*stage) for stage in STAGES)
     finally:
         path.write_bytes(source)
-    assert status in (0, 1, 2), "pytest couldn't run"
-    return status != 0
 
 
 def main(seed, count=30):
     paths = [path for name in PACKAGES for path in sorted(FIRMWARE.glob(f"raft/{name}/*.py"))]
     found = [one for path in paths for one in conditions(path) if ast.unparse(one[1]) not in FLAGS]
+    assert all(passes(*stage) for stage in STAGES), "the tests fail with no condition dropped"
     caught = 0
     for path, node, constant in Random(seed).sample(found, count):
         caught += (result := is_caught(path, node, constant))

@@ -1,5 +1,7 @@
 """Single decisions, for what the search's coarse times don't reach."""
 
+import sys
+from copy import deepcopy
 from types import SimpleNamespace
 
 import pytest
@@ -8,7 +10,7 @@ from raft.locks.hold_format import FOR_EVER_S
 from raft.schedules.daily import Daily
 from raft.schedules.decision import IDLE, START, WAIT, decide
 from raft.schedules.interval import Interval
-from raft.schedules.ledger import NO_MEMORY, Record
+from raft.schedules.ledger import LAST, NO_MEMORY, Record
 from raft.schedules.sharing import INTERRUPTED_S, waited_s
 from raft.schedules.view import View
 
@@ -66,6 +68,8 @@ def check(timing, record, known, expected):
         (OWN, {"run": run_of()}, {"booked_s": 30, "problem": ""}),
         (OWN, {"run": run_of(number=0), "is_ready": False}, {"action": WAIT}),
         (OWN, {"run": run_of(is_overdue=True)}, {"problem": "overdue"}),
+        (OWN, {"run": run_of(), "now_ms": 961_000}, {"problem": "overdue"}),
+        ({"epoch": 6, "number": 0}, {}, {"result": "missed", "number": 1}),
         (OWN | {"wait_s": 10}, {"run": run_of(), "now_ms": 903_000}, {"wait_s": 10}),
         (OWN, {"run": run_of(), "is_stopped": 1}, {"result": "stopped"}),
     ],
@@ -107,14 +111,20 @@ def test_an_app_without_resume_cuts_a_run_that_has_a_booking():
         ("6:00", {"due": SIX, "next_due": SIX + DAY}, SIX - 3, {"next_due": SIX + DAY}),
         ("6:00", {"due": SIX, "next_due": SIX + DAY}, SIX - 600, {"next_due": SIX}),
         ("6:00", RUNNING, 0, {"action": IDLE, "result": "running"}),
+        ("6:00", {"epoch": 6}, SIX, {"result": "missed"}),
+        ("6:00", {}, SIX + 700 * DAY, {"action": START, "missed": 700}),
+        ("6:00", {"paused_s": 9}, SIX + 700 * DAY, {"number": 702, "missed": 0}),
+        ("6:00", {"due": SIX, "next_due": 0, "memory": [*NO_MEMORY]}, SIX - 3,
+         {"next_due": SIX + DAY}),
+        ("6:00", {"due": SIX - HOUR, "memory": [1, 2, 0, 0, 0, 0]}, SIX, {"action": START}),
     ],
-)
+)  # fmt: skip
 def test_a_time_of_day(at, fields, utc, expected):
     timing = Daily(HOUR, 10, None)
     timing.configure((at, None))
     usual = {"next_due": SIX, "due": SIX - DAY, "memory": [1, 0, 0, 0, 0, 0]}
 
-    check(timing, record_of(**usual | fields), {"utc": utc}, expected)
+    check(timing, record_of(**usual | deepcopy(fields)), {"utc": utc}, expected)
 
 
 @pytest.mark.parametrize(
@@ -135,3 +145,68 @@ def test_a_time_of_day(at, fields, utc, expected):
 )
 def test_the_place_in_the_queue_for_a_shared_lock(fields, utc, expected):
     assert waited_s(record_of(**fields), utc, HOUR) == expected
+
+
+def test_a_stop_during_a_bad_setting_skips_the_run_that_was_due():
+    timing, at = Daily(HOUR, 0, None), ["6:00"]
+    record = record_of(next_due=SIX, memory=[*NO_MEMORY])
+    timing.configure((lambda: at, None))
+    with pytest.raises(ValueError):
+        timing.configure(("noonish", None))
+    check(timing, record, {"utc": SIX, "is_stopped": True}, {"problem": "setting"})
+
+    timing.configure((at, None))
+    check(timing, record, {"utc": SIX}, {"result": "skipped"})
+
+    at.append("7:00")
+    timing.configure((at, None))
+    check(timing, record, {"utc": SIX}, {"next_due": SIX + HOUR})
+
+
+@pytest.mark.parametrize(
+    "last, jump_s, after", [(SIX - DAY, HOUR, SIX - 23 * HOUR), (0, HOUR, 0), (SIX, 0, SIX)]
+)
+def test_only_a_jump_moves_the_date_of_the_last_run(last, jump_s, after):
+    record = record_of(board=0, memory=[1, 0, 0, last, 0, 0])
+
+    check(Daily(HOUR, 0, None), record, {"utc": SIX - 9, "jump_s": jump_s}, {})
+
+    assert record.memory[LAST] == after
+
+
+@pytest.mark.parametrize("next_due, utc, ms", [(SIX, SIX - 2, 2000), (0, SIX, 0), (SIX, 0, 0)])
+def test_a_wait_is_known_only_with_a_plan_and_a_clock(next_due, utc, ms):
+    record, view = record_of(next_due=next_due), SimpleNamespace(utc=utc, started_ms=0, now_ms=9)
+
+    assert Daily(HOUR, 0, None).due_in_ms(record, view) == ms
+    assert Interval(HOUR, 0).due_in_ms(record, view) == 0
+
+
+def test_a_view_dates_the_orders_that_it_sees_appear():
+    view = View(1)
+
+    for now_ms in range(4):
+        view.observe(record_of(is_requested=now_ms >= 2), now_ms)
+
+    assert view.has_seen_order and view.ordered_ms == 2
+
+
+@pytest.mark.parametrize("event", [View.note_stored, lambda view: view.observe(record_of(), 0)])
+def test_a_jump_counts_until_it_is_stored_or_a_run_follows(event):
+    view = View(1)
+    view.observe_clock(SIX, 0)
+    view.observe_clock(SIX, HOUR)
+    assert view.jump_s == HOUR
+
+    event(view)
+    view.observe_clock(SIX, HOUR)
+
+    assert view.jump_s == 0
+
+
+def test_an_idle_schedule_loads_no_further_code(monkeypatch):
+    monkeypatch.setitem(sys.modules, "raft.schedules.due", None)
+    timing, record = Daily(HOUR, 0, None), record_of(next_due=SIX, memory=[1, 1, 0, 0, 0, 0])
+    timing.configure(("6:00", None))
+
+    check(timing, record, {"utc": SIX - 9}, {"action": IDLE})

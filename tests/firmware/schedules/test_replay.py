@@ -1,10 +1,11 @@
 """Rules 3 and 4, for all short functions and all points of a takeover."""
 
-from itertools import pairwise, product
+from itertools import count, pairwise, product
 from types import SimpleNamespace
 
 import pytest
 
+from raft.schedules.leads import Leads
 from raft.schedules.replay import Replay
 from raft.schedules.run import ENDED, REPLAYING, RUNNING
 
@@ -41,7 +42,10 @@ class Resumed:
             for pin, output in self.outputs.items():
                 output.is_active &= pin in self.pins
             left_ms = replay.start_step(1000 * seconds, repeat)[1]
-            while left_ms and self.state != ENDED:
+            for turn in count():
+                if not left_ms or self.state == ENDED:
+                    break
+                assert turn < 200, "the step never ends"
                 ms = replay.switch_on(left_ms)
                 self._note("".join(pin for pin in PINS if self.outputs[pin].is_active), ms // 1000)
                 left_ms -= replay.progress(ms, left_ms)
@@ -115,6 +119,14 @@ def test_no_takeover_shortens_a_lead_time_or_lengthens_an_unmarked_step(shape):
         ("a5 ab20 a60 ab20", 2, 10, "a50 ab20", ""),
         ("a60+ ab20 a60 ac20", 2, 10, "a110 ac20", ""),
         ("a40+ ab60", 0, 10, "a40 ab60", ""),
+        ("a40+ ab60", 1, 10, "a40 ab50", ""),
+        ("a3+ a20 ab60", 2, 10, "a3 ab50", ""),
+        ("a3+ a3+ a3+ a3+ ab60", 4, 10, "a12 ab50", ""),
+        ("a5- a4+ a40 ab60", 3, 10, "a4 ab50", ""),
+        ("a8 ab5+ b60", 1, 2, "a8 ab5 b60", ""),
+        ("ab5 abc60", 1, 10, "", "needs repeat"),
+        ("a60 b40 bc9", 0, 10, "a50 b40 bc9", ""),
+        ("a3+ ab5 ab2+ abc60", 3, 10, "", "needs repeat"),
         ("a3+ ab15+ abc60", 2, 10, "a3 ab15 abc50", ""),
         ("a3+ ab60 abc4+ bc60", 1, 10, "a3 ab50 abc4 bc60", ""),
         ("a3+ ab60 abc4+ bc60", 3, 10, "c4 bc50", ""),
@@ -141,3 +153,13 @@ def test_what_a_takeover_does(function, index, done_s, periods, shortfall):
 
     assert " ".join(f"{pins}{seconds}" for pins, seconds in run.periods) == periods
     assert shortfall in run.shortfall and bool(shortfall) == bool(run.shortfall)
+
+
+def test_a_loop_keeps_few_lead_times_and_they_hold_back_no_other_zone():
+    leads = Leads()
+
+    for repeat in [True, False] * 20:
+        leads.begin_step(0b01, repeat, 1000)
+        leads.owe(1000)
+
+    assert len(leads._leads) == 2 and leads.first(0b11) and not leads.first(0b10)

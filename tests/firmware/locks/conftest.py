@@ -1,0 +1,3 @@
+from tests.firmware.locks.bench import node
+
+__all__ = ["node"]

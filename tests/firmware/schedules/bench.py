@@ -1,0 +1,38 @@
+"""Schedules and runs on the stand-in for a node."""
+
+from raft.locks.job import Job
+from raft.schedules.declare import declare
+from raft.schedules.ledger import Record
+from tests.firmware.locks.bench import having
+
+DEFAULTS = {
+    "at": None, "days": None, "every_s": 100, "resume": False, "rotate": False, "late_s": 20,
+    "ttl_s": 10,
+}  # fmt: skip
+
+
+def record_of(**fields):
+    usual = {"epoch": 7, "number": 1, "result": "done", "board": 1, "every_s": 100, "wait_s": 100}
+    return having(Record(None), **usual | fields)
+
+
+def declared(node, name="a", **arguments):
+    return declare(node, name, **DEFAULTS | {"lock": name} | arguments)
+
+
+def held(node, job):
+    node.finish(job.new_taking(10).__aenter__())
+    return job.taking
+
+
+def leading(node, name="a", **arguments):
+    """A schedule that holds its lock, but has no task: the test takes its steps."""
+    job = Job(node, name.encode())
+    node.known_jobs = (node.known_jobs or {}) | {job.key: job}
+    held(node, job)
+    return having(declared(node, name, **arguments), is_leading=True)
+
+
+def run_of(schedule, done_s=0, **fields):
+    record = record_of(result="running", booked_s=done_s + schedule.timing.ahead_s)
+    return having(schedule.run_type(schedule, record, schedule.job.taking), **fields)

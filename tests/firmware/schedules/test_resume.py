@@ -1,0 +1,134 @@
+"""What a run stores for the next board, and how that board goes on from it."""
+
+import asyncio
+import json
+
+import pytest
+
+from raft.locks.job import GiveWay
+from raft.locks.locking import LockLost
+from raft.schedules.ledger import ALL_DONE_S
+from raft.schedules.replay import replay_of
+from tests.firmware.locks.bench import FULL, Output, assert_has, having
+from tests.firmware.schedules.bench import leading, run_of
+
+
+@pytest.fixture
+def schedule(node):
+    return leading(node, resume=True)
+
+
+async def two_steps(run):
+    await run.sleep(12)
+    await run.sleep(8)
+
+
+async def overlapping(run):
+    await asyncio.gather(run.sleep(3), run.sleep(3), return_exceptions=True)
+
+
+def test_progress_is_booked_ahead_and_the_place_is_stored_once(node, schedule):
+    run, wanted = run_of(schedule), []
+    node.faults[b"_step/a"] = [FULL]
+    node.start(run.perform(lambda run: run.sleep(6)))
+
+    for _ in range(6):
+        node.run(1.01)
+        node.finish(run.book(0))
+        wanted.append(run.wanted_s)
+
+    assert wanted == [10, 12, 12, 14, 14, 14] and node.sent.count(b"_step/a") == 2
+    assert json.loads(node[b"_step/a"]) == [1, 1, 1, 0, 6000, 6000]
+
+
+def test_a_run_never_sleeps_beyond_its_booking(node, schedule):
+    with pytest.raises(LockLost):
+        node.finish(run_of(schedule).perform(two_steps), 10.1)
+
+
+@pytest.mark.parametrize("work, wanted_s", [(lambda r: r.sleep(3), 4), (overlapping, ALL_DONE_S)])
+def test_a_board_gives_way_once_in_a_run(node, schedule, work, wanted_s):
+    async def function(run):
+        await work(run)
+        raise GiveWay
+
+    first, second = run_of(schedule), run_of(schedule)
+    node.finish(first.perform(function))
+    node.finish(second.perform(function))
+
+    assert_has(first, result="running", wanted_s=wanted_s)
+    assert second.result == "failed"
+
+
+def resumed(node, schedule, done_s, place):
+    node[b"_step/a"] = json.dumps(place).encode()
+    run = run_of(schedule, done_s, booked_s=99)
+    run.replay = node.finish(replay_of(run))
+    return run
+
+
+@pytest.mark.parametrize(
+    "function, done_s, place, max_on_s, seconds, shortfall",
+    [
+        (two_steps, 10, None, 0, 10, ""),
+        (two_steps, 15, [1, 1, 2, 32, 20000, 8000], 15, 5, ""),
+        (two_steps, 15, [1, 1, 2, 32, 18000, 6000], 0, 3, ""),
+        (two_steps, 15, [1, 1, 2, 32, 20000, 8000], 14, 0, "max_on_s"),
+        (two_steps, 15, [1, 1, 2, 33, 20000, 8000], 0, 0, "another place"),
+        (two_steps, 15, [1, 9, 2, 32, 20000, 8000], 0, 0, "wasn't recorded"),
+        (two_steps, 10, [1, 1, 2, 33, 20000, 8000], 0, 10, ""),
+        (two_steps, ALL_DONE_S, None, 0, 0, "overlap"),
+        (overlapping, 1, None, 0, 0, "overlap"),
+    ],
+)
+def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, seconds, shortfall):
+    run = resumed(node, schedule, done_s, place)
+    having(Output(run.job, run.job), max_on_ms=1000 * max_on_s)
+
+    assert node.seconds_for(run.perform(function)) == seconds
+    assert shortfall in run.shortfall and run.result == ("cut" if shortfall else "done")
+
+
+@pytest.mark.parametrize("outputs, result", [(1, "cut"), (0, "")])
+def test_a_replay_may_not_wait_long_while_an_output_is_kept_off(node, schedule, outputs, result):
+    run = resumed(node, schedule, 5, None)
+    node.start(run.perform(lambda run: asyncio.sleep(99)))
+    node.run(0.1)
+    assert all(run.defers(Output(run.job, run.job)) for _ in range(outputs))
+
+    for _ in range(11):
+        assert not run.result
+        node.finish(run.book(0))
+
+    assert run.result == result
+
+
+def test_a_marked_lead_time_is_repeated_before_the_pump_starts(node, schedule):
+    run = resumed(node, schedule, 6, [1, 1, 2, 34, 9000, 5000])
+    valve, pump, seen = Output(run.job, run.job), Output(run.job), []
+
+    async def function(run):
+        await run.sleep(4, repeat=True)
+        pump.owners.append(run.job)
+        await run.sleep(5)
+
+    node.start(run.perform(function))
+    for _ in range(7):
+        node.run(1.01)
+        node.finish(run.book(0))
+        seen.append(valve.is_active + pump.is_active)
+        assert run.defers(pump) == (seen[-1] == 1)
+
+    assert seen == [1, 1, 1, 2, 2, 2, 0] and not run_of(schedule).defers(pump)
+
+
+def test_a_finished_step_that_has_been_lengthened_is_no_overrun(node, schedule):
+    run = resumed(node, schedule, 6, [1, 1, 2, 31, 9000, 5000])
+    valve = having(Output(run.job, run.job), max_on_ms=5000)
+
+    async def function(run):
+        await run.sleep(60)
+        valve.owners.clear()
+        await run.sleep(5)
+
+    assert node.seconds_for(run.perform(function)) == 3 and run.result == "done"
