@@ -10,7 +10,7 @@ from host_tools.client import busy, jobs, schedules
 from host_tools.client.jobs import CAS_ATTEMPTS, CONTENDED, POLL_S
 from host_tools.client.pending import ClusterError, NotCommitted, Refused, Unknown
 from host_tools.client.schedules import Record
-from host_tools.raftlib import control, ledger
+from host_tools.raftlib import control, hold_format, ledger, locking
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -71,6 +71,8 @@ class _Request:
         self._board = board
         self._key = schedules.key_of(name)
         self._latest: Record | None = None
+        self._waited_under: int | None = None  # the fencing number of a holder that has queued it
+        self._is_stopped = False
         self.number: int | None = None  # of runs before it; None while it certainly isn't stored
 
     def send(self) -> None:
@@ -92,15 +94,20 @@ class _Request:
         raise NotCommitted(CONTENDED)
 
     def wait(self, seconds: float) -> Record | None:
-        """Return the record if the run starts in that time, and before any pause."""
+        """Return the record if the run starts in that time, and before any pause or stop."""
         now = self._client._asks.now
         deadline = now() + seconds
         while now() < deadline:
             value, found = self._read(), self._latest
             if self._started() or found and found.asked < 0:
                 break
+            if found and found.asked and found.problem == schedules.WAITING:
+                self._waited_under = self._fencing_number()
             # A new holder drops any request, because it may be days old.
             if found and not found.asked and found.result != schedules.RUNNING:
+                self._is_stopped = self._was_dropped_by_stop()
+                if self._is_stopped:
+                    break
                 self._client.cas(self._key, value, schedules.requesting(value, board=self._board))
             self._client._sleep(POLL_S)
         return self._started()
@@ -127,6 +134,8 @@ class _Request:
         found, name = self._latest, self._name
         if found and found.asked < 0:
             return Refused(f"{name} was paused before its run could start")
+        if self._is_stopped:
+            return Refused(f"{name} was stopped before its run could start")
         if found and found.problem == schedules.WAITING:
             return NotCommitted(
                 f"the output of {name} is busy with another job, or rests for min_off_s, so the "
@@ -137,6 +146,14 @@ class _Request:
             f"{subject} started {name}, so the request was withdrawn: `raftctl jobs` shows whether "
             "a board holds the job"
         )
+
+    def _was_dropped_by_stop(self) -> bool:
+        """The holds show a stop only briefly, but no holder drops a request that it has queued."""
+        holds = jobs.holds_of(self._client, self._name) or hold_format.NO_HOLDS
+        return bool(holds[hold_format.STOP]) or self._waited_under == self._fencing_number()
+
+    def _fencing_number(self) -> int:
+        return int(locking.holder_in(self._client.get(self._name))[0])
 
     def _read(self) -> bytes | None:
         value = self._client.get(self._key)

@@ -221,7 +221,8 @@ def test_backups_leave_out_the_time_and_records_but_no_values_of_users(garden):
     assert (
         "1 added, 0 changed, 1 deleted" in run(garden, "import", "-", "--prune", stdin=file).stdout
     )
-    assert garden.keys("_") == ["_clock", "_jobs/new", "_jobs/pump", *garden.keys("_runs/")]
+    kept = "_clock", "_hold/[fan]\x1b", "_hold/pump", "_jobs/new", "_jobs/pump", "_last/pump"
+    assert garden.keys("_") == [*kept, *garden.keys("_runs/")]
     assert "rename" in run(garden, "import", "-", stdin=b'{"_clock": "x"}', status=2).stderr
 
 
@@ -236,7 +237,7 @@ def test_a_request_that_no_board_takes_is_withdrawn(plain):
 def test_a_request_that_a_new_holder_drops_is_made_again(plain):
     plain.put("_jobs/pump", RECORD)
     before, asked = schedules.record(RECORD), schedules.requesting(RECORD)
-    started = json.dumps(before._replace(number=before.number + 1, result="running"))
+    started = json.dumps(before._replace(number=before.number + 1, result="running", board=1))
     with ThreadPoolExecutor() as pool, Client(plain.cluster.path) as client:
         request = pool.submit(run_request.start, client, "pump", 60)
         waiting.until(lambda: plain.cas("_jobs/pump", asked, RECORD))

@@ -206,3 +206,19 @@ def test_each_time_that_a_pause_skips_is_listed(tmp_path):
         project.run(5)
 
         assert [run.result for run in project.runs("lawn")] == ["skipped"] * 3
+
+
+STOPPING = """
+@node.task
+async def button():
+    await asyncio.sleep(20)
+    await node.job_control("beds").stop()
+"""
+
+
+def test_a_request_that_is_stopped_is_not_made_again(tmp_path):
+    with Project(projects.make(tmp_path, SHARING + STOPPING, 1)) as project:
+        project.run(10)
+        project._client.run_job("lawn")
+        with pytest.raises(Refused, match="stopped before"):
+            project._client.run_job("beds", wait_s=60)
