@@ -98,7 +98,7 @@ class Replay:
     def switch_on(self, pause_ms: int) -> int:
         """Switch on what no longer has to wait. Returns how much of that pause may pass now."""
         for output in self._run.job.owned():
-            if not (output.is_active or self.holds_back(output)):
+            if not self.holds_back(output):
                 output.switch_on()
         lead = self._leads.first(self._run.mask())
         return min(pause_ms, lead.owed_ms) if lead else pause_ms

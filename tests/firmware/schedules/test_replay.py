@@ -125,6 +125,7 @@ def test_no_takeover_shortens_a_lead_time_or_lengthens_an_unmarked_step(shape):
         ("a5- a4+ a40 ab60", 3, 10, "a4 ab50", ""),
         ("a8 ab5+ b60", 1, 2, "a8 ab5 b60", ""),
         ("ab5 abc60", 1, 10, "", "needs repeat"),
+        ("a40+ ab9 ab2- abc60", 2, 1, "a40 ab1", "needs repeat"),
         ("a60 b40 bc9", 0, 10, "a50 b40 bc9", ""),
         ("a3+ ab5 ab2+ abc60", 3, 10, "", "needs repeat"),
         ("a3+ ab15+ abc60", 2, 10, "a3 ab15 abc50", ""),
