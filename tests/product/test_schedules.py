@@ -7,6 +7,7 @@ import pytest
 
 from host_tools.client import NotCommitted, schedules
 from host_tools.simulation import pins
+from tests.product.mutants import edited
 from tests.product.observers import relay_periods
 from tests.product.scenes import SIX, running, said, set_date, until
 
@@ -102,10 +103,10 @@ def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):
 
 
 def test_a_first_run_before_the_cluster_has_an_epoch_delays_no_other(tmp_path):
+    review = "if self.review_in and"
+    after_a_run = f"{review} b'done' in (self.own_kv.get({bytes([len(KEY)]) + KEY}) or b'') and"
     with running(tmp_path, watering("every_s=10"), 1) as pump:
-        pump.boards[0].edit = lambda _, text: text.replace(
-            "PUBLISH_TICKS = 3", "PUBLISH_TICKS = 40"
-        )
+        pump.boards[0].edit = edited([("raft.runtime.housekeeping", review, after_a_run)])
         until(pump, pump.holder)
         assert not record(pump).epoch
 
