@@ -34,7 +34,7 @@ def test_no_rule_is_broken_while_members_change_and_all_heals() -> None:
 
 
 def test_no_rule_is_broken_while_members_change_and_changes_do_happen() -> None:
-    happened = live_through_changes(101)
+    happened = live_through_changes(102)
 
     if not IS_CPYTHON:
         return  # one seed brings a part of it

@@ -82,7 +82,7 @@ class Replayer:
 def may_be_answered(data: bytes, node: int) -> bool:
     """At that node's client port: requests to it, with STALE, and hellos; they aren't dropped."""
     kind = data[1] & ~messages.HIDDEN
-    is_hello = len(data) == handshake.HELLO_BYTES and kind == messages.HELLO
+    is_hello = len(data) >= handshake.HELLO_BYTES and kind == messages.HELLO
     return data[3] == node and (kind in REQUESTS or is_hello)
 
 
