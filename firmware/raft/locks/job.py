@@ -212,7 +212,7 @@ class Job:
 
     # What a taking calls
 
-    async def is_held_back(self) -> bool:
+    async def is_held_back(self) -> int:
         """Rules 6 and 7. A paused schedule keeps a holder, which records the runs that it skips."""
         await self.read_holds(0, True)
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule

@@ -111,7 +111,7 @@ class Leads:
         if len(same) > 1:
             self._leads.remove(min(same, key=lambda lead: (lead.is_marked, lead.owed_ms)))
         self._leads.append(new)
-        self._current = new  # type: ignore[assignment]
+        self._current = new  # type: ignore[assignment, unused-ignore]
 
     def _note_partners(self, mask: int) -> int:
         """Returns the outputs that have been on beside each of these, since that went on."""

@@ -48,7 +48,7 @@ class Sharing:
         taking = self.job.new_taking(schedule.ttl_s)
         try:
             async with taking:
-                self.taking = taking  # type: ignore[assignment]
+                self.taking = taking  # type: ignore[assignment, unused-ignore]
                 schedule.wake()
                 while self.is_wanted:
                     await schedule.perform_next()
@@ -78,7 +78,7 @@ class Sharing:
         if self._lacks_proof and not before:
             schedule.sit_out()
         rest_ms = max([0] + [output.rest_ms for output in job.outputs])
-        is_near = rest_ms and 0 < wait_ms < rest_ms + EARLY_MS and not schedule.record.paused_s
+        is_near = rest_ms > 0 and 0 < wait_ms < rest_ms + EARLY_MS and not schedule.record.paused_s
         self.is_wanted = schedule.is_leading and (is_waiting or is_near) and self._is_next(schedule)
         if job.state == "waiting" and job.reason:  # The lock can't be had, as in a full store.
             schedule.is_late |= -wait_ms > 1000 * UNSTARTED_S
