@@ -20,6 +20,7 @@ from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
+from raft.settings import reading, reading_form
 from raft.settings import rules as setting_rules
 from raft.storage import sector
 from raft.storage.compaction import Compaction, sectors_needed
@@ -68,6 +69,8 @@ __all__ = [
     "messages",
     "node_parameters",
     "padded",
+    "reading",
+    "reading_form",
     "records",
     "requests",
     "seal",

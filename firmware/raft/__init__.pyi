@@ -36,6 +36,7 @@ class Node:
     from raft._types import Lock as Lock
     from raft._types import Machine as Machine
     from raft._types import Output as Output
+    from raft._types import Reading as Reading
     from raft._types import Run as Run
     from raft._types import Setting as Setting
     from raft._types import StateMachine as StateMachine
@@ -105,6 +106,19 @@ class Node:
         """Return whether the node has stopped or failed."""
     def dict(self, name: str) -> _types.Dict:
         """Return the shared dict at `NAME/...`. Raises ValueError if `name` is empty or has "/"."""
+    def reading(
+        self,
+        name: str,
+        *,
+        unit: str | None = None,
+        min: float | None = None,
+        max: float | None = None,
+        max_age_s: int = 120,
+    ) -> _types.Reading:
+        """Declare a sensor's shared value, before `run`. Raises ValueError.
+
+        max_age_s: the seconds after which a value is too old, from 20 to 86,400.
+        """
     def counter(self, name: str) -> _types.Counter:
         """Return the shared counter of that name. Raises ValueError if it is empty or has "/"."""
     @overload

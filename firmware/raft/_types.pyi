@@ -102,6 +102,15 @@ class Setting(Generic[_T]):
         wait: keep trying through an outage. Raises NotCommitted, Unknown or ValueError.
         """
 
+class Reading:
+    """A sensor's value that all boards share, at the key `readings/NAME`."""
+
+    @property
+    def value(self) -> float | None:
+        """The latest number of any board, or None if there is none within `max_age_s`."""
+    def report(self, value: float | None) -> None:
+        """Share a number, unless it is outside the declared range. This never waits or raises."""
+
 class Lock:
     """`async with` waits for this lock, gives the fencing number, and renews the lock.
 

@@ -55,7 +55,7 @@ ON_DEMAND = (
     "raft.server.job_fields raft.server.overfull raft.server.publisher raft.server.reaper "
     "raft.server.status raft.server.stuck raft.server.texts raft.server.vetoes "
     "raft.server.machine_fields raft.server.watchers "
-    "raft.settings.form raft.settings.publish "
+    "raft.settings.form raft.settings.publish raft.settings.reading_form "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "
     "raft.values.json_text raft.values.listing raft.verdict "

@@ -136,6 +136,15 @@ class Node(Driver):
 
         return declare(self, name, default, min, max, unit, options)
 
+    def reading(self, name, *, unit=None, min=None, max=None, max_age_s=120):
+        """Declare a sensor's shared value (manual/readings.md). Raises ValueError."""
+        if self.runner or self.is_served:
+            raise RuntimeError("node.reading() must come before node.run()")
+        from raft.settings.reading import declare_reading
+
+        self.readings = getattr(self, "readings", ())
+        return declare_reading(self, name, unit, min, max, max_age_s)
+
     def counter(self, name):
         """The counter of that name (shared.Counter)."""
         from raft.shared import Counter

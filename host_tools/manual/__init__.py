@@ -13,7 +13,8 @@ GUIDES = (
     "members", "replacing", "backup", "security", "keys", "upgrading", "troubleshooting",
 )  # fmt: skip
 REFERENCE = (
-    "apps", "settings", "schedules", "time", "locks", "outputs", "page", "client-boards", "links",
+    "apps", "settings", "readings",
+    "schedules", "time", "locks", "outputs", "page", "client-boards", "links",
     "desk", "view", "raftctl", "scripts", "python", "configuration", "boards", "flashing", "events",
     "state-machines", "limits", "index",
 )  # fmt: skip

@@ -172,6 +172,7 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     else:
         built = _with_firmware(app, shared_links.with_whole_api(used), board)
     has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
+    has_expiry |= ("reading", "") in app.usage.passed and "reading" not in app.usage.functions
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     found = conflicts.find(app.sources, built.shared)
     return replace(built, conflicts=found, has_expiry=has_expiry)

@@ -13,14 +13,19 @@ async def publish(node, settings: list) -> None:
     """Write only what the store lacks. Raises ClusterError."""
     if MAY_USE_CLOCK:
         note_schedules(node, settings)
-    pages = _pages(settings)
-    key, number = PAGES + b"%d/" % node.id, 0
+    await write_pages(node, PAGES, settings)
+    await _write(node, FORMAT_KEY, FORMAT)
+
+
+async def write_pages(node, prefix: bytes, declared) -> None:
+    """declared: settings or readings."""
+    pages = _pages(declared)
+    key, number = prefix + b"%d/" % node.id, 0
     for rows in pages:
         await _write(node, key + b"%d" % number, b"[%d" % len(pages) + rows + b"]")
         number += 1
     while await _write(node, key + b"%d" % number, None):
         number += 1
-    await _write(node, FORMAT_KEY, FORMAT)
 
 
 def note_schedules(node, settings) -> None:

@@ -15,6 +15,7 @@ SCHEDULING_BYTES = 1_200  # once: the table of jobs, and the names of their code
 SCHEDULE_BYTES = 2_400  # each: its two tasks, its lock, its record and its session
 CLOCK_BYTES = 2_600  # the tasks that share the time and query a server
 OUTPUT_BYTES = 200
+TASK_BYTES = 500  # Each reading has one, and all of them two more.
 
 
 def heap_bytes(sources: Mapping[str, Path], parts: Collection[str], has_clock: bool) -> int:
@@ -23,6 +24,8 @@ def heap_bytes(sources: Mapping[str, Path], parts: Collection[str], has_clock: b
     methods = list(called_methods(sources))
     if "schedule" in parts:
         total += SCHEDULING_BYTES + SCHEDULE_BYTES * max(1, methods.count("schedule"))
+    if "reading" in parts:
+        total += TASK_BYTES * (2 + methods.count("reading"))
     if "output" in parts:
         total += OUTPUT_BYTES * methods.count("output")
     return total

@@ -1,19 +1,23 @@
-"""Finds an app's settings in its sources: the calls of `node.setting`."""
+"""Finds an app's settings in its sources: the calls of `node.setting`, and `node.reading`."""
 
 # mypy: allow-untyped-calls
 
 import ast
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools.raftlib import node_parameters, setting_form
+from host_tools.raftlib import node_parameters, reading_form, setting_form
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
 from host_tools.toolchain.analysis.running import called_methods
 
-PARAMETERS = node_parameters("setting")
-POSITIONAL = 2
+# By method: its positional arguments, and what checks them all
+FORMS: dict[str, tuple[tuple[str, ...], Callable[..., Any]]] = {
+    "setting": (("a name", "a default"), setting_form.row_of),
+    "reading": (("a name",), reading_form.checked_row),
+}
+DEFAULTS = {"max_age_s": reading_form.MAX_AGE_S}  # Any valid one does for the check.
 SETTING_BYTES = 180  # of heap, with its name and its declaration; measured on a virtual board
 
 
@@ -26,30 +30,32 @@ def rows(app: Declared) -> Iterator[tuple[Any, ...]]:
     """The declarations that are valid, and have no computed argument."""
     for call in app.node_calls("setting"):
         with suppress(ValueError):
-            if row := _row(call):
+            if row := _row(call, "setting"):
                 yield row
 
 
 def errors(app: Declared) -> Iterator[str]:
     """What would make the app fail at its start. Each has its line."""
-    for call in app.node_calls("setting"):
-        try:
-            _row(call)
-        except ValueError as e:
-            yield f"{call.place(call.tree)}: {e}"
+    for method in FORMS:
+        for call in app.node_calls(method):
+            try:
+                _row(call, method)
+            except ValueError as e:
+                yield f"{call.place(call.tree)}: {e}"
 
 
-def _row(call: NodeCall) -> tuple[Any, ...] | None:
+def _row(call: NodeCall, method: str) -> tuple[Any, ...] | None:
     """None if the app computes an argument. Raises ValueError."""
-    trees = dict(zip(PARAMETERS, call.tree.args, strict=False))
+    (positional, check), parameters = FORMS[method], node_parameters(method)
+    trees = dict(zip(parameters, call.tree.args, strict=False))
     trees |= {keyword.arg or "": keyword.value for keyword in call.tree.keywords}
     if "" in trees or any(isinstance(tree, ast.Starred) for tree in call.tree.args):
         return None
-    is_complete = set(PARAMETERS[:POSITIONAL]) <= trees.keys() <= set(PARAMETERS)
-    if not is_complete or len(call.tree.args) > POSITIONAL:
-        keywords = ", ".join(f"{name}=" for name in PARAMETERS[POSITIONAL:])
-        raise ValueError(f"node.setting() takes a name and a default, and then {keywords}")
-    values = dict(zip(PARAMETERS, call.arguments, strict=False)) | call.values
+    is_complete = set(parameters[: len(positional)]) <= trees.keys() <= set(parameters)
+    if not is_complete or len(call.tree.args) > len(positional):
+        keywords = ", ".join(f"{name}=" for name in parameters[len(positional) :])
+        raise ValueError(f"node.{method}() takes {' and '.join(positional)}, and then {keywords}")
+    values = dict(zip(parameters, call.arguments, strict=False)) | call.values
     if any(values[name] is None and ast.unparse(tree) != "None" for name, tree in trees.items()):
         return None
-    return tuple(setting_form.row_of(*map(values.get, PARAMETERS)))
+    return tuple(check(*map((DEFAULTS | values).get, parameters)))

@@ -40,6 +40,7 @@ PARTS = {
     ),
     "counter": Part("raft.shared", "value", "get add", "delta wait"),
     "setting": Part("raft.settings.declared", "value name declaration", "get set", "value wait"),
+    "reading": Part("raft.settings.reading", "value report", "", "value"),
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.locks.job", "", "", ""),
     "schedule": Part(
@@ -81,11 +82,12 @@ TIMING = {
 }  # the arguments of `schedule` that decide what is linked
 COUNTING_PARTS = {*LOCKING, "counter"}
 CLOCK = {"utc", "local_time", "set_time"}
+DECLARING = {"setting", "reading"}
 # Like CLOCK, these are kept only if the app names them.
-COSTLY = {"schedule", "job_control", "from_addresses", "setting", "declared", "declaration"}
+COSTLY = {"schedule", "job_control", "from_addresses", *DECLARING, "declared", "declaration"}
 # Attributes by which the firmware's parts reach each other; they are no API.
 PLUMBING = {
-    "deployed_on", "known_jobs", "log_device", "runner", "takings", "time_of_day",
+    "deployed_on", "known_jobs", "log_device", "readings", "runner", "takings", "time_of_day",
 }  # fmt: skip
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
@@ -143,11 +145,11 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
         named.discard("schedule")
     # A driver of a clock chip may have methods of the same names.
     has_clock = "at" in timing or bool(CLOCK & named - usage.functions - usage.own - usage.stored)
-    if "setting" in usage.own | usage.stored and ("setting", "") not in usage.passed:
-        named.discard("setting")  # it is an attribute of the app's own
-    parts = [name for name in PARTS if name in named]
-    if "setting" in parts and "setting" in usage.functions:
-        parts.remove("setting")  # probably the app's own method; if not, the first call loads it
+    for name in DECLARING & (usage.own | usage.stored):
+        if (name, "") not in usage.passed:
+            named.discard(name)  # it is an attribute of the app's own
+    # Such a method is probably the app's own; if not, the first call loads it.
+    parts = [name for name in PARTS if name in named and name not in DECLARING & usage.functions]
     if "machine" in parts and not has_machine:
         parts.remove("machine")  # as in `os.uname().machine`; otherwise the first call loads it
     if "output" in parts and not LOCKING & named:
@@ -171,7 +173,9 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     keywords |= usage.texts & arguments(imported, goes_inside)
 
     asking = {name for part in parts for name in PARTS[part].asking.split()}
-    asks = bool(asking & usage.awaited or {*LOCKING, "client", "setting"} & set(parts) or has_clock)
+    asks = bool(
+        asking & usage.awaited or {*LOCKING, "client", *DECLARING} & set(parts) or has_clock
+    )
     return Features(
         tuple(parts),
         asks,

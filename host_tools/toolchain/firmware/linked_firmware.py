@@ -126,6 +126,7 @@ class Public:
         "Feed",
         "Lock",
         "Machine",
+        "Reading",
         "Setting",
         "Watch",
     )

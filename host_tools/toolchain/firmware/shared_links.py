@@ -21,6 +21,7 @@ SMALL_OF_PARTS = {
     "output": "off on value",
     "schedule": "done_s number skip sleep",
     "setting": "value",
+    "reading": "value report",
 }
 MAX_ADDED_BYTES = 512  # All of them together take less heap than this.
 ERRORS = {

@@ -28,6 +28,7 @@ class Echo:
 
 d, n, lock = node.dict("d"), node.counter("n"), node.lock("lock")
 s, relay, echo = node.setting("s", 1), node.output(26, "job"), node.machine("echo", Echo())
+air = node.reading("air")
 
 @node.schedule("job", every_s=600)
 async def job(run: "Node.Run"):
@@ -48,7 +49,7 @@ async def job(run: "Node.Run"):
         "Watch.__anext__": await watch.__anext__(), "Lock.left_ms": lock.left_ms(),
         "Machine.command": await echo.command(b"a"), "Machine.query": await echo.query(b"a"),
         "JobControl.state": await control.state(), "JobControl.history": await control.history(),
-        "Output.value": relay.value(),
+        "Output.value": relay.value(), "Node.reading": air, "Reading.report": air.report(1),
     }
 """
 # These methods of the node are for the firmware's own parts.

@@ -1,0 +1,95 @@
+"""Declared readings on simulated boards. Each sensor reports the true time, and so its own age."""
+
+import re
+
+import pytest
+
+from host_tools.folders import MANUAL_FOLDER
+from host_tools.testing import Project
+from tests.product.scenes import running, said, until
+from tests.product.test_schedules import blackout, call
+from tests.support import projects
+
+MAX_AGE_S = 20
+PROGRAM = f"""
+    node.air = node.reading("air", min=0, max=9999, max_age_s={MAX_AGE_S})
+"""
+
+
+def values(pump):
+    return [board.node and board.node.air.value for board in pump.boards]
+
+
+def live(pump, seconds, *sensors):
+    """Returns each value that a board had meanwhile. None of them may be too old."""
+    seen = []
+    for _ in range(4 * seconds):
+        for board in pump.boards:
+            if board.id in sensors and board.node:
+                board.node.air.report(pump.simulation.now / 1000)
+        pump.simulation.run(0.25)
+        seen += values(pump)
+        assert all(pump.simulation.now / 1000 - one < MAX_AGE_S for one in values(pump) if one)
+    return seen
+
+
+def test_all_boards_get_it_by_few_writes_and_either_sensor_may_die(tmp_path):
+    with running(tmp_path, PROGRAM, 1, True) as pump:
+        live(pump, 20, 1, 11)
+        seen = live(pump, 40, 1, 11)
+        assert None not in seen and 7 <= len({*seen}) <= 9
+
+        assert None not in live(pump, 25, 1) + live(pump, 25, 11)
+        assert pump.boards[0].node.status()["readings"] == []
+        live(pump, 24)
+        assert values(pump) == [None, None] and call(pump, "get", "readings/air") is None
+        assert pump.boards[0].node.status()["readings"] == ["air"]
+
+
+def test_no_board_takes_an_old_value_for_a_current_one(tmp_path):
+    with running(tmp_path, PROGRAM, 3, True) as pump:
+        live(pump, 15, 1)
+        for board in pump.boards[2:]:
+            board.lose_link(28_000)
+        live(pump, 12, 1)
+        live(pump, 30)
+        assert live(pump, 12, 1)[-1]
+
+        blackout(pump, 60)
+        live(pump, 75)
+        assert all(live(pump, 8, 1)[-4:]) and not said(pump, " failure ")
+
+
+@pytest.mark.parametrize("bad", [-1, 10000, float("nan"), float("inf"), None, "5", [5]])
+def test_a_bad_value_is_not_shared(tmp_path, bad):
+    with running(tmp_path, PROGRAM, 1) as pump:
+        pump.simulation.run(4)
+        pump.boards[0].node.air.report(bad)
+        pump.simulation.run(2)
+
+        assert call(pump, "keys", "readings/") == [] and call(pump, "keys", "_readings/")
+
+
+@pytest.mark.parametrize(
+    "arguments, advice",
+    [("'a/b'", "name"), ("'a', max_age_s=5", "20 to"), ("'a', min=3, max=1", "lower"),
+     ("'a', unit=5", "unit="), ("'a'); node.reading('a', min=0", "twice")],
+)  # fmt: skip
+def test_a_bad_declaration_is_refused(tmp_path, arguments, advice):
+    with running(tmp_path, f"node.reading({arguments})", 1) as pump:
+        assert advice in until(pump, lambda: said(pump, "ValueError: "))[0]
+
+
+@pytest.mark.slow
+def test_the_frost_guard_of_the_manual(tmp_path):
+    app = re.search(
+        r"```python\n(.*?)```", (MANUAL_FOLDER / "readings.md").read_text("utf-8"), re.S
+    )[1]
+    assert len(app.replace("\n\n", "\n").splitlines()) <= 24
+    projects.make(tmp_path, app, 1)
+    with Project(tmp_path / "cluster.toml") as project:
+        for celsius, heats in (-2, True), (4, True), (6, False), (4, False), (0, True), (85, False):
+            project.boards[1].set_reading(4, "temperature", celsius)
+            project.run(70)
+
+            assert bool(project.driving(26)) == heats
