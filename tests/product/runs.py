@@ -119,7 +119,15 @@ class Runs:
             self._fail(f"two valves are open: {overlap}")
         asked_ms = 1000 * self._timing.run_s
         for run in self._runs:
-            own = [p for p in periods if any(call[:2] == (p.board, p.start) for call in run.calls)]
+            own = [
+                period
+                for period in periods
+                # A resumed run lets other tasks have a turn before its valve opens.
+                if any(
+                    id == period.board and 0 <= period.start - at <= LATE_MS
+                    for id, at, _ in run.calls
+                )
+            ]
             periods = [period for period in periods if period not in own]
             open_ms = sum(min(period.end, now) - period.start for period in own)
             held_ms = sum(self._held_up_ms(period) for period in own)
