@@ -301,7 +301,7 @@ def keep_time(clock, tasks) -> None:
     """Take the time over from before a restart, and pass it on at the next."""
     from board.storage.kept_time import restore
 
-    restore(clock, tasks.lives.cause not in (None, "crash"))
+    restore(clock, tasks.lives)
 
     def save() -> None:
         from board.storage import kept_time

@@ -83,7 +83,7 @@ def explain(folder):
         os.stat(folder + FAILURE)
     except OSError:
         why = "the board was reset, or lost its power, before it had run for long enough"
-        if machine.reset_cause() == machine.WDT_RESET:
+        if machine.reset_cause() == machine.WDT_RESET and machine.RTC().memory():
             why = "the watchdog has reset the board: something stood still"
         with open(folder + FAILURE, "w") as f:
             f.write(why)

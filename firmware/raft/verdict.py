@@ -36,7 +36,11 @@ PHRASES = {
     "stuck": "sees its load run while no board drives it",
     "clock": "disagree",
     "misfit": "has a value that its app doesn't allow",
+    "failing": "keeps failing",
+    "no_value": "has no current value",
+    "no_time": "is unknown",
 }
+START_MS = 60000  # in which a board that has started may lack an input that the others have
 
 
 def member_ids(members) -> list:
@@ -57,6 +61,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     jobs: dict = {}
     able: dict = {}  # by job: how many boards could do it
     troubles: dict = {}  # by job: one that any board sees
+    apps = []
     voting = fit = 0
     for board in member_ids(members) + list(clients):
         fault, follows, is_disabled, own, _, doubted, seen = summaries.get(board, UNREACHABLE)[:7]
@@ -68,6 +73,8 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         subject = ("client %d" if board in clients else "node %d") % board
         if fault:
             problems.append((subject, fault))
+        else:
+            apps.append((subject,) + summaries[board][7])
         if is_disabled:
             problems.append((subject, "disabled"))
         if doubted:
@@ -105,7 +112,32 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
         fault = _job_fault(jobs[name] + unseen, *runs.get(name, ("", ""))) or troubles.get(name)
         if fault:
             problems.append(("job " + name, fault))
+    problems += _app_problems(apps, "time" in [problem[1] for problem in problems])
     return _verdict(max(0, min([fit - needed] + [count - 1 for count in able.values()])), problems)
+
+
+def _app_problems(apps: list, is_time_named: bool) -> list:
+    """apps: of each sound board, its name and the fields failing, readings, clock and uptime_ms."""
+    problems, readers, clocks = [], [], []
+    for board, failing, readings, clock, uptime_ms in apps:
+        problems += [("task %s on %s" % (name, board), "failing") for name in failing]
+        if readings is not None:
+            readers.append((board, uptime_ms, ["reading " + name for name in readings]))
+        if clock != 0 and not is_time_named:
+            clocks.append((board, uptime_ms, [] if clock else ["the time of day"]))
+    return problems + _missing(readers, "no_value") + _missing(clocks, "no_time")
+
+
+def _missing(users: list, type_: str) -> list:
+    """users: (name, uptime, the inputs that it lacks) of each board that uses such inputs."""
+    problems = []
+    for name in sorted({name for user in users for name in user[2]}):
+        lacking = [user for user in users if name in user[2]]
+        if len(lacking) == len(users):
+            problems.append((name, type_))
+        else:
+            problems += [(name + " on " + user[0], type_) for user in lacking if user[1] > START_MS]
+    return problems
 
 
 def _machine_problems(summaries) -> list:
@@ -113,7 +145,7 @@ def _machine_problems(summaries) -> list:
     problems = []
     first: dict = {}
     for board in sorted(summaries):
-        for applied, has_problem, platform, checksum in summaries[board][7:]:
+        for applied, has_problem, platform, checksum in summaries[board][8:]:
             if has_problem:
                 problems.append(("node %d" % board, "machine"))
             elif checksum is not None:

@@ -15,6 +15,7 @@ from board.record import NAMESPACE
 
 KEY = "time"  # the JSON list [calendar, utc, set_at, source], in seconds
 MAX_BYTES = 64
+LAST_LIFE = 8  # where the RTC's record has the length of the life before; 0 after a power cut
 MAX_STOP_S = 3600  # a calendar that an app or a tool has set shows as a longer stop
 
 
@@ -27,8 +28,8 @@ def save(clock) -> None:
         nvs.commit()
 
 
-def restore(clock, has_crashed: bool) -> None:
-    """has_crashed: the last reset was a panic, a brown-out or the watchdog's."""
+def restore(clock, lives) -> None:
+    """lives: the board's safe_mode.Lives."""
     nvs, buffer = NVS(NAMESPACE), bytearray(MAX_BYTES)
     try:
         length = nvs.get_blob(KEY, buffer)
@@ -39,5 +40,7 @@ def restore(clock, has_crashed: bool) -> None:
         return
     stop_s = int(time.time()) - calendar
     has_counted = machine.reset_cause() not in (machine.PWRON_RESET, machine.DEEPSLEEP_RESET)
-    if has_counted and not has_crashed and 0 <= stop_s <= MAX_STOP_S:
+    if machine.reset_cause() == machine.WDT_RESET:  # Older chips say that at power-on too.
+        has_counted = any(lives.record[LAST_LIFE : LAST_LIFE + 4])
+    if has_counted and lives.cause in (None, "crash") and 0 <= stop_s <= MAX_STOP_S:
         clock.adopt(1000 * (utc + stop_s) + 500, set_at, source)

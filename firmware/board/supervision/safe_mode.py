@@ -168,10 +168,10 @@ def _reset_by(is_new):
     is_new: there is no life before that is known of.
     """
     cause = machine.reset_cause()
+    if is_new:  # Older chips name a watchdog when the power comes (esp-idf#494).
+        return 0
     if cause == machine.WDT_RESET:
         return _WATCHDOG
-    if is_new:
-        return 0
     if cause == machine.HARD_RESET:
         return _PANIC  # of ESP-IDF; or a program has reset its board
     if cause == machine.PWRON_RESET:

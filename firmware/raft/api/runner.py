@@ -16,7 +16,7 @@ class Runner:
     """
 
     node = on_stop = after_stop = None
-    is_stopped = False
+    is_stopped = has_failures = False
     excused_ms = 0
 
     def __init__(self, events) -> None:
@@ -74,6 +74,7 @@ class Task:
 
     handle: "asyncio.Task"
     _is_stopped = False
+    failed_at: tuple = ()  # the uptimes of its last three failures (server/task_fields.py)
 
     def stop(self) -> None:
         self._is_stopped = True
@@ -84,11 +85,16 @@ class Task:
             try:
                 await function(*args)
                 return runner.discard(self)
-            except asyncio.CancelledError as e:
+            except (asyncio.CancelledError, Exception, SystemExit) as e:
                 # Of another task that it has waited for, or of somebody's making: not its end.
-                if self._is_stopped or is_cancelled(self.handle):
-                    raise
+                if isinstance(e, asyncio.CancelledError):
+                    if self._is_stopped or is_cancelled(self.handle):
+                        raise
                 runner.failed(name, e)
-            except (Exception, SystemExit) as e:
-                runner.failed(name, e)
+                try:
+                    if runner.node and not getattr(e, "is_outage", False):
+                        self.failed_call, runner.has_failures = (name, args), True
+                        self.failed_at = self.failed_at[-2:] + (runner.node.events.uptime(),)
+                except MemoryError:
+                    pass
             await sleep_ms(PAUSE_MS)

@@ -208,6 +208,11 @@ class Driver:
                 status.update(declared.status_fields())
         if self.known_jobs:
             status.update(job_fields(self.known_jobs, self.events.uptime()))
+        runner = getattr(self, "runner", None)
+        if runner and runner.has_failures:
+            from raft.server.task_fields import task_fields
+
+            status.update(task_fields(self))
         return status
 
     def _report(self) -> None:

@@ -21,7 +21,7 @@ SPARABLE = (
     "hosts", "silent", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
-    "idf_taken", "doubted", "troubles", "readings", "machines",
+    "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "machines",
 )  # fmt: skip
 
 
@@ -51,6 +51,10 @@ def parts(node) -> list:
         from raft.server.machine_fields import machine_fields
 
         found.append(machine_fields(node))
+    if getattr(node, "runner", None) and node.runner.has_failures:
+        from raft.server.task_fields import task_fields
+
+        found.append(task_fields(node))
     return found + [node.about, _jobs(node)] + node.facts
 
 

@@ -126,10 +126,14 @@ class Reading:
 async def _follow(node) -> None:
     """Keeps the readings current, and names those without a value in the status."""
     while True:
-        for reading in node.readings:
+        missing, bits = [], 0
+        for number, reading in enumerate(node.readings):
             reading.refresh()
-        missing = [reading.row[NAME] for reading in node.readings if reading.value is None]
-        node.about["readings"] = missing[:MAX_MISSING]
+            if reading.value is None:
+                missing.append(reading.row[NAME])
+                bits |= 1 << number
+        # A status has no room for all names, so it also has a bit for each declaration.
+        node.about["readings"], node.about["no_values"] = missing[:MAX_MISSING], bits
         await sleep_ms(POLL_MS)
 
 

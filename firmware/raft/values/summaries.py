@@ -2,7 +2,7 @@
 
 from raft.interpreter import MAY_ADD_MACHINE
 
-UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), ()  # as a `summary`
+UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), (), ((), None, 0, 0)  # as a `summary`
 FOREIGN: tuple = ("foreign",) + UNREACHABLE[1:]
 
 
@@ -10,7 +10,8 @@ def summary(status) -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
     Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit, the sources of time that disagree, its jobs' troubles).
+    settings whose values don't fit, the sources of time that disagree, its jobs' troubles, and
+    what `verdict._app_problems` needs).
     """
     fault = ""
     if status.get("doubt"):
@@ -24,7 +25,9 @@ def summary(status) -> tuple:
     misfits = status.get("settings", ())[1:]
     doubted = tuple(status.get("doubted", ())[:2])
     jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
-    found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
+    failing, readings = status.get("failing", ()), status.get("readings")
+    app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
+    found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles, app
     if MAY_ADD_MACHINE and "machines" in status:
         return found + ([status["applied"]] + status["machines"],)
     return found

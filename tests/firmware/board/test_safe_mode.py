@@ -76,6 +76,15 @@ def test_after_power_came_nothing_is_known() -> None:
         assert (lives.cause, lives.crashes, is_loop(lives)) == (None, 0, False)
 
 
+def test_a_watchdog_that_is_named_at_power_on_is_no_crash() -> None:
+    board = Board()
+    machine.RTC().memory(b"")
+
+    board.is_bitten()
+
+    assert (board.lives.cause, board.lives.facts["restarts"]) == (None, 0)
+
+
 def test_three_crashes_within_a_minute_are_a_loop() -> None:
     board = Board()
     board.lives_on(LONG_MS)  # however long it has run before the first one

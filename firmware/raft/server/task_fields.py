@@ -1,0 +1,22 @@
+"""Names the tasks that keep failing, for a status. Loaded only after a task has failed."""
+
+WITHIN_MS = 3600000  # for three failures
+SLACK_MS = 30000
+MAX_TASKS, NAME_CHARACTERS = 3, 20
+
+
+def task_fields(node) -> dict:
+    names, now_ms = [], node.events.uptime()
+    for task in node.runner._running:
+        if len(task.failed_at) == 3 and _keeps_failing(now_ms, *task.failed_at):
+            name, args = task.failed_call
+            # A job's task has the job's key among its arguments, and job_fields.py reports on it.
+            if not [key for key in args if type(key) is bytes and key in (node.known_jobs or ())]:
+                names.append(name[:NAME_CHARACTERS])
+    return {"failing": sorted(set(names))[:MAX_TASKS]} if names else {}
+
+
+def _keeps_failing(now_ms: int, first: int, second: int, third: int) -> bool:
+    """A task works again once it has run for much longer than between its last two failures."""
+    is_series = third - first < WITHIN_MS and third - second < 2 * (second - first) + SLACK_MS
+    return is_series and now_ms - third < 2 * (third - second) + SLACK_MS

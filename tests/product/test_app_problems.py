@@ -1,0 +1,71 @@
+"""The verdict on failing tasks and missing inputs, from simulated boards."""
+
+import pytest
+
+from host_tools.ops import verdict
+from tests.product.scenes import running, until
+from tests.product.test_schedules import call
+
+FAILS = """
+    import asyncio
+    node.is_broken = True
+
+    @node.%s
+    async def measure(*_):
+        while True:
+            await asyncio.sleep(%d)
+            if node.is_broken:
+                raise OSError(19)
+"""
+LIGHT = """
+    import asyncio
+
+    @node.exclusive("light")
+    async def light(number):
+        while True:
+            node.local_time()
+            await asyncio.sleep(1)
+"""
+
+
+def problems(pump, seconds=0):
+    pump.simulation.run(seconds)
+    clients = {board.id: board.node.status() for board in pump.boards if board.id > 10}
+    return verdict.judge(call(pump, "statuses"), clients, [*clients], {}).problems
+
+
+@pytest.mark.parametrize("period_s", [0, pytest.param(40, marks=pytest.mark.slow)])
+def test_a_task_is_a_problem_while_it_keeps_failing(tmp_path, period_s):
+    with running(tmp_path, FAILS % ("task", period_s + 1), 1, True) as pump:
+        failing = [(f"task measure on {board}", "failing") for board in ("node 1", "client 11")]
+        assert problems(pump, 3 * period_s + 10) == problems(pump, 0.8 * period_s) == failing
+
+        pump.boards[0].node.is_broken = False
+        assert problems(pump, 2 * period_s + 36) == failing[1:]
+
+
+def test_a_failing_job_is_not_also_a_failing_task(tmp_path):
+    with running(tmp_path, FAILS % ('exclusive("heat")', 0), 1) as pump:
+        pump.simulation.run(3)
+        until(pump, lambda: pump.boards[0].node.status()["failures"] >= 3)
+
+        assert problems(pump) == [("job heat", "failed")]
+
+
+def test_an_exclusive_job_needs_its_time_of_day_and_may_be_paused(tmp_path):
+    with running(tmp_path, LIGHT, 1) as pump:
+        assert problems(pump, 8) == [("the time of day", "no_time")]
+        pump.boards[0].node.set_time(1_800_000_000)
+        assert problems(pump, 10) == []
+
+        for order in ["pause_job", "unpause_job"] * 6:
+            call(pump, order, "light")
+            assert problems(pump, 1.5) == problems(pump, 1.5) == []
+
+
+def test_a_reading_is_a_problem_while_it_has_no_value(tmp_path):
+    with running(tmp_path, 'node.air = node.reading("air", max_age_s=20)', 1) as pump:
+        assert problems(pump, 5) == [("reading air", "no_value")]
+        pump.boards[0].node.air.report(3)
+        assert problems(pump, 3) == []
+        assert problems(pump, 20) == [("reading air", "no_value")]
