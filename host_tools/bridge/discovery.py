@@ -10,6 +10,7 @@ from typing import Any
 from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
 from host_tools.client import Job
+from host_tools.client.readings import Reading
 from host_tools.config.bridge_settings import BUTTON, NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version
@@ -103,6 +104,25 @@ def setting_configs(
     device = {"name": f"{cluster.name} settings", "model": "settings", "via_device": topics.device}
     parts = {f"{e.type}--{escaped(e.key)}": _component(e, topics, presence) for e in entities}
     return _encoded({topics.settings_device: (device, parts)} if parts else {}, topics, presence)
+
+
+def reading_configs(
+    cluster: Cluster, readings: Iterable[Reading], topics: Topics, presence: str
+) -> dict[str, bytes]:
+    """The same of declared readings. Each is available only while its value is current."""
+    device = {"name": f"{cluster.name} readings", "model": "readings", "via_device": topics.device}
+    parts: dict[str, Config] = {}
+    for one in readings:
+        words, unit = one.name.replace("_", " "), one.fields["unit"]
+        parts[escaped(one.name)] = {
+            "p": "sensor",
+            "name": words[0].upper() + words[1:],
+            "state_topic": topics.reading(one.name, "value"),
+            "state_class": "measurement",
+            "availability": [{"topic": presence}, {"topic": topics.reading(one.name, "current")}],
+            "availability_mode": "all",
+        } | ({"unit_of_measurement": unit} if unit else {})
+    return _encoded({topics.readings_device: (device, parts)} if parts else {}, topics, presence)
 
 
 def job_sensors(job: Job) -> dict[str, Config]:

@@ -1,20 +1,18 @@
-"""The cluster's health and its jobs, as states and devices of Home Assistant."""
+"""The cluster's health, jobs and readings, as states and devices of Home Assistant."""
 
 import asyncio
 import time
-from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from host_tools.aio import AsyncClient, ClusterError
+from host_tools.aio import AsyncClient
 from host_tools.bridge import discovery, values
-from host_tools.bridge.topics import Topics
-from host_tools.client import Job, schedules, settings
-from host_tools.client.jobs import holder_of
-from host_tools.client.status import leader_of
+from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
+from host_tools.client import Job
+from host_tools.client.readings import Reading
+from host_tools.client.settings import Statuses
 from host_tools.config.bridge_settings import MAX_TEXT
-from host_tools.ops import client_boards, verdict
-from host_tools.ops.health import Statuses
+from host_tools.ops import client_boards, survey, verdict
 
 JITTER_S = 10  # of a time that is computed from a countdown: a smaller change isn't published
 
@@ -30,6 +28,8 @@ class Health:
         self.states: dict[str, bytes | None] = dict.fromkeys(map(topics.health, discovery.HEALTH))
         self.configs: dict[str, bytes] = {}
         self.knows_all_jobs = False
+        self.readings: list[Reading] | None = None  # None until the store has been read
+        self.boards: Statuses = {}  # of the last survey
         self._client = client
         self._topics = topics
         self._presence = presence
@@ -40,43 +40,20 @@ class Health:
 
     async def update(self, nodes: Statuses) -> bool:
         """Judge a round of statuses. Returns whether that has found a new problem."""
-        cluster, clients = self._client.cluster, await self._client_statuses()
-        records: dict[bytes, bytes] = {}
-        is_read = True
-        try:
-            if unlisted := verdict.unlisted(cluster, nodes):
-                await self._client.members()  # which gives the client their addresses
-                nodes = {**nodes, **await self._client.statuses(unlisted)}
-            for key in verdict.record_keys(nodes, clients, self._client.short_statuses):
-                records[key] = await self._client.get(key) or b""
-            steps = settings.misfits(self._client._asks, verdict.sleepers(cluster))
-            misfits = await self._client._run(steps)
-        except ClusterError:
-            is_read, misfits = False, []
-        busy = self._client.short_statuses
-        found = verdict.judge(
-            nodes,
-            clients,
-            self._clients,
-            records if is_read else None,
-            misfits,
-            busy,
-            cluster.nodes,
-        )
+        steps = survey.steps(self._client._asks, nodes, await self._client_statuses(), True)
+        surveyed = await self._client._run(steps)
+        found, self.boards = surveyed.verdict, surveyed.boards
+        if surveyed.readings is not None:
+            self.readings = surveyed.readings
+        elif self.readings:
+            self.readings = [replace(one, value=None) for one in self.readings]
         is_absent = any(type_ in ("unreachable", "busy", "disabled") for _, type_ in found.problems)
-        is_complete = bool(leader_of(nodes)) and not is_absent
-        self._note_jobs(schedules.jobs({**nodes, **clients}, records), is_complete)
-        if busy and is_read:
-            with suppress(ClusterError):
-                await self._note_busy_holders(busy)
+        holders = surveyed.busy_holders
+        jobs = [replace(job, holder=holders.get(job.name, job.holder)) for job in surveyed.jobs]
+        self._note_jobs(jobs, bool(surveyed.leader) and not is_absent)
         is_new, self._verdict = found != self._verdict, found
         self._describe(found)
         return is_new and not found.healthy
-
-    async def _note_busy_holders(self, busy: Statuses) -> None:
-        for job in [job for job in self._jobs.values() if job.name and not job.holder]:
-            if (holder := holder_of(await self._client.get(job.name))) in busy:
-                self._jobs[job.name] = replace(job, holder=holder)
 
     def _note_jobs(self, found: list[Job], is_complete: bool) -> None:
         """Keep the entities of a job whose boards are down, or which is being handed over."""
@@ -117,6 +94,13 @@ class Health:
                 self.states[topics.job(job.name, sensor)] = payload
         cluster, jobs = self._client.cluster, self._jobs.values()
         self.configs = discovery.job_configs(cluster, jobs, topics, self._presence)
+        readings = {one.name: one for one in self.readings or ()}.values()  # as most declare them
+        for one in readings:
+            value = values.UNKNOWN if one.value is None else str(one.value).encode()
+            self.states[topics.reading(one.name, "value")] = value
+            is_current = one.value is not None
+            self.states[topics.reading(one.name, "current")] = ONLINE if is_current else OFFLINE
+        self.configs |= discovery.reading_configs(cluster, readings, topics, self._presence)
 
     def _next_run(self, job: Job) -> int | None:
         if job.skips_next:

@@ -22,10 +22,9 @@ from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import settings as declarations
-from host_tools.client.status import rightful
+from host_tools.client.settings import Statuses
 from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
-from host_tools.ops.health import Statuses
 
 # Between two reads of the lock. Random, so that two bridges without it don't keep colliding.
 POLL_S = 1.5, 2.5
@@ -197,7 +196,10 @@ class Session:
 
     async def _poll_statuses(self) -> None:
         while True:
-            await _wait(self._statuses_due, max(0, self._status_s - MIN_STATUS_S))
+            # A reading is refreshed about as often as its sensor's board writes it.
+            ages_s = [one.fields["max_age_s"] for one in self._health.readings or ()]
+            period_s = min([self._status_s, *(age_s / 4 for age_s in ages_s)])
+            await _wait(self._statuses_due, max(0, period_s - MIN_STATUS_S))
             if self._is_publishing:
                 await asyncio.gather(asyncio.sleep(MIN_STATUS_S), self._survey())
             else:
@@ -210,7 +212,7 @@ class Session:
         if await self._health.update(statuses):
             self._statuses_due.set()  # an election or a restart may be over by the next round
         if self._leader:
-            await self._read_declared(rightful(statuses))
+            await self._read_declared(self._health.boards)
         self._publish()
 
     async def _read_declared(self, statuses: Statuses) -> None:
@@ -287,6 +289,9 @@ class Session:
         }
         if not self._health.knows_all_jobs:
             for topic in filter(topics.is_of_job, self._retained.topics()):
+                wanted.setdefault(topic, None)
+        if self._health.readings is None:
+            for topic in filter(topics.is_of_reading, self._retained.topics()):
                 wanted.setdefault(topic, None)
         if self._declared is None:
             for topic in filter(topics.is_of_setting, self._retained.topics()):

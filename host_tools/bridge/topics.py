@@ -25,6 +25,7 @@ class Topics:
         self.keys = self.base + "keys"  # ONLINE while entities' states are current
         self.bridges = self.base + "bridge/"  # followed by a bridge's name
         self.settings_device = f"{self.device}--settings"
+        self.readings_device = f"{self.device}--readings"
         self.birth = f"{mqtt.discovery_prefix}/status"
         self._devices = f"{mqtt.discovery_prefix}/device/"
 
@@ -53,6 +54,12 @@ class Topics:
     def is_of_job(self, topic: str) -> bool:
         """Whether it has a job's state or description."""
         return topic.startswith((self.base + "job/", self._devices + self.job_device("")))
+
+    def reading(self, name: str, part: str) -> str:
+        return f"{self.base}reading/{escaped(name)}/{part}"
+
+    def is_of_reading(self, topic: str) -> bool:
+        return topic.startswith((self.base + "reading/", self.config(self.readings_device)))
 
     def is_of_setting(self, topic: str) -> bool:
         """Whether it may have a declared setting's state or description."""

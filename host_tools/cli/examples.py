@@ -22,6 +22,7 @@ EXAMPLES = {
         "raftctl jobs --run pump --on 2",
         "raftctl jobs --pause pump --for 2d",
     ),
+    "readings": ("raftctl readings", "raftctl readings --json"),
     "settings": ("raftctl settings", "raftctl settings --json"),
     "time": ("raftctl time", "raftctl time --set"),
     "members": ("raftctl members",),

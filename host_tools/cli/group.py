@@ -32,6 +32,7 @@ SECTIONS = {
         "logs": "logs",
         "jobs": "jobs",
         "settings": "settings",
+        "readings": "readings",
         "time": "clock",
     },
     "Members": {

@@ -53,9 +53,9 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses
     return {**rightful(nodes), **client._client_statuses(client_board_s)}
 
 
-def read(client: Client) -> list[Job]:
+def read(client: Client, seen: Statuses | None = None) -> list[Job]:
     values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
-    seen = statuses(client)
+    seen = seen or statuses(client)
     return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
 
 

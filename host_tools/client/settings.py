@@ -7,7 +7,7 @@ These are steps (pending.py), so both clients check their writes in the same way
 
 import json
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -21,7 +21,8 @@ from host_tools.raftlib import setting_rules as rules
 Row = tuple[Any, ...]
 Statuses = Mapping[int, Mapping[str, Any]]
 
-PAGE_KEY = re.compile(re.escape(rules.PAGES) + rb"(\d{1,5})/(\d{1,3})")
+PAGE_NUMBERS = rb"(\d{1,5})/(\d{1,3})"
+PAGE_KEY = re.compile(rules.PAGES + PAGE_NUMBERS)
 STATUS_S = 1.0  # for a board to confirm that it still declares settings
 
 
@@ -59,7 +60,7 @@ def is_record(key: bytes, value: bytes) -> bool:
     """Whether boards have written it, to declare settings."""
     if key == rules.FORMAT_KEY:
         return bool(value == rules.FORMAT)
-    return bool(PAGE_KEY.fullmatch(key) and _page(value)[1])
+    return bool(PAGE_KEY.fullmatch(key) and page_in(value, _row)[1])
 
 
 def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:
@@ -67,23 +68,35 @@ def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:
     if (yield from operations.get(asks, rules.FORMAT_KEY, 0, deadline)) != rules.FORMAT:
         return []
     boards: dict[str, Declaration] = {}  # by the row as a text: 1 and 1.0 declare different things
-    counts: dict[int, int] = {}  # of each board's pages; the first one is listed first
-    for key in (yield from operations.keys(asks, rules.PAGES, deadline)):
-        if match := PAGE_KEY.fullmatch(key):
-            board, number = map(int, match.groups())
-            count, rows = _page((yield from operations.get(asks, key, 0, deadline)) or b"")
-            for row in rows if number < counts.setdefault(board, count) else ():
-                before = boards.get(repr(row), Declaration(row, ())).boards
-                boards[repr(row)] = Declaration(row, tuple(sorted({*before, board})))
+    for board, rows in (yield from rows_by_board(asks, rules.PAGES, _row, deadline)).items():
+        for row in rows:
+            before = boards.get(repr(row), Declaration(row, ())).boards
+            boards[repr(row)] = Declaration(row, tuple(sorted({*before, board})))
     return sorted(boards.values(), key=lambda one: (one.name, one.boards))
 
 
-def _page(value: bytes) -> tuple[int, list[Row]]:
+def rows_by_board(
+    asks: Exchange, prefix: bytes, checked: Callable[..., Row], deadline: float = 0.0
+) -> Steps[dict[int, list[Row]]]:
+    """The declarations in the pages under that prefix. checked: makes a row of its fields."""
+    found: dict[int, list[Row]] = {}
+    counts: dict[int, int] = {}  # of each board's pages; the first one is listed first
+    for key in (yield from operations.keys(asks, prefix, deadline)):
+        if match := re.fullmatch(prefix + PAGE_NUMBERS, key):
+            board, number = map(int, match.groups())
+            value = yield from operations.get(asks, key, 0, deadline)
+            count, rows = page_in(value or b"", checked)
+            if number < counts.setdefault(board, count):
+                found.setdefault(board, []).extend(rows)
+    return found
+
+
+def page_in(value: bytes, checked: Callable[..., Row]) -> tuple[int, list[Row]]:
     """(the number of its board's pages, its rows); no rows if it is malformed."""
     with suppress(ValueError, TypeError, RecursionError):
         count, *rows = json.loads(value)
         if type(count) is int:
-            return count, [_row(*row) for row in rows]
+            return count, [checked(*row) for row in rows]
     return 0, []
 
 
@@ -98,18 +111,21 @@ def current(asks: Exchange, declared: Iterable[Declaration], seen: Statuses) -> 
     An app without settings has no code to delete its predecessor's, and neither has a board that
     was removed. Those of a board that is merely silent still count.
     """
+    kept = (
+        replace(one, boards=tuple(b for b in one.boards if declares(asks, b, seen, "settings")))
+        for one in declared
+    )
+    return [one for one in kept if one.boards]
+
+
+def declares(asks: Exchange, board: int, seen: Statuses, field: str) -> bool:
+    """Whether that board's pages still count. field: what its status has if they do."""
+    if board in seen:
+        return bool({field, "left_out"} & seen[board].keys())
     members = [status["members"] for status in seen.values() if "members" in status]
     roles = "voters", "standby", "learners", "dead"
-    known = {board for one in members for role in roles for board in one[role]}
-    known |= asks.cluster.everyone.keys()
-
-    def declares(board: int) -> bool:
-        if board in seen:
-            return bool({"settings", "left_out"} & seen[board].keys())
-        return board in known or not members or not asks.is_owner
-
-    kept = (replace(one, boards=tuple(filter(declares, one.boards))) for one in declared)
-    return [one for one in kept if one.boards]
+    is_member = any(board in one[role] for one in members for role in roles)
+    return is_member or board in asks.cluster.everyone or not members or not asks.is_owner
 
 
 def confirmed(

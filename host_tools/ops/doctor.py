@@ -6,23 +6,28 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of
 from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
+from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.device.probe import Link, Probed
 from host_tools.ops import foundings, health, majority, verdict
 from host_tools.ops.deploy.cable import OLDEST
-from host_tools.ops.findings import last_failure, overfull, shortages
+from host_tools.ops.findings import last_failure
 from host_tools.ops.remote_logs import NETWORK
+from host_tools.ops.survey import Survey
 from host_tools.raftlib import CLIENT, LEARNER, OUT
 from host_tools.text import failed
 
 ERROR, WARNING = "error", "warning"
 SEVERITIES = (ERROR, WARNING)
 NOTE = "note"  # worth knowing, though the cluster is healthy
+SILENCE = "unreachable", "no_majority", "no_leader"  # types of problems, like the next
+GRAVE = *SILENCE, "overfull", "foreign", "empty"
 
 WEAK_DBM = -75  # below it, Wi-Fi falls back to slow rates, and sends much of it again
 LOW_HEAP_BYTES = 4 * 1024  # a long command and its answer take more than two for a moment
@@ -60,7 +65,7 @@ class Finding:
 
     @property
     def line(self) -> str:
-        return f"{self.where}: {self.what}: {self.remedy}"
+        return UNPRINTABLE.sub("\ufffd", f"{self.where}: {self.what}: {self.remedy}")
 
 
 @dataclass(frozen=True)
@@ -83,16 +88,14 @@ def findings(
     silent: Sequence[Silent],
     described: Cluster | None,
     marks: Mapping[int, str],
-    statuses: Mapping[int, Mapping[str, Any]] | None = None,
+    survey: Survey | None = None,
     remote: Sequence[Probed] = (),
-    busy: health.Statuses | None = None,
 ) -> list[Finding]:
     """All that is wrong, the worst first.
 
     described: None where there is no cluster.toml; boards that aren't in it are left alone.
     marks: by nodes that run, what a deployment of now would be marked with (deploying.mark).
-    statuses: of the nodes that answer over the network. remote: other boards that do (`as_told`).
-    busy: the short statuses of nodes that can't send a whole one.
+    remote: other boards, which answer over the network (`as_told`).
     """
     ours = [board for board in boards if described is None or member_of(board, described)]
     found = [*_ports(silent), *_doubles(boards), *_versions(ours)]
@@ -112,12 +115,11 @@ def findings(
     ours = [board for board in ours if board not in clients]
     found += _clients(clients)
     measured = [] if link == ESPNOW else pairs(ours)  # probes go by UDP
-    statuses = statuses or {}
-    found += _room(statuses)
-    found += [Finding(ERROR, *trouble) for trouble in foundings.troubles(statuses)]
-    found += [Finding(WARNING, *trouble) for trouble in health.troubles(statuses)]
-    found += [Finding(WARNING, *trouble) for trouble in verdict.busy_troubles(busy or {})]
-    found += _cluster(ours, described, statuses, busy or {})
+    statuses, busy = (survey.nodes, survey.busy) if survey else ({}, {})
+    found += _cluster(ours, described, statuses, busy)
+    if survey:
+        found += _absent_clients(boards, survey) if described else ()
+        found += _surveyed(survey, found)
     found += _links(measured, answering(ours), _starved(ours, statuses), link)
     if described:
         found += timing(described.heartbeat_ms, described.election_ms, measured)
@@ -379,12 +381,23 @@ def _versions(boards: Sequence[Probed]) -> Iterator[Finding]:
         yield Finding(WARNING, "boards", f"MicroPython {'; '.join(parts)}", remedy)
 
 
-def _room(statuses: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
-    for node, (what, remedy) in overfull(statuses).items():
-        yield Finding(ERROR, f"node {node}", f"overfull: {what}", remedy)
-    for sentence in shortages(statuses):
-        what, _, remedy = sentence.partition(": ")
-        yield Finding(WARNING, "cluster", what, remedy)
+def _surveyed(survey: Survey, by_cable: Sequence[Finding]) -> list[Finding]:
+    """The survey's troubles. A cable tells better why a board or the whole cluster is silent."""
+    explained = {one.where for one in by_cable if one.severity == ERROR}
+    found = [
+        Finding(ERROR if one.type in GRAVE else WARNING, one.where, one.what, one.remedy)
+        for one in health.troubles(survey)
+        if one.type not in SILENCE or (survey.nodes or survey.busy) and one.where not in explained
+    ]
+    return [one for one in found if one not in by_cable]
+
+
+def _absent_clients(boards: Sequence[Probed], survey: Survey) -> Iterator[Finding]:
+    here = {board.asked.mac for board in boards}
+    for client in survey.cluster.clients.values():
+        if not (client.sleeps or client.mac in here or client.id in survey.clients):
+            what = f"its board, {client.mac}, isn't plugged in here, and is silent"
+            yield Finding(ERROR, client.title, what, "give it power; plug it in here to learn more")
 
 
 def _starved(boards: Sequence[Probed], statuses: Mapping[int, Mapping[str, Any]]) -> set[int]:
@@ -403,7 +416,7 @@ def _cluster(
     boards: Sequence[Probed],
     described: Cluster | None,
     statuses: Mapping[int, Mapping[str, Any]],
-    busy: health.Statuses,
+    busy: Statuses,
 ) -> Iterator[Finding]:
     alive = answering(boards) | {*statuses, *busy}
     known = alive | {link.peer for board in boards for link in board.links}
@@ -426,13 +439,16 @@ def _cluster(
     foreign = foreign_of(statuses)
     boards = [board for board in boards if board.asked.node not in foreign]
     for board in without:
-        if board.asked.node in voters and not (damage or any(foundings.troubles(statuses))):
+        is_explained = statuses.get(board.asked.node or 0, {}).get("doubt")
+        if board.asked.node in voters and not (
+            damage or is_explained or any(foundings.troubles(statuses))
+        ):
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
     standing -= majority.unable(statuses, busy).keys()
     needed = len(voters) // 2 + 1
     if damage:
-        yield Finding(ERROR, *damage)
+        yield Finding(ERROR, *damage[:3])
     elif voters and len(standing) < needed:
         what = f"{len(standing)} of {len(voters)} voters run, {needed} are needed"
         yield Finding(ERROR, "cluster", what, "bring up the others")

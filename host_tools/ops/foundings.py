@@ -3,10 +3,9 @@
 from collections.abc import Iterator
 
 from host_tools import text
+from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of, leader_of, members_of
-from host_tools.ops.health import Statuses, Trouble
-
-MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
+from host_tools.ops.problems import LOG_MANUAL, Trouble, problem
 
 
 def troubles(statuses: Statuses) -> Iterator[Trouble]:
@@ -25,11 +24,11 @@ def _foreign(statuses: Statuses) -> Iterator[Trouble]:
         others = text.nodes([n for n in statuses if n not in foreign and statuses[n]["last"]])
         what = f"its log is of another founding than that of {others}, so they refuse each other"
         remedy = (
-            f"to discard its data and let it join, {_erasing(node)}; to keep its data, {MANUAL}"
+            f"to discard its data and let it join, {_erasing(node)}; to keep its data, {LOG_MANUAL}"
         )
         if not is_clear:
-            remedy = f"either may have the data that you want, so start all nodes, and {MANUAL}"
-        yield Trouble(f"node {node}", what, remedy)
+            remedy = f"either may have the data that you want, so start all nodes, and {LOG_MANUAL}"
+        yield Trouble(f"node {node}", what, remedy, "foreign")
 
 
 def empty_members(statuses: Statuses) -> list[int]:
@@ -44,8 +43,7 @@ def _empty(statuses: Statuses) -> Iterator[Trouble]:
     """How the cluster gets a leader again is left to majority.py."""
     for node in empty_members(statuses):
         what = "its log is empty, so it has no vote until a leader has brought it up to date"
-        remedy = f"if its log is in another folder, start it with that; {MANUAL}"
-        yield Trouble(f"node {node}", what, remedy)
+        yield problem(f"node {node}", "empty", what)
 
 
 def _erasing(node: int) -> str:

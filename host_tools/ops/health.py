@@ -1,55 +1,90 @@
-"""What is wrong with members that run, from their statuses; for `status` and `doctor`."""
+"""Explains a survey: each problem of its verdict with a remedy, and what may become one."""
 
+import re
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
+from host_tools.client import schedules
 from host_tools.client.busy import HEAP_REMEDY
 from host_tools.client.membership import Membership
-from host_tools.client.status import foreign_of, rightful
-from host_tools.raftlib import limits
+from host_tools.client.settings import Statuses
+from host_tools.client.status import _fullest, foreign_of, members_of, rightful, usage_of
+from host_tools.device import app_failures
+from host_tools.ops import foundings, jobs, majority, verdict
+from host_tools.ops.problems import REMEDIES, Trouble, problem
+from host_tools.ops.survey import Survey
+from host_tools.raftlib import Store, limits
+from host_tools.text import duration, reason, size
 
-Statuses = Mapping[int, Mapping[str, Any]]
-
+NEARLY_FULL = 0.8
 HEARD_MS = 2000  # a member that has replied to the leader since then is running
 FAR_BEHIND = 20  # entries; fewer may be in flight
 EASY_RADIO_BYTES = 24_000  # a chip whose heap wasn't measured may have this much to spare
-DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual backup`'
-LINK_REMEDY = (
-    "its link probably loses long datagrams, so move it nearer to the access point, or check the "
-    "network's MTU"
-)
 
 
-class Trouble(NamedTuple):
-    where: str
-    what: str
-    remedy: str
+def troubles(survey: Survey) -> list[Trouble]:
+    """A problem is given in the table's words unless the survey has details of it."""
+    found = [*_members(survey), *_store(survey), *_apps(survey)]
+    explained = {(one.where, one.type) for one in found}
+    for where, type_ in survey.verdict.problems:
+        if (where, type_) not in explained:
+            found.append(problem(where, type_, board=_board_of(survey, where, type_)))
+    return found
 
-    @property
-    def line(self) -> str:
-        return ": ".join(filter(None, self))
+
+def job_summaries(survey: Survey) -> Iterator[Trouble]:
+    free = [name for name, lock in survey.locks.items() if schedules.is_free(lock)]
+    holders = survey.busy_holders if survey.busy else None
+    return jobs.summaries(survey.boards, free, holders, survey.holds)
 
 
-def troubles(statuses: Statuses) -> Iterator[Trouble]:
-    for node, status in statuses.items():
-        behind = status.get("behind")
-        lag = f"it lacks {behind} of the committed entries, and isn't catching up"
-        if status.get("log_full"):
-            what = "its flash log is full" + (f", so {lag}" if behind else "")
-            yield Trouble(f"node {node}", what, _full_log_remedy(node, status))
-        elif behind and not status.get("overfull"):
-            yield Trouble(f"node {node}", lag, LINK_REMEDY)
-        if status.get("machines", [False])[0]:
-            remedy = (
-                "correct what its event `machine_fault` names (`raftctl manual state-machines`)"
-            )
-            yield Trouble(f"node {node}", "its app's state machine has failed", remedy)
-        taken = status.get("idf_taken")
-        if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
-            what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"
-            yield Trouble(f"node {node}", what, f"reset it; if that repeats, {HEAP_REMEDY}")
-    ends = [status.get("last", 0) for status in rightful(statuses).values()]
-    yield from _last_index(max(ends, default=0))
+def _board_of(survey: Survey, where: str, type_: str) -> int | None:
+    """The board whose log says more."""
+    if match := re.search(r"(?:node|client) (\d+)$", where):
+        return int(match[1])
+    name = where.removeprefix("job ")
+    for board, (state, *_) in schedules.reports_of(survey.boards, name).items():
+        if state == type_ or [name, type_] in survey.boards[board].get("troubles", ()):
+            return board
+    return next((job.last_board for job in survey.jobs if job.name == name), None)
+
+
+def _members(survey: Survey) -> Iterator[Trouble]:
+    cluster, nodes, busy = survey.cluster, survey.nodes, survey.busy
+    for node, status in nodes.items():
+        yield from _node(node, status)
+    yield from foundings.troubles(nodes)
+    for node in sorted(verdict.unlisted(cluster, nodes).difference(busy)):
+        role = "voter" if node in members_of(nodes)["voters"] else "member"
+        what = f"it still counts as a {role}, but isn't in {cluster.path.name} and doesn't answer"
+        remedy = f"if it is gone for good, `raftctl remove {node}`"
+        yield Trouble(f"node {node}", what, remedy, "unreachable")
+    what = "it replies, but has too little heap or too many requests to send its status"
+    yield from (problem(f"node {node}", "busy", what) for node in sorted(busy))
+    if survey.membership:
+        yield from unanswering({**busy, **nodes}, survey.membership)
+    yield from filter(None, [majority.missing(nodes, busy, cluster.voters)])
+
+
+def _node(node: int, status: Mapping[str, Any]) -> Iterator[Trouble]:
+    where, behind, taken = f"node {node}", status.get("behind"), status.get("idf_taken")
+    if doubt := status.get("doubt"):
+        why = "its flash was wiped, replaced or damaged, and may have lost a vote"
+        until = "all other nodes have answered a leader"
+        if doubt != Store.ALL:
+            why = f"it is new or its flash was damaged: it needs entries up to {doubt}"
+            until = f"these are committed, or {until}"
+        what = f"has no vote: {why}; it has one again when {until}"
+        yield Trouble(where, what, REMEDIES["damaged"], "damaged", " ")
+    lag = f"it lacks {behind} of the committed entries, and isn't catching up"
+    if status.get("log_full"):
+        what = "its flash log is full" + (f", so {lag}" if behind else "")
+        yield Trouble(where, what, _full_log_remedy(node, status), "lagging")
+    elif behind and not status.get("overfull"):
+        yield problem(where, "lagging", lag)
+    if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
+        what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"
+        yield Trouble(where, what, f"reset it; if that repeats, {HEAP_REMEDY}")
 
 
 def _full_log_remedy(node: int, status: Mapping[str, Any]) -> str:
@@ -63,17 +98,45 @@ def _full_log_remedy(node: int, status: Mapping[str, Any]) -> str:
     )
 
 
-def _last_index(last: int) -> Iterator[Trouble]:
-    remedy = (
-        "start a new log with `raftctl export`, `erase` of every board, `up` and `import` "
-        "(`raftctl manual backup`)"
-    )
+def _store(survey: Survey) -> Iterator[Trouble]:
+    usage, fullest = usage_of(survey.boards), _fullest(survey.boards)
+    if usage and fullest and usage.used >= NEARLY_FULL * fullest["state"][1]:
+        what = f"keys and values take {size(usage.used)} of {size(fullest['state'][1])}"
+        if any(other.get("room", usage.ram) != usage.ram for other in survey.boards.values()):
+            what += f", the room of node {fullest.get('smallest', fullest['node'])}"
+        remedy = "a full store refuses new keys and longer values; delete some (`raftctl keys`)"
+        yield Trouble("cluster", what, remedy)
+    for node, room in [(n, one["room"]) for n, one in survey.nodes.items() if one.get("overfull")]:
+        what = f"it was handed more than its {size(room)} of keys and values, and applies nothing"
+        remedy = REMEDIES["overfull"]
+        if usage and (excess := usage.in_ram(usage.flash) - room) > 0:
+            remedy = f"delete {size(excess)} (`raftctl keys`), and it recovers"
+        elif usage:
+            remedy = "they fit again, and it recovers as soon as another node leads"
+        yield Trouble(f"node {node}", f"is overfull: {what}", remedy, "overfull", " ")
+    last = max((status.get("last", 0) for status in survey.boards.values()), default=0)
     if last + 1 >= limits.LAST_INDEX:
         what = "the log has reached its last index, so writes are refused, but reads still work"
-        yield Trouble("cluster", what, remedy)
+        yield problem("cluster", "last_index", what)
     elif (percent := 100 * last // limits.LAST_INDEX) >= 50:
         what = f"the log has used {percent}% of its indexes, and writes are refused at 100%"
-        yield Trouble("cluster", what, remedy)
+        yield Trouble("cluster", what, REMEDIES["last_index"])
+
+
+def _apps(survey: Survey) -> Iterator[Trouble]:
+    for board, status in survey.boards.items():
+        where = jobs.title(survey.boards, board)
+        for what, remedy in app_failures.troubles(status):
+            yield Trouble(where, what, remedy, "disabled" * ("left_out" in status))
+        for source, against, step_s, *_ in filter(None, [status.get("doubted")]):
+            both = f"the time from {source} on {where} and that from {against}"
+            way = "ahead" if step_s > 0 else "behind"
+            yield problem(both, "clock", f"the first is {duration(1000 * abs(step_s))} {way}")
+    yield from (one for one in job_summaries(survey) if one.remedy)
+    for job in survey.jobs:
+        if job.boards and job.problem in schedules.PROBLEMS:
+            why = f" ({reason(job.reason)})" if job.reason else ""
+            yield problem(f"job {job.name}", job.problem, schedules.PROBLEMS[job.problem] + why)
 
 
 def unanswering(statuses: Statuses, membership: Membership) -> Iterator[Trouble]:
@@ -84,7 +147,9 @@ def unanswering(statuses: Statuses, membership: Membership) -> Iterator[Trouble]
         # A new leader starts every member at match 0, as if it had just replied.
         if node not in statuses and is_heard and member.match and behind >= FAR_BEHIND:
             what = f"it replies to the leader, but sends no status and lacks {behind} entries"
-            yield Trouble(f"node {node}", what, f"if that lasts, {LINK_REMEDY}")
+            yield Trouble(
+                f"node {node}", what, f"if that lasts, {REMEDIES['lagging']}", "unreachable"
+            )
 
 
 def notes(statuses: Statuses) -> Iterator[Trouble]:

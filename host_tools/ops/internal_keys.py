@@ -1,20 +1,20 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
-from host_tools.client import schedules, settings
+from host_tools.client import readings, schedules, settings
 from host_tools.config.export_file import Entry
 from host_tools.ops import pauses
 from host_tools.raftlib import clock, history, hold_format, ledger, padded
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
-    """Whether it is the time of day, a schedule's record or a board's declaration of settings.
+    """Whether it is the time of day, a schedule's record, a reading or a board's declarations.
 
     Users may have such keys of their own. An old record would start a run again that was done
     since.
     """
     if key == clock.KEY:
         return len(value) == clock.SIZE and clock.unpacked(value)[0] is not None
-    if settings.is_record(key, value):
+    if settings.is_record(key, value) or readings.is_record(key, value):
         return True
     if key.startswith(history.PREFIX):
         return history.is_history(value)

@@ -6,22 +6,11 @@ from typing import NamedTuple
 
 from host_tools import text
 from host_tools.client import schedules
-from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops.health import Statuses, Trouble
-from host_tools.raftlib import CLIENT, hold_format, verdict
+from host_tools.client.settings import Statuses
+from host_tools.ops.problems import Trouble
+from host_tools.raftlib import CLIENT, hold_format
 
-# By the type of a problem in the verdict. {board}: the board that reports it.
-REMEDIES = {
-    "late": "`raftctl jobs` names its holder; read that board's `raftctl logs`, or restart it",
-    "unstable": "a task may block for seconds, or the link may be poor: see `raftctl logs {board}`",
-    "no_proof": "check that board's relay, the load and the sensor; then try the board with "
-    "`raftctl jobs --run NAME --on {board}`, or restart it",
-    "stuck": "a relay's contact may have welded: cut the load's power, and check every relay and "
-    "the sensor",
-    "overdue": "`raftctl jobs --stop NAME` ends it; let the function end sooner",
-}
 UNREPORTED = "no board reports running it"
-OF_A_BOARD = "no_proof", "stuck"
 
 
 class _Job(NamedTuple):
@@ -47,7 +36,7 @@ def summaries(
     """
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
-        board = _board(statuses, node)
+        board = title(statuses, node)
         for name, (state, seconds, reason, *more) in status.get("jobs", {}).items():
             paused_s = more[1] if more[1:] else 0
             reason = text.reason(reason)
@@ -66,21 +55,8 @@ def summaries(
         pauses = own[hold_format.OWNER_S], own[hold_format.APP_S]
         if paused_s := max(*pauses, *(job.paused_s for job in boards)):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
-        yield _printable(f"job {name}", what, remedy)
-
-
-def troubles(statuses: Statuses, records: Mapping[bytes, bytes]) -> Iterator[Trouble]:
-    """What boards see to be wrong with the outcome of jobs. records: of schedules, by key."""
-    found: dict[tuple[str, str], int] = {}
-    for node, status in sorted(statuses.items()):
-        for name, type_ in status.get("troubles", ()):
-            where = f"job {name}" + f" on {_board(statuses, node)}" * (type_ in OF_A_BOARD)
-            if type_ in REMEDIES and found.setdefault((where, type_), node) == node:
-                yield _printable(where, verdict.PHRASES[type_], REMEDIES[type_].format(board=node))
-    for job in schedules.jobs(statuses, records):
-        if job.problem in ("overdue", schedules.WAITING):
-            remedy = REMEDIES.get(job.problem, "")
-            yield _printable(f"job {job.name}", schedules.REMARKS[job.problem], remedy)
+        type_ = "failed" if any(job.state == "failed" for job in boards) else "no_holder"
+        yield Trouble(f"job {name}", what, remedy, type_ if remedy else "")
 
 
 def pause_words(seconds: int | None) -> str:
@@ -90,12 +66,8 @@ def pause_words(seconds: int | None) -> str:
     return f"it is paused for another {text.duration(1000 * seconds)}"
 
 
-def _board(statuses: Statuses, node: int) -> str:
+def title(statuses: Statuses, node: int) -> str:
     return f"{'client' if statuses[node].get('role') == CLIENT else 'node'} {node}"
-
-
-def _printable(*parts: str) -> Trouble:
-    return Trouble(*(UNPRINTABLE.sub("\ufffd", part) for part in parts))
 
 
 def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:

@@ -3,9 +3,10 @@
 from collections.abc import Collection
 
 from host_tools import text
+from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of
 from host_tools.ops import foundings, verdict
-from host_tools.ops.health import DAMAGE_MANUAL, Statuses, Trouble
+from host_tools.ops.problems import DAMAGE_MANUAL, LOG_MANUAL, Trouble
 
 
 def unable(statuses: Statuses, busy: Statuses) -> dict[int, str]:
@@ -37,7 +38,7 @@ def missing(statuses: Statuses, busy: Statuses, listed: Collection[int] = ()) ->
         restart, are = ("they restart", "they are") if silent[1:] else ("it restarts", "it is")
         start = f"start {text.nodes(silent)}, or wait if {restart}, and check again"
         remedy = f"{start}; if {are} gone for good, {remedy}"
-    return Trouble("cluster", what, remedy)
+    return Trouble("cluster", what, remedy, "no_majority")
 
 
 def _recovery(able: list[int], others: list[int]) -> str:
@@ -45,7 +46,7 @@ def _recovery(able: list[int], others: list[int]) -> str:
         return "`raftctl recover`"
     return (
         f"switch off {text.nodes(others)} and run `raftctl recover`, which keeps the data of "
-        f"{text.nodes(able)}; {foundings.MANUAL}"
+        f"{text.nodes(able)}; {LOG_MANUAL}"
     )
 
 

@@ -2,9 +2,11 @@
 
 import pytest
 
-from host_tools.ops import verdict
+from host_tools.ops import restore, survey, verdict
+from host_tools.testing import Project
 from tests.product.scenes import running, until
 from tests.product.test_schedules import call
+from tests.support import projects
 
 FAILS = """
     import asyncio
@@ -69,3 +71,21 @@ def test_a_reading_is_a_problem_while_it_has_no_value(tmp_path):
         pump.boards[0].node.air.report(3)
         assert problems(pump, 3) == []
         assert problems(pump, 20) == [("reading air", "no_value")]
+
+
+def test_the_host_shows_no_value_that_has_outlived_an_outage_and_exports_none(tmp_path):
+    app = 'node.sensors = [node.reading(name) for name in "edcba"]'
+    with Project(projects.make(tmp_path, app, 1), check=False) as project:
+        client, board = project._client, project.boards[1]
+        project.run(5)
+        board._inner.node.sensors[-1].report(1e-7)
+        client.put("readings/mine", "[1, 2, 3, 4]")
+        project.run(3)
+        assert [one.value for one in survey.take(client, 1).readings] == [1e-7] + [None] * 4
+        assert [*restore.exported(client, b"").entries] == [b"readings/mine"]
+
+        board.cut_power()
+        project.run(200)
+        board.restore_power()
+        project.run(8)
+        assert client.get("readings/a") and survey.take(client, 1).readings[0].value is None

@@ -11,6 +11,7 @@ from host_tools.ops.deploy import network
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.ota import Reached
 from host_tools.ops.salvage import replay
+from host_tools.ops.survey import Survey
 from tests.product.test_foundings import begin_afresh, site_of
 
 
@@ -110,7 +111,7 @@ def test_nothing_that_a_foreign_node_reports_is_taken_for_the_clusters():
     boards = [doctor.as_told(cluster.nodes[id], statuses[id], Path()) for id in statuses]
     reached = Reached(statuses[3] | {"deployed": "mark"}, cluster, (), is_foreign=True)
 
-    found = doctor.findings(boards, [], None, {}, statuses)
+    found = doctor.findings(boards, [], None, {}, Survey(cluster, statuses))
 
     assert [one.where for one in found if one.severity == doctor.ERROR] == ["node 3"]
     assert not [*health.notes(statuses), *schedules.jobs(statuses, {})]

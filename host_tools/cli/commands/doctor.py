@@ -2,10 +2,9 @@
 
 import dataclasses
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import click
 from rich.console import Console
@@ -20,28 +19,28 @@ from host_tools.cli.options import (
     cluster_option,
     json_option,
 )
-from host_tools.client.status import rightful
+from host_tools.client import Client
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import DEFAULT_FILE, Cluster
 from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import SecretsError
+from host_tools.config.tomlfile import FileError
 from host_tools.device import detect, ports
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.device.probe import Probed, Report, examine
-from host_tools.ops import capacity, client_boards, hardware_report, health, jobs
+from host_tools.ops import capacity, hardware_report, health, survey
 from host_tools.ops import doctor as judging
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.doctor import ERROR, NOTE, WARNING, Finding, Pair
+from host_tools.ops.survey import Survey
 from host_tools.text import UNTOLD, size
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
 
 STYLES = {ERROR: "bold red", WARNING: "yellow", NOTE: "cyan"}
 NOTHING_WRONG = "Nothing is wrong."
-
-Statuses = Mapping[int, Mapping[str, Any] | None]  # None: the board is silent
 
 
 @click.command()
@@ -64,36 +63,33 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     The exit status is 1 if something is wrong. Notes, such as the known faults of a MicroPython
     version, don't change it.
     """
-    described = _described(cluster_file)
+    is_absent = cluster_file == Path(DEFAULT_FILE) and not cluster_file.exists()
+    listed = None if is_absent else cluster.load(cluster_file)
+    described = listed if listed and listed.has_boards else None
+    if listed and not described:
+        note = "is a cluster of this machine: checking the boards without it."
+        click.echo(f"{cluster_file} {note}", err=True)
     console = tables.console()
     try:
         with _reporting(console, as_json or is_report) as report:
             report("asking the boards")
             if described and not names and not ports.found():
-                found, examined = [], _over_the_network(described)
+                surveyed: Survey | None = _survey(described)
+                found, examined = [], _remote(surveyed, [])
             else:
                 found = detect.ask_all(names or ports.candidates())
                 examined = examine([b for b in found if isinstance(b, Asked)], report)
                 examined = [_read(board, cluster_file.parent) for board in examined]
+                surveyed = _survey(listed) if listed else None
             report("comparing what was deployed")
             marks, unknown = _marks(described, examined)
-            statuses, busy = capacity.replies(described, described.nodes) if described else ({}, {})
-            clients = client_boards.statuses(described) if described else {}
-            unknown += _absent_clients(described, examined, clients) if described else []
-            remote = _remote(described, examined, {**statuses, **clients}) if described else []
+            remote = _remote(surveyed, examined)
     except (PortError, DeployError) as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     silent = [board for board in found if isinstance(board, Silent)]
-    findings = judging.findings(examined, silent, described, marks, statuses, remote, busy)
-    findings += unknown
-    answering = {
-        node: status for node, status in {**rightful(statuses), **clients}.items() if status
-    }
-    summaries = jobs.summaries(answering, busy_holders={} if busy else None)
-    findings += [Finding(WARNING, *job) for job in summaries if job.remedy]
-    findings += [Finding(WARNING, *job) for job in jobs.troubles(answering, {})]
+    findings = judging.findings(examined, silent, described, marks, surveyed, remote) + unknown
     notes = judging.notes([*examined, *remote], described)
-    notes += [Finding(NOTE, *note) for note in health.notes(statuses)]
+    notes += [Finding(NOTE, *one[:3]) for one in health.notes(surveyed.nodes if surveyed else {})]
     pairs = [] if described and described.link == ESPNOW else judging.pairs(examined)
     if as_json:
         shown: dict[str, Sequence[Probed | Pair | Finding]] = {
@@ -112,44 +108,24 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
         raise SystemExit(NEGATIVE)
 
 
-def _described(file: Path) -> Cluster | None:
-    """None if nobody has written one, or if it isn't for boards."""
-    if file == Path(DEFAULT_FILE) and not file.exists():
-        return None
-    described = cluster.load(file)
-    if described.has_boards:
-        return described
-    click.echo(f"{file} is a cluster of this machine: checking the boards without it.", err=True)
-    return None
+def _survey(described: Cluster) -> Survey:
+    try:
+        with Client(described.path, capacity.ASK_S) as client:
+            return survey.take(client, capacity.ASK_S)
+    except (FileError, OSError):  # Without a key or a network, the cables still tell something.
+        return Survey(described, {})
 
 
-def _over_the_network(described: Cluster) -> list[Probed]:
-    told = {**capacity.statuses(described, described.nodes), **client_boards.statuses(described)}
-    return _remote(described, [], told)
-
-
-def _remote(described: Cluster, examined: Sequence[Probed], told: Statuses) -> list[Probed]:
+def _remote(surveyed: Survey | None, examined: Sequence[Probed]) -> list[Probed]:
     """The boards that have sent a status, and weren't examined already."""
-    here = {board.asked.mac for board in examined}
+    if not surveyed:
+        return []
+    here, told = {board.asked.mac for board in examined}, {**surveyed.nodes, **surveyed.clients}
     return [
-        judging.as_told(member, status, described.path.parent)
-        for member in described.everyone.values()
-        if member.mac and member.mac not in here and (status := told.get(member.id))
+        judging.as_told(member, told[member.id], surveyed.cluster.path.parent)
+        for member in surveyed.cluster.everyone.values()
+        if member.mac and member.mac not in here and member.id in told
     ]
-
-
-def _absent_clients(
-    described: Cluster, examined: Sequence[Probed], told: Statuses
-) -> list[Finding]:
-    here = {board.asked.mac for board in examined}
-    return [
-        Finding(
-            ERROR, client.title, f"its board, {client.mac}, isn't plugged in here, and is silent",
-            "give it power; plug it in here to learn more",
-        )
-        for client in described.clients.values()
-        if not (client.sleeps or client.mac in here or told[client.id])
-    ]  # fmt: skip
 
 
 def _read(board: Probed, folder: Path) -> Probed:

@@ -13,21 +13,16 @@ from rich.text import Text
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import cluster_option, json_option, timeout_option
 from host_tools.client import Client, ClusterError, Job, Run, busy, run_request, schedules
-from host_tools.client.jobs import can_stop_waiting_run
+from host_tools.client.jobs import STATUS_S, can_stop_waiting_run, read
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops import health, problems, survey, time_of_day
 from host_tools.ops import jobs as advice
-from host_tools.ops import time_of_day
 from host_tools.raftlib import control
 from host_tools.text import UNTOLD, duration, reason
 from host_tools.ui import tables
 
-REMEDIES = {
-    "time": "see `raftctl time`",
-    "setting": "nothing runs until it is corrected",
-    "overdue": advice.REMEDIES["overdue"],
-    schedules.WAITING: "it starts when the output is free",
-}
+ABOUT_JOBS = *problems.TABLE["job"], "failing", "misfit", "no_value", "no_time", "clock"
 UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 PART = r"(\d{1,9}(?:\.\d+)?) ?(s|min|m|h|d|w) ?"
 
@@ -153,13 +148,17 @@ def _unpause(client: Client, name: str) -> Report:
 
 
 def _list(client: Client, as_json: bool) -> None:
-    found = client.jobs()
+    surveyed = survey.take(client, STATUS_S)
+    found = read(client, surveyed.boards)
     if as_json:
         click.echo(json.dumps([asdict(job) for job in found]))
     elif found:
         _print(client.cluster, found, bool(client.busy_nodes))
     elif not client.busy_nodes:
         click.echo("No board reports a job: see node.schedule() and node.exclusive().", err=True)
+    for trouble in health.troubles(surveyed):
+        if trouble.type in ABOUT_JOBS and not as_json:
+            click.echo(trouble.line)
     if client.busy_nodes:
         click.echo(busy.explained(client.busy_nodes, "exclusive jobs may be missing"), err=True)
 
@@ -244,11 +243,9 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
         )
     elif not (job.holder or job.is_free or job.skips_next and not job.is_schedule):
         yield f"no board reports holding it{why}: see `raftctl status`"
-    elif job.problem in REMEDIES:
-        yield f"{schedules.REMARKS[job.problem]}{why}: {REMEDIES[job.problem]}"
-    elif job.reason:
+    elif job.problem == schedules.WAITING:
+        yield f"{schedules.REMARKS[job.problem]}{why}: it starts when the output is free"
+    elif job.reason and not job.problem:
         yield reason(job.reason)
     if job.paused_s != 0:
         yield advice.pause_words(job.paused_s)
-    if job.result == schedules.FAILED:
-        yield f"its last run failed: see `raftctl logs {job.last_board}`"

@@ -19,7 +19,8 @@ from host_tools.client import Client, Refused, Unknown
 from host_tools.client.membership import Membership
 from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
-from host_tools.ops import foundings, key_rotation, majority, quorum, verdict
+from host_tools.ops import foundings, key_rotation, majority, quorum
+from host_tools.ops.problems import problem
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -51,8 +52,8 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         _check_unled(told.leader)
         statuses = client.statuses()
         _check_unled(leader_of(statuses))
-        if busy := next(verdict.busy_troubles(client.short_statuses), None):  # else left out
-            raise Failure(busy.line, NOT_COMMITTED)
+        if client.busy_nodes:  # They would be left out.
+            raise Failure(problem(f"node {min(client.busy_nodes)}", "busy").line, NOT_COMMITTED)
         _check_majority(statuses, told)
         survivors = [node for node in statuses if node in told.nodes]
         best = max(survivors, key=lambda node: _log(statuses[node]))

@@ -16,7 +16,7 @@ from host_tools.client.settings import Declaration
 from host_tools.client.status import rightful
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import time_of_day
-from host_tools.ops.findings import bad_settings
+from host_tools.ops.findings import unpublished
 from host_tools.raftlib import setting_rules, shared
 from host_tools.ui import tables
 
@@ -44,7 +44,7 @@ def settings(cluster_file: Path, timeout: float, as_json: bool) -> None:
         _print(rows)
     else:
         click.echo("No board declares a setting: see node.setting().", err=True)
-    for sentence in bad_settings(statuses, with_misfits=False):
+    for sentence in unpublished(statuses):
         click.echo(sentence, err=True)
 
 

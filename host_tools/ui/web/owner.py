@@ -4,12 +4,12 @@ import dataclasses
 import json
 import time
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools.client import Client, ClusterError, NotCommitted, operations, schedules, settings
-from host_tools.client.status import rightful
-from host_tools.ops import client_boards, verdict
+from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
+from host_tools.ops import survey
 from host_tools.raftlib import setting_rules
 
 Row = list[Any]
@@ -32,6 +32,7 @@ class Owner:
         self._reader = Client(cluster_file, READ_S)
         self._read_at: float | None = None
         self._settings: list[Row] = []  # as they were then
+        self._readings: list[Row] = []
 
     def close(self) -> None:
         self._reader.close()
@@ -52,33 +53,21 @@ class Owner:
 
     def _state(self) -> list[Row]:
         client, cluster = self._reader, self._reader.cluster
-        nodes = client._run(operations.statuses(client._asks, None, client._asks.now() + STATUS_S))
-        clients = client._client_statuses(client_boards.ASK_S)
-        everyone, busy = nodes | clients, client.short_statuses
-        records: dict[bytes, bytes] | None = None
-        try:
-            if verdict.leader_among(nodes, busy):
-                self._settings = [*_settings(client, rightful(everyone))]
-                keys = verdict.record_keys(nodes, clients, busy)
-                if not nodes:  # all are busy, so only the store names their schedules
-                    keys = client.keys(schedules.PREFIX)
-                records = {key: client.get(key) or b"" for key in keys}
+        found = survey.take(client, STATUS_S, lists_store=True)
+        everyone, busy, records = {**found.nodes, **found.clients}, found.busy, found.records or {}
+        self._readings = [[*row[:2], None] for row in self._readings]
+        if found.readings is not None:
+            self._readings = [["reading", one.fields, one.value] for one in found.readings]
+            with suppress(ClusterError):  # The age says so.
+                self._settings = [*_settings(client, found.boards)]
                 self._read_at = time.monotonic()
-        except ClusterError:
-            pass  # the age says so
-        misfits = [row[1]["name"] for row in self._settings if row[2] is None]
-        expected = client_boards.expected(cluster)
-        found = verdict.judge(nodes, clients, expected, records, misfits, busy, cluster.nodes)
-        jobs = [
-            job
-            for job in schedules.jobs(everyone, records or {})
-            if schedules.record((records or {}).get(schedules.key_of(job.name)))
-        ]
+        jobs = [j for j in found.jobs if schedules.record(records.get(schedules.key_of(j.name)))]
         idle = {job.name for job in jobs if job.result != schedules.RUNNING}
         age_s = NEVER_S if self._read_at is None else time.monotonic() - self._read_at
         return [
             ["cluster", cluster.name, age_s, []],
-            ["verdict", dataclasses.asdict(found), 0],
+            ["verdict", dataclasses.asdict(found.verdict), 0],
+            *self._readings,
             *self._settings,
             *map(_job, jobs),
             *(self._board(board, status, idle) for board, status in everyone.items()),

@@ -9,7 +9,7 @@ import pytest
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
-from host_tools.ops import capacity, jobs, majority, members, quorum, verdict
+from host_tools.ops import capacity, jobs, majority, members, quorum, survey, verdict
 from host_tools.ops.deploy.order import Majority
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
@@ -59,7 +59,8 @@ def test_a_busy_leader_keeps_its_majority(project, count):
     client, leader = project._client, project.leader.id
     alive, dead = {1, 2, 3} - {leader}
     starve(project, [leader, alive][:count])
-    assert verdict.record_keys(client.statuses([leader, dead]), {}, client.short_statuses)
+    steps = survey.steps(client._asks, client.statuses([leader, dead]), {}, False)
+    assert client._run(steps).records
     assert quorum.voters(quorum.membership(client)).can_spare(alive)
     project.boards[dead].cut_power()
 

@@ -17,7 +17,7 @@ from tests.support.fake import Reply, fake_cluster
         ({"last": limits.LAST_INDEX // 2 - 1, "repaired": 1, "state_version": [2, 1, 3]}, ""),
         ({"last": limits.LAST_INDEX // 2}, "cluster: the log has used 50%"),
         ({"last": limits.LAST_INDEX - 1}, "cluster: the log has reached its last index"),
-        ({"clock": None}, "time of day: unknown, so no schedule with `at` runs: `raftctl time"),
+        ({"clock": None}, "the time of day is unknown: `raftctl time"),
         ({"clock": [86400, 0, "sntp"]}, "time of day: Fri 1970-01-02 00:00:00 UTC, from sntp"),
         ({"jobs": {"[b]\x1b\n": ["running", 0, ""]}}, "job [b]\ufffd\ufffd: node 2 runs it"),
         ({"jobs": {"a": ["running", 0, "", 5, 0]}}, "job a: node 2 keeps its schedule"),

@@ -2,13 +2,13 @@
 
 import json
 from contextlib import nullcontext
-from types import SimpleNamespace
 
 from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.cli.commands import status as command
 from host_tools.config.cluster import on_desk
+from host_tools.ops import survey
 from raft.server.status import status
 from tests.support.largest import largest
 
@@ -17,14 +17,9 @@ def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkey
     fields = {"idf_free": 30_000, "idf_min": 0, "healed": "deaf"}
     node = largest()
     node.facts = [fields]
-    client = SimpleNamespace(
-        cluster=on_desk(tmp_path / "cluster.toml", 1),
-        statuses=lambda: {1: status(node)},
-        short_statuses={},
-    )
-    monkeypatch.setattr(command, "_survey", lambda client: (client.statuses(), []))
-    monkeypatch.setattr(command, "_misfits", lambda client: [])
-    monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext(client))
+    found = survey.Survey(on_desk(tmp_path / "cluster.toml", 1), {1: status(node)})
+    monkeypatch.setattr(survey, "take", lambda client, wait_s: found)
+    monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext())
 
     shown = json.loads(CliRunner().invoke(main, ["status", "--json"]).stdout)
     text = CliRunner().invoke(main, ["status"]).stdout

@@ -18,9 +18,9 @@ from host_tools.device import app_failures, detect, ports
 from host_tools.device.crash_record import NO_ENDS, Ends
 from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, Asked, Silent
 from host_tools.device.probe import Clock, Link, Probed
-from host_tools.ops import capacity, client_boards
 from host_tools.ops.deploy import plan
 from host_tools.ops.doctor import ERROR, WARNING, Finding, Pair, findings, pairs, timing
+from host_tools.ops.survey import Survey
 from tests.host_tools.ops.probed import (
     MARK,
     NODES,
@@ -31,6 +31,7 @@ from tests.host_tools.ops.probed import (
     mac,
     write_cluster,
 )
+from tests.host_tools.ops.test_verdict import statuses
 from tests.support.clusters import give_key
 from tests.support.projects import CLIENT
 
@@ -66,7 +67,9 @@ def with_second(**changes: Any) -> list[Probed]:
 
 def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
     busy = {node: {"leader": 1} for node in NODES}
-    lines = [one.line for one in findings([], [], described(), MARKS, busy=busy)]
+    lines = [
+        one.line for one in findings([], [], described(), MARKS, Survey(described(), {}, busy))
+    ]
 
     assert [line.partition(", but")[0] for line in lines] == [
         f"node {node}: it replies" for node in NODES
@@ -75,9 +78,9 @@ def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
 
 @pytest.mark.parametrize("idf_min, is_named", [(400, True), (18_000, True), (60_000, False)])
 def test_a_heap_that_has_taken_memory_of_the_radio_is_named(idf_min, is_named):
-    statuses = {2: {"idf_taken": 22_000, "idf_min": idf_min}}
+    survey = Survey(described(), statuses({}, {"idf_taken": 22_000, "idf_min": idf_min}, {}))
 
-    found = findings([healthy(node) for node in NODES], [], described(), MARKS, statuses)
+    found = findings([healthy(node) for node in NODES], [], described(), MARKS, survey)
 
     named = [one.where for one in found if "22,000 bytes of the radio's memory" in one.what]
     assert named == ["node 2"] * is_named
@@ -386,7 +389,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     boards = [healthy(node) for node in NODES]
     monkeypatch.setattr(detect, "ask_all", lambda names: [board.asked for board in boards])
     monkeypatch.setattr(command, "examine", lambda found, report: boards)
-    monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, {}))
+    monkeypatch.setattr(command, "_survey", lambda described: Survey(described, {}))
     monkeypatch.setattr(plan, "mark", lambda *args: MARK)
     return tmp_path
 
@@ -481,7 +484,9 @@ def test_a_client_without_a_cable_is_judged_by_its_status(folder, monkeypatch, o
     status = {"role": "client", "interpreter": "micropython 1.25.0", "leader": 1}
     status |= {"idf_free": 0, "idf_min": 0, "healed": "deaf"}
     monkeypatch.setattr(ports, "found", list)
-    monkeypatch.setattr(client_boards, "statuses", lambda described: {21: status})
+    monkeypatch.setattr(
+        command, "_survey", lambda described: Survey(described, {}, {}, {21: status})
+    )
 
     shown = json.loads(CliRunner().invoke(main, ["doctor", "--json", *options]).stdout)
 
@@ -493,9 +498,9 @@ def test_sick_members_and_jobs_are_findings_and_repairs_and_versions_are_notes(f
     (folder / "cluster.toml").write_text(described().to_toml())
     monkeypatch.setattr(command, "_marks", lambda described, examined: ({}, []))
     status = {"behind": 9, "repaired": 2, "state_version": [2, 1, 3]}
-    statuses = {1: {"jobs": {"pump": ["done", 0, ""]}, "state_version": [2, 1, 3]}, 2: status}
+    nodes = statuses({"jobs": {"pump": ["done", 0, ""]}, "state_version": [2, 1, 3]}, status, {})
     monkeypatch.setattr(command, "examine", lambda found, report: with_second())
-    monkeypatch.setattr(capacity, "replies", lambda described, nodes: (statuses, {}))
+    monkeypatch.setattr(command, "_survey", lambda described: Survey(described, nodes))
 
     shown = json.loads(run("--json").stdout)
 

@@ -5,10 +5,9 @@ import re
 import pytest
 
 from host_tools.cli.commands import jobs as command
-from host_tools.cli.commands import status
 from host_tools.client import NotCommitted, Refused
 from host_tools.folders import MANUAL_FOLDER
-from host_tools.ops import jobs
+from host_tools.ops import health, jobs, survey
 from host_tools.testing import Project
 from host_tools.testing.schedule import Options, Run
 from tests.support import projects
@@ -180,8 +179,7 @@ def test_the_pause_of_an_exclusive_job_is_shown(tmp_path, capsys):
         client.pause_job("pump")
         project.run(3)
         command._list(client, False)
-        statuses = client.statuses()
-        (summary,) = jobs.summaries(statuses, holds=status._holds(client, statuses))
+        (summary,) = health.job_summaries(survey.take(client, 1))
 
         assert "paused until" in summary.line and not summary.remedy
         table = capsys.readouterr().out

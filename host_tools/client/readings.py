@@ -1,0 +1,70 @@
+"""The readings that apps declare (firmware/raft/settings/reading.py), as steps (pending.py)."""
+
+# mypy: allow-untyped-calls
+
+import re
+from dataclasses import dataclass
+from typing import Any
+
+from host_tools.client import operations, settings
+from host_tools.client.pending import Steps
+from host_tools.client.protocol import Exchange
+from host_tools.client.settings import Row, Statuses
+from host_tools.raftlib import reading as rules
+from host_tools.raftlib import reading_form
+
+FIELDS = "name", "unit", "min", "max", "max_age_s"
+SAMPLE = re.compile(rb"\[[-+.e\d]+, \d+, \d{6}, \d+\]")
+
+
+@dataclass(frozen=True)
+class Reading:
+    """As `boards` declare it. value: None unless it is current. source: who has measured it."""
+
+    row: Row
+    boards: tuple[int, ...]
+    value: float | None
+    source: int | None
+
+    @property
+    def name(self) -> str:
+        return str(self.row[rules.NAME])
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        return dict(zip(FIELDS, self.row, strict=True))
+
+    @property
+    def shown(self) -> str:
+        if self.value is None:
+            return "no current value"
+        return f"{self.value:.10g} {self.row[rules.UNIT] or ''}".rstrip()
+
+
+def read(asks: Exchange, seen: Statuses) -> Steps[list[Reading]]:
+    """By name, without those that boards have left behind. seen: the boards' statuses.
+
+    A key doesn't expire during an outage, so a value is current only if a board confirms that.
+    """
+    rows = yield from settings.rows_by_board(asks, rules.PAGES, reading_form.checked_row)
+    boards = [board for board in sorted(rows) if settings.declares(asks, board, seen, "readings")]
+    found = []
+    for row in dict.fromkeys(row for board in boards for row in rows[board]):
+        own = tuple(board for board in boards if row in rows[board])
+        stored = None
+        if any(_has_value(seen, board, rows[board].index(row)) for board in own):
+            stored = yield from operations.get(asks, rules.PREFIX + row[rules.NAME].encode(), 0)
+        value, source, _ = rules.sample_in(row, stored)
+        found.append(Reading(row, own, value, source or None))
+    return sorted(found, key=lambda one: (one.name, len(one.boards)))
+
+
+def _has_value(seen: Statuses, board: int, number: int) -> bool:
+    return not seen.get(board, {}).get("no_values", -1) >> number & 1
+
+
+def is_record(key: bytes, value: bytes) -> bool:
+    """Whether it is a reading's declaration or value. An app may have a dict `readings` too."""
+    if key.startswith(rules.PAGES):
+        return bool(settings.page_in(value, reading_form.checked_row)[1])
+    return key.startswith(rules.PREFIX) and bool(SAMPLE.fullmatch(value))

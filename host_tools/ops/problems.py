@@ -1,0 +1,78 @@
+"""The remedy for each type of problem. Its sentence is the firmware's, since boards say it too."""
+
+from typing import NamedTuple
+
+from host_tools.client.busy import HEAP_REMEDY
+from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.raftlib import verdict
+
+DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual backup`'
+LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
+MACHINE_MANUAL = "(`raftctl manual state-machines`)"
+TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of cluster.toml"
+
+# By subject and type. The table in manual/health.md is generated from this one.
+TABLE = {
+    "cluster": {
+        "no_majority": "start the missing voters; `raftctl status` says what to do if they're lost",
+        "no_leader": "try again in a moment; if that lasts, check the links with `raftctl doctor`",
+        "last_index": "start a new log with `raftctl export`, `erase` of every board, `up` and "
+        "`import` (`raftctl manual backup`)",
+    },
+    "board": {
+        "unreachable": "check its power and its network, or `raftctl replace` it",
+        "busy": f"if that lasts, {HEAP_REMEDY}",
+        "damaged": f"keep all other voters running; {DAMAGE_MANUAL}",
+        "empty": f"if its log is in another folder, start it with that; {LOG_MANUAL}",
+        "foreign": LOG_MANUAL,
+        "overfull": "give a node more room (a smaller app, `state_kb`), and restart it",
+        "lagging": "its link probably loses long datagrams, so move it nearer to the access point, "
+        "or check the network's MTU",
+        "disabled": "see why with `raftctl logs BOARD`",
+        "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
+    },
+    "two nodes": {"diverged": f"make the machine deterministic {MACHINE_MANUAL}"},
+    "job": {
+        "no_holder": "correct what each board reports of it in `raftctl status`",
+        "failed": "`raftctl logs BOARD` shows the traceback",
+        "cut": "`raftctl jobs NAME` shows why; the next run ends this report",
+        "missed": "`raftctl jobs --run NAME` makes up for it",
+        "time": TIME_REMEDY,
+        "setting": "nothing runs until it is corrected; see `raftctl settings`",
+        "blocked": "if the store is full, delete some keys",
+        "overdue": "`raftctl jobs --stop NAME` ends it; let the function end sooner",
+        "late": "`raftctl jobs` names its holder; read that board's `raftctl logs`, or restart it",
+        "unstable": "a task may block for seconds, or a link may be poor: see `raftctl logs BOARD`",
+        "no_proof": "check that board's relay, the load and the sensor; then try the board with "
+        "`raftctl jobs --run NAME --on BOARD`, or restart it",
+        "stuck": "a relay's contact may have welded: cut the load's power, and check every relay "
+        "and the sensor",
+    },
+    "task": {"failing": "`raftctl logs BOARD` shows the traceback"},
+    "setting": {"misfit": "`put` a value that `raftctl settings` shows as allowed"},
+    "reading": {"no_value": "check its sensor, that sensor's board, and the declared range"},
+    "time of day": {"no_time": TIME_REMEDY},
+    "two sources of time": {"clock": "correct the one that is wrong, or run `raftctl time --set`"},
+}
+REMEDIES = {type_: remedy for rows in TABLE.values() for type_, remedy in rows.items()}
+
+
+class Trouble(NamedTuple):
+    """type: of the problem that it explains, if any. joint: what stands after `where` in a line."""
+
+    where: str
+    what: str
+    remedy: str
+    type: str = ""
+    joint: str = ": "
+
+    @property
+    def line(self) -> str:
+        rest = ": ".join(filter(None, (self.what, self.remedy)))
+        return UNPRINTABLE.sub("\ufffd", self.where + self.joint + rest)
+
+
+def problem(where: str, type_: str, what: str = "", board: object = None) -> Trouble:
+    """With the table's remedy. what: more exact than its sentence. board: the one to examine."""
+    remedy = REMEDIES[type_].replace("BOARD", str(board or "BOARD"))
+    return Trouble(where, what or verdict.PHRASES[type_], remedy, type_, ": " if what else " ")

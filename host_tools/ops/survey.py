@@ -1,0 +1,101 @@
+"""Collects what the host needs to judge a cluster, as steps (client/pending.py) for any client."""
+
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
+from host_tools.client.jobs import holder_of
+from host_tools.client.membership import Membership
+from host_tools.client.pending import Steps
+from host_tools.client.protocol import Exchange
+from host_tools.client.readings import Reading
+from host_tools.client.settings import Statuses
+from host_tools.client.status import leader_of, rightful
+from host_tools.config.cluster import Cluster
+from host_tools.ops import client_boards
+from host_tools.ops.verdict import Verdict, judge, leader_among, unlisted
+from host_tools.raftlib import hold_format
+
+
+@dataclass
+class Survey:
+    """A cluster at one moment. What the store says is empty or None if it couldn't be read."""
+
+    cluster: Cluster
+    nodes: Statuses  # all that have arrived, even from another founding
+    busy: Statuses = field(default_factory=dict)  # the short statuses of other nodes
+    clients: Statuses = field(default_factory=dict)
+    expected: list[int] = field(default_factory=list)  # the client boards that should answer
+    membership: Membership | None = None  # requested only if a member has sent no status
+    records: dict[bytes, bytes] | None = field(default_factory=dict)  # of schedules, by key
+    misfits: list[str] = field(default_factory=list)  # the bad settings of boards that sleep
+    locks: dict[str, bytes | None] = field(default_factory=dict)  # of the jobs without a holder
+    holds: dict[str, list[int] | None] = field(default_factory=dict)  # of the same jobs
+    readings: list[Reading] | None = None
+
+    @cached_property
+    def boards(self) -> Statuses:
+        """The statuses that describe this cluster, of nodes and client boards."""
+        return {**rightful(self.nodes), **self.clients}
+
+    @property
+    def leader(self) -> int:
+        return leader_among(self.nodes, self.busy)
+
+    @property
+    def jobs(self) -> list[Job]:
+        return schedules.jobs(self.boards, self.records or {})
+
+    @property
+    def busy_holders(self) -> dict[str, int]:
+        return {name: holder_of(v) for name, v in self.locks.items() if holder_of(v) in self.busy}
+
+    @cached_property
+    def verdict(self) -> Verdict:
+        awake, listed = self.expected, self.cluster.nodes
+        return judge(self.nodes, self.clients, awake, self.records, self.misfits, self.busy, listed)
+
+
+def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:
+    """For a blocking client. wait_s: for nodes that don't answer."""
+    asks, clients = client._asks, client._client_statuses(max(wait_s, client_boards.ASK_S))
+    nodes = client._run(operations.statuses(asks, None, asks.now() + wait_s))
+    return client._run(steps(asks, nodes, clients, lists_store, wait_s))
+
+
+def steps(
+    asks: Exchange, nodes: Statuses, clients: Statuses, lists_store: bool, wait_s: float = 0.0
+) -> Steps[Survey]:
+    """Complete a round of statuses. lists_store: also find what only silent boards declare."""
+    membership, others = None, unlisted(asks.cluster, nodes)
+    if others or leader_of(nodes) and asks.cluster.nodes.keys() - nodes.keys():
+        with suppress(ClusterError):
+            membership = yield from operations.members(asks)  # This finds the others' addresses.
+            if others:
+                deadline = asks.now() + (wait_s or asks.timeout)
+                nodes = {**nodes, **(yield from operations.statuses(asks, others, deadline))}
+    busy = {node: short for node, short in asks.short_statuses.items() if node not in nodes}
+    expected = client_boards.expected(asks.cluster)
+    found = Survey(asks.cluster, nodes, busy, clients, expected, membership, records=None)
+    if found.leader:
+        with suppress(ClusterError):
+            yield from _read_store(asks, found, lists_store)
+    return found
+
+
+def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]:
+    records, keys = {}, [schedules.key_of(job.name) for job in found.jobs if job.is_schedule]
+    if lists_store and not found.nodes:  # All are busy, so only the store names their schedules.
+        keys = yield from operations.keys(asks, schedules.PREFIX)
+    for key in keys:
+        records[key] = (yield from operations.get(asks, key, 0)) or b""
+    found.records = records
+    sleepers = [board.id for board in asks.cluster.clients.values() if board.sleeps]
+    found.misfits = yield from settings.misfits(asks, sleepers)
+    for name in [job.name for job in found.jobs if job.name and not job.holder]:
+        found.locks[name] = yield from operations.get(asks, name, 0)
+        holds = yield from operations.get(asks, hold_format.hold_key(name.encode()), 0)
+        found.holds[name] = schedules.holds(holds)
+    if lists_store or any("readings" in status for status in found.boards.values()):
+        found.readings = yield from readings.read(asks, found.boards)

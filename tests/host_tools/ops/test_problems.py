@@ -1,0 +1,135 @@
+"""Every tool reports each type of problem alike. Run this module to update the manual's table."""
+
+import asyncio
+import json
+import re
+from contextlib import closing
+from types import SimpleNamespace
+
+import pytest
+
+from host_tools.aio import AsyncClient
+from host_tools.bridge.health import Health
+from host_tools.bridge.topics import Topics
+from host_tools.cli.commands import doctor
+from host_tools.client import NotCommitted, operations
+from host_tools.folders import MANUAL_FOLDER
+from host_tools.ops import problems
+from host_tools.raftlib import limits, messages
+from host_tools.raftlib import verdict as rules
+from host_tools.ui.web.owner import Owner
+from tests.host_tools.cli.running import answers_status, run
+from tests.host_tools.ops.test_verdict import HOLDS, record
+from tests.support.clusters import free_cluster
+
+PAGE = MANUAL_FOLDER / "health.md"
+HEAD = "| Subject | Type | Sentence | Remedy |\n|---|---|---|---|\n"
+PUMP = {"jobs": {"pump": HOLDS}}
+# By type: the fields of each node that isn't sound, or None if it sends no status
+CASES = {
+    "no_majority": {2: None, 3: None},
+    "no_leader": {1: {"role": "follower"}},
+    "last_index": {1: {"last": limits.LAST_INDEX}},
+    "unreachable": {2: None},
+    "busy": {2: None},
+    "damaged": {2: {"doubt": 7}},
+    "empty": {2: {"empty": True}},
+    "foreign": {1: {"foreign": [2]}, 2: {"leader": 0}},
+    "overfull": {2: {"overfull": True, "room": 2048}},
+    "lagging": {2: {"leader": 0}},
+    "disabled": {2: {"left_out": "app", "blamed": "app"}},
+    "machine": {2: {"machines": [True, "", None]}},
+    "diverged": {node: {"machines": [False, "", node]} for node in (1, 2)},
+    "no_holder": {2: {"jobs": {"pump": ["done", 0, ""]}}},
+    "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0]}}},
+    "clock": {2: {"doubted": ["sntp", "owner", 900]}},
+    "misfit": {2: {"settings": [True, "dose"]}},
+    "failing": {2: {"failing": ["measure"]}},
+    "no_value": {2: {"readings": ["air"]}},
+    "no_time": {2: {"clock": None}, 3: {"clock": [86400, 0, "sntp"]}},
+    **{
+        type_: {2: PUMP | {"troubles": [["pump", type_]]}}
+        for type_ in ("late", "unstable", "no_proof", "stuck")
+    },
+}
+RECORDS = {type_: record(type_) for type_ in ("failed", "cut", "missed")}
+RECORDS |= {type_: record("done", type_) for type_ in ("time", "setting", "overdue")}
+
+
+def stage(monkeypatch, type_):
+    """Replace the requests that every client makes."""
+    case, store = CASES.get(type_, {2: PUMP}), {b"_jobs/pump": RECORDS.get(type_)}
+
+    def status(node):
+        answer = answers_status("follower" if node > 1 else "leader", 3, 1, facts=case.get(node))
+        return json.loads(answer(SimpleNamespace(node=node, kind=messages.STATUS))[0].result)
+
+    def statuses(asks, *_):
+        yield from ()
+        asks.short_statuses = {2: {"leader": 1}} if type_ == "busy" else {}
+        return {node: status(node) for node in (1, 2, 3) if case.get(node, True)}
+
+    def get(asks, key, *_):
+        yield from ()
+        return store.get(key)
+
+    def keys(asks, prefix, *_):
+        yield from ()
+        return [key for key in store if key.startswith(prefix)]
+
+    def members(asks):
+        yield from ()
+        raise NotCommitted("no reply")
+
+    for steps in statuses, get, keys, members:
+        monkeypatch.setattr(operations, steps.__name__, steps)
+    monkeypatch.setattr(doctor.detect, "ask_all", lambda names: [])
+    monkeypatch.setattr(doctor, "examine", lambda boards, report: [])
+
+
+async def bridged(file):
+    topics = Topics(SimpleNamespace(id="garden", discovery_prefix="homeassistant"))
+    async with AsyncClient(file) as client:
+        health = Health(client, topics, "presence")
+        await health.update(await client.statuses())
+    return health.states[topics.health("text")].decode()
+
+
+@pytest.mark.parametrize("type_", rules.PHRASES)
+def test_all_tools_agree(tmp_path, monkeypatch, type_):
+    file = free_cluster(tmp_path / "cluster.toml", 3).path
+    stage(monkeypatch, type_)
+
+    verdict = json.loads(run(file, "status", "--json").stdout)["health"]
+    status, examined = run(file, "status"), run(file, "doctor", "--json", "--port", "any")
+    with closing(Owner(file, lambda board: None)) as owner:
+        viewed = {row[0]: row[1] for row in owner.reply("state", "", "")}
+
+    subject, found = verdict["problems"][0]
+    assert found == type_ and examined.exit_code == 1
+    assert verdict["text"] == viewed["verdict"]["text"] == asyncio.run(bridged(file))
+    assert status.stdout.startswith(verdict["text"])
+    findings = json.loads(examined.stdout)["findings"]
+    (remedy,) = [one["remedy"] for one in findings if one["where"] == subject]
+    assert remedy and (remedy in status.output or type_ in ("unreachable", "no_leader"))
+    if not subject.startswith(("node", "cluster")):
+        assert remedy in run(file, "jobs").stdout
+
+
+def current_page():
+    rows = [
+        f"| {subject} | `{type_}` | {rules.PHRASES[type_]} | {remedy} |\n"
+        for subject, remedies in problems.TABLE.items()
+        for type_, remedy in remedies.items()
+    ]
+    before, after = re.split(re.escape(HEAD) + r"(?:\|.*\n)*", PAGE.read_text("utf-8"))
+    return before + HEAD + "".join(rows) + after
+
+
+def test_the_manual_has_each_type_with_its_remedy():
+    assert problems.REMEDIES.keys() == rules.PHRASES.keys()
+    assert PAGE.read_text("utf-8") == current_page(), f"run `python -m {__name__}`"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(current_page(), "utf-8")
