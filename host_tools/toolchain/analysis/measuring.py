@@ -70,14 +70,15 @@ class Loops:
         return bool(self._sensors(before) & self._sensors(exits + _inputs(inside)))
 
     def _is_stored(self, function: Function, loop: ast.stmt) -> bool:
-        """Whether it writes to an object of the store on which its end depends."""
-        written = set()
+        """Whether it writes to a value of the store on which its end depends."""
+        ends = _exits(loop) + ([loop.iter] if isinstance(loop, ast.For) else [])
+        read = self._with_called(ends + _inputs(_behind(function, ends)))
         for node in _walk(self._with_called([loop])):
             match node:
-                case ast.Await(ast.Call(ast.Attribute(owner, method))) if method in WRITES:
-                    written.add(_name(owner))
-        ends = _exits(loop) + ([loop.iter] if isinstance(loop, ast.For) else [])
-        return bool(written & _names(self._with_called(ends + _inputs(_behind(function, ends)))))
+                case ast.Await(ast.Call(ast.Attribute(owner, method), args)) if method in WRITES:
+                    if _name(owner) in _names(read) and _texts(args[:1]) <= _texts(_walk(read)):
+                        return True
+        return False
 
     def _sensors(self, trees: list[ast.AST]) -> set[str]:
         """The objects and functions from which those expressions take readings."""
@@ -116,6 +117,11 @@ def _name(node: ast.AST) -> str:
 
 def _names(trees: Iterable[ast.AST]) -> set[str]:
     return set(map(_name, _walk(trees))) - {""}
+
+
+def _texts(nodes: Iterable[ast.AST]) -> set[str]:
+    """The string literals among them, such as a dict's keys."""
+    return {n.value for n in nodes if isinstance(n, ast.Constant) and isinstance(n.value, str)}
 
 
 def _inputs(assignments: Iterable[_Assignment]) -> list[ast.AST]:

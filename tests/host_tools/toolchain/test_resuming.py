@@ -56,6 +56,8 @@ OTHERS = [
     ("for _ in range(600):\n ~(1)\n if litres > 60: break", MEASURES),
     ("end = time.time() + 60\nwhile time.time() < end: ~(1)", MEASURES),
     ("while litres < 60: ~(1); await shown.set('litres', litres)", MEASURES),
+    ("while litres < shown['goal']: ~(1); await shown.set('litres', litres)", MEASURES),
+    ("while shown['litres'] + litres < 60: ~(1); await shown.set('litres', litres)", ""),
 ]
 
 
