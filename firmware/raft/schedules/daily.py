@@ -6,7 +6,7 @@ come, or no longer fits the settings or the clock, is in due.py.
 
 from raft.daytime.timekeeper import JUMP_S
 from raft.daytime.timetable import next_time
-from raft.schedules.ledger import COUNTED, HANDLED, VOID
+from raft.schedules.ledger import COUNTED, HANDLED, UNKNOWN_UTC, VOID
 
 
 class Daily:
@@ -39,7 +39,7 @@ class Daily:
         if not (self.timetable and now):
             record.problem = "time" if self.timetable else "setting"
             if record.paused_s or view.is_stopped:
-                memory[VOID] = record.next_due
+                memory[VOID] = now or UNKNOWN_UTC
             return None
         if memory[HANDLED] > now + JUMP_S:  # The clock was set back, so those times come again.
             memory[HANDLED] = now

@@ -11,26 +11,35 @@ from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 MIN_LATE_S = 5  # Even a run that is on time starts a little late.
 MAX_RESULTS = 20  # of single due times in one decision, which must not hold up the node
 WEEK_S = 7 * 86400
+MAYBE_PAUSED = "it may have been due during a pause or stop"
 TOO_SOON = "it would follow the last run too soon"
 
 
 def remember(daily, record, view) -> None:
     """Bring the memory up to the record, and to a jump of the clock."""
     memory, count = record.memory, record.number + record.missed
-    if memory[COUNTED] < count and _was_scheduled(daily, record):
-        memory[HANDLED] = record.due
+    if memory[COUNTED] < count:
+        due = _last_due(daily, record, view.utc)
+        memory[HANDLED] = due
         if record.board and record.result != "missed":
-            age_s = max(0, view.utc - record.due - view.jump_s)
-            memory[LAST], memory[LAST_STAMP] = record.due, view.stamp - age_s
+            memory[LAST], memory[LAST_STAMP] = (
+                due,
+                view.stamp - max(0, view.utc - due - view.jump_s),
+            )
     memory[COUNTED] = count
     if view.jump_s and memory[LAST]:
         memory[LAST] = _last_run(memory, view, view.jump_s)
 
 
-def _was_scheduled(daily, record) -> bool:
-    """Without a memory, as after an upgrade, only the timetable tells it from a run on request."""
-    is_listed = daily.timetable and daily.after(record.due - 1) == record.due
-    return record.memory[COUNTED] >= 0 or is_listed
+def _last_due(daily, record, now: int) -> int:
+    """The last due time that has a result.
+
+    A new record has none, and a request has replaced it if the memory missed that, as under an
+    earlier version. The time before the announced one stands for it then.
+    """
+    if not daily.timetable or record.is_scheduled() or daily.after(record.due - 1) == record.due:
+        return record.due
+    return _before(daily, daily.after(min(now, (record.next_due or now + 1) - 1)))
 
 
 def _last_run(memory: list, view, jump_s: int) -> int:
@@ -50,8 +59,6 @@ def moved(daily, record) -> int:
 
 def settle_due(daily, record, view, refusal: str) -> bool:
     """Give a result to each due time that can't run. Returns whether the latest one can."""
-    if record.memory[VOID]:
-        refusal = "skipped"
     _pass_weeks(daily, record, view.utc, refusal or "missed")
     for _ in range(MAX_RESULTS):
         result = refusal or _obstacle(daily, record, view)
@@ -66,6 +73,9 @@ def settle_due(daily, record, view, refusal: str) -> bool:
 def _obstacle(daily, record, view) -> str:
     """The result of the announced time, if that can't run."""
     due = record.next_due
+    if due <= record.memory[VOID]:
+        record.remark = MAYBE_PAUSED
+        return "skipped"
     if daily.after(due) <= view.utc or view.utc - due > max(daily.late_s, MIN_LATE_S):
         return "missed"
     if 2 * (due - _last_run(record.memory, view, 0)) < due - _before(daily, due):
@@ -78,7 +88,8 @@ def note_run(daily, record, view, is_due: bool) -> None:
     if is_due:
         record.missed += _advance(daily, record) - 1
     else:  # The memory passes over a run on request.
-        record.due, record.memory[COUNTED] = view.utc, record.number + record.missed
+        record.note_request(view.utc)
+        record.memory[COUNTED] = record.number + record.missed
 
 
 def _advance(daily, record) -> int:

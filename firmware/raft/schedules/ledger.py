@@ -23,7 +23,8 @@ COUNTED = 1  # how many of the record's results it covers; -1 if it is new
 HANDLED = 2  # the last due time that has got a result
 LAST = 3  # when the last scheduled run that has started was due
 LAST_STAMP = 4  # the same in cluster time, which never jumps
-VOID = 5  # a due time that may have met a pause or a stop while no run could be planned
+VOID = 5  # until when a pause or a stop has held while no run could be planned
+UNKNOWN_UTC = 1 << 32  # later than any due time
 NO_MEMORY = 1, -1, 0, 0, 0, 0
 
 
@@ -69,6 +70,15 @@ class Record:
     def order_code(self) -> int:
         """The released encoding has one number for a pause, a request and its board."""
         return -self.paused_s or self.is_requested * (1 + self.wanted)
+
+    # The released encoding tells a run on request by a time that is no whole minute.
+
+    def note_request(self, utc: int) -> None:
+        self.due = max(0, utc - (utc % 60 == 0))
+
+    def is_scheduled(self) -> bool:
+        """Whether `due` certainly isn't the time of a request."""
+        return self.due > 0 and self.due % 60 == 0
 
     def outcome(self) -> tuple:
         """What the history shows of it."""
