@@ -22,7 +22,6 @@ Row = tuple[Any, ...]
 Statuses = Mapping[int, Mapping[str, Any]]
 
 PAGE_NUMBERS = rb"(\d{1,5})/(\d{1,3})"
-PAGE_KEY = re.compile(rules.PAGES + PAGE_NUMBERS)
 STATUS_S = 1.0  # for a board to confirm that it still declares settings
 
 
@@ -60,7 +59,7 @@ def is_record(key: bytes, value: bytes) -> bool:
     """Whether boards have written it, to declare settings."""
     if key == rules.FORMAT_KEY:
         return bool(value == rules.FORMAT)
-    return bool(PAGE_KEY.fullmatch(key) and page_in(value, _row)[1])
+    return bool(re.fullmatch(rules.PAGES + PAGE_NUMBERS, key) and page_in(value, _row)[1])
 
 
 def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:

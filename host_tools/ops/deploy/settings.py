@@ -1,14 +1,15 @@
 """What a deployment means for declared settings. A cluster that doesn't answer is no obstacle."""
 
+import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
-from host_tools.client import Client, ClusterError, settings
+from host_tools.client import Client, ClusterError, readings, settings
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
 from host_tools.ops.restore import shown
-from host_tools.raftlib import setting_rules
+from host_tools.raftlib import reading, setting_rules
 from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.analysis.settings import rows
 
@@ -35,10 +36,16 @@ def warnings(described: Cluster, apps: Iterable[Declared]) -> list[str]:
 
 def tidy(described: Cluster, deployed: Mapping[int, Declared | None]) -> None:
     """Delete the declarations of those boards that now have an app without any, or no app."""
-    boards = {board for board, app in deployed.items() if not (app and app.names("setting"))}
-    if not boards:
+    types = (
+        ("setting", setting_rules.PAGES, settings.is_record),
+        ("reading", reading.PAGES, readings.is_record),
+    )
+    if not deployed:
         return
     with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
-        for key in client.keys(setting_rules.PAGES) if client.get(setting_rules.FORMAT_KEY) else ():
-            if (match := settings.PAGE_KEY.fullmatch(key)) and int(match[1]) in boards:
-                client.delete(key)
+        for method, prefix, is_record in types:
+            boards = {board for board, app in deployed.items() if not (app and app.names(method))}
+            for key in client.keys(prefix) if boards else ():
+                match = re.fullmatch(prefix + settings.PAGE_NUMBERS, key)
+                if match and int(match[1]) in boards and is_record(key, client.get(key) or b""):
+                    client.delete(key)

@@ -5,6 +5,7 @@ from contextlib import closing
 
 import pytest
 
+from host_tools.ops.deploy.settings import tidy
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import LONG, run
 from tests.support.bridged import UNAVAILABLE, need_mosquitto, rigged
@@ -46,3 +47,6 @@ def test_a_reading_is_shown_until_its_sensor_dies_and_goes_with_its_app(tmp_path
         rig.nodes.stop()
         rig.start_nodes()  # without the app
         rig.until_shown("Air", None)
+        assert rig.client.keys("_readings/")
+        tidy(rig.cluster, {1: None})
+        assert not rig.client.keys("_readings/")

@@ -43,9 +43,8 @@ async def button():
 
 
 def duplex():
-    (app,) = re.findall(
-        r"```python\n(.*?)```", (MANUAL_FOLDER / "locks.md").read_text("utf-8"), re.S
-    )
+    page = (MANUAL_FOLDER / "locks.md").read_text("utf-8")
+    (app,) = [one for one in re.findall(r"```python\n(.*?)```", page, re.S) if "rotate=True" in one]
     assert len(app.splitlines()) <= 20
     return app.replace("node.run()", "")
 
@@ -124,7 +123,8 @@ def test_two_pumps_alternate_and_a_dead_one_is_left_out(tmp_path):
 
         assert {*pumps} == {1, 3} and pumps[:2] * 3 == pumps
         assert len(project._observer.periods(26, 1, {2})) <= 2, "it is tried ever more seldom"
-        (trouble,) = jobs.troubles(project._client.statuses(), {})
+        troubles = health.troubles(survey.take(project._client, 1))
+        (trouble,) = [one for one in troubles if one.type == "no_proof"]
         assert trouble.where == "job duty on node 2" and "relay" in trouble.remedy
 
 
