@@ -16,10 +16,20 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
         yield from _empty(statuses)
 
 
+def two_leaders(statuses: Statuses) -> str:
+    """The advice if a refused founding has a leader of its own; otherwise empty."""
+    rivals = [node for node in foreign_of(statuses) if statuses[node]["leader"]]
+    if not rivals:
+        return ""
+    return (
+        "two foundings take writes now, and a client may reach either, so switch off "
+        f"{text.nodes(rivals)} or the others at once; {LOG_MANUAL}"
+    )
+
+
 def _foreign(statuses: Statuses) -> Iterator[Trouble]:
     foreign = sorted(foreign_of(statuses))
-    is_clear = leader_of(statuses) and not any(statuses[node]["leader"] for node in foreign)
-    is_clear = is_clear and 2 * len(foreign) < len(statuses)
+    is_clear = leader_of(statuses) and 2 * len(foreign) < len(statuses)
     for node in foreign:
         others = text.nodes([n for n in statuses if n not in foreign and statuses[n]["last"]])
         what = f"its log is of another founding than that of {others}, so they refuse each other"
@@ -28,7 +38,7 @@ def _foreign(statuses: Statuses) -> Iterator[Trouble]:
         )
         if not is_clear:
             remedy = f"either may have the data that you want, so start all nodes, and {LOG_MANUAL}"
-        yield Trouble(f"node {node}", what, remedy, "foreign")
+        yield Trouble(f"node {node}", what, two_leaders(statuses) or remedy, "foreign")
 
 
 def empty_members(statuses: Statuses) -> list[int]:

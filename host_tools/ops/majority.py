@@ -33,7 +33,9 @@ def missing(statuses: Statuses, busy: Statuses, listed: Collection[int] = ()) ->
         for fault in dict.fromkeys(faults.values())
     ]
     what += f" ({'; '.join(causes)})" if causes else ""
-    remedy = _recovery(able, list(faults)) if able else _salvage(replies)
+    remedy = (
+        _recovery(able, {node: replies[node] for node in faults}) if able else _salvage(replies)
+    )
     if silent:
         restart, are = ("they restart", "they are") if silent[1:] else ("it restarts", "it is")
         start = f"start {text.nodes(silent)}, or wait if {restart}, and check again"
@@ -41,13 +43,17 @@ def missing(statuses: Statuses, busy: Statuses, listed: Collection[int] = ()) ->
     return Trouble("cluster", what, remedy, "no_majority")
 
 
-def _recovery(able: list[int], others: list[int]) -> str:
+def _recovery(able: list[int], others: Statuses) -> str:
+    """others: the nodes that can't vote. Their logs may hold the newer data."""
     if not others:
         return "`raftctl recover`"
-    return (
-        f"switch off {text.nodes(others)} and run `raftctl recover`, which keeps the data of "
-        f"{text.nodes(able)}; {LOG_MANUAL}"
+    steps = (
+        f"switch off {text.nodes(list(others))} and run `raftctl recover`, which keeps only the "
+        f"data of {text.nodes(able)}"
     )
+    if holders := [node for node, one in others.items() if one.get("last")]:
+        steps += f"; {text.nodes(holders)} may have newer data, which `raftctl salvage` saves"
+    return f"{steps}; {LOG_MANUAL}"
 
 
 def _salvage(replies: Statuses) -> str:

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import NotCommitted, Unknown, schedules
-from host_tools.ops import doctor, findings, health, majority
+from host_tools.ops import doctor, findings, foundings, health, majority
 from host_tools.ops.deploy import network
 from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.ota import Reached
@@ -56,6 +56,7 @@ def test_untrusted_and_empty_voters_count_together():
         site.erase(2, 3)
         site.start(2, 3)
         assert remedy_of(site).startswith("switch off nodes 2 and 3")
+        assert "nodes 2 and 3 may have newer data" in remedy_of(site)
         wipe(site, 1)
 
         assert remedy_of(site).startswith("save the keys of nodes 2 and 3 with `raftctl salvage`")
@@ -84,7 +85,38 @@ def test_an_absent_voter_is_named_before_a_foreign_one():
         site.start(3)
 
         assert remedy_of(site).startswith("start node 2,")
+        assert "may have newer data" in remedy_of(site)
         site.join(2)
+
+
+def test_two_foundings_that_both_lead_are_reported_as_urgent():
+    with site_of(3, joining=(2, 3)) as site:
+        site.join(1)
+        for id in 2, 3:
+            site.start(id)
+            site.client.add_member(site.boards[id].member)
+            site.join(id)
+        assert not foundings.two_leaders(site.client.statuses())
+        site.stop(2, 3)
+        site.erase(1)
+        site.join(1)
+        site.put("mode", "second")
+        site.start(2, 3)
+
+        assert "two foundings take writes now" in site.report()[1]
+
+
+def test_a_foreign_node_serves_no_stale_read_while_the_cluster_has_lost_its_leader():
+    with site_of() as site:
+        begin_afresh(site)
+        site.client.transfer(1)
+        site.start(3)
+        site.simulation.run(6)
+        site.stop(2)
+        site.simulation.run(60)
+
+        with pytest.raises(NotCommitted):
+            site.client.local("mode", 3)
 
 
 def test_a_recovery_that_cannot_commit_has_an_unknown_outcome():

@@ -44,9 +44,9 @@ def note_foreign(node, own: Claim, peer: int, stage: int) -> None:
     foreign = node.greeter.foreign
     if stage and peer not in foreign and own.stage >= WRITTEN:
         node.events("foreign", peer=peer)
-    foreign.pop(peer, None)
+    has_led = foreign.pop(peer, False)
     if stage:
-        foreign[peer] = stage == LEADING
+        foreign[peer] = has_led or stage == LEADING
     if LATE < own.stage < WRITTEN and not node.core.term:
         # This founder may have lost a log of that founding, so it must not begin another.
         node.core.withhold_vote(bool(foreign))

@@ -10,6 +10,7 @@ import click
 from host_tools import compat
 from host_tools.cli.commands.values import STDIN, answer_no, connected, resumable
 from host_tools.cli.options import (
+    NOT_COMMITTED,
     NOT_POSSIBLE,
     Failure,
     TakesValues,
@@ -19,7 +20,7 @@ from host_tools.cli.options import (
 from host_tools.client import Client, jobs
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
-from host_tools.ops import fencing, pauses
+from host_tools.ops import fencing, foundings, pauses
 from host_tools.ops.restore import Import, Step, exported, named, shown
 
 STDOUT = "-"
@@ -48,6 +49,8 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
     """
     with connected(cluster_file, timeout) as client:
         contents = exported(client, os.fsencode(prefix))
+        if advice := foundings.two_leaders(client.statuses()):
+            raise Failure(f"nothing was written, because {advice}", NOT_COMMITTED)
     if not contents.entries and prefix:
         answer_no(
             f"no key begins with {prefix}, so nothing was written; a file is named by --output"
