@@ -38,6 +38,7 @@ CLIENT_BOARD_S = 3.0  # a TLS handshake holds a board for two
 POLL_S = 0.2
 HANDOVER_S = 3.0  # for which a lock may be free between two turns
 CAS_ATTEMPTS = 20
+HAS_NO_RUNS = "is an exclusive job or a lock, and only a schedule has runs; a pause stops any job"
 CONTENDED = "the schedule's record keeps changing: try again"
 
 
@@ -125,14 +126,15 @@ def can_stop_waiting_run(client: Client, name: str) -> bool:
 def pause(client: Client, name: str, seconds: float | None) -> None:
     pause_s = control.pause_length(seconds)  # raises ValueError before anything is sent
     seen = statuses(client, STATUS_S)
-    if _is_schedule(client, name):
+    is_exclusive = _runs_unscheduled(seen, name)
+    if not is_exclusive and _is_schedule(client, name):
         require_new(client, name, seen, "a pause")
     elif old := [b for b in schedules.reports_of(seen, name) if lacks_holds(seen[b])]:
         raise Refused(
             f"{name} is no schedule, so a version before 0.5.0 would ignore its pause: "
             f"`raftctl deploy` to board {text.listed(old)} first"
         )
-    order(client, name, pause_s)
+    order(client, name, pause_s, has_record=not is_exclusive)
 
 
 def unpause(client: Client, name: str) -> bool:
@@ -143,6 +145,13 @@ def unpause(client: Client, name: str) -> bool:
 
 def lacks_holds(status: Mapping[str, Any]) -> bool:
     return str(status.get("version", "")).startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+
+
+def _runs_unscheduled(seen: Statuses, name: str) -> bool:
+    """A job that was a schedule once still has that record, so only the boards can tell."""
+    return any(
+        job.name == name and job.holder and not job.is_schedule for job in schedules.jobs(seen, {})
+    )
 
 
 def _is_schedule(client: Client, name: str) -> bool:
@@ -156,10 +165,10 @@ def _is_schedule(client: Client, name: str) -> bool:
         raise
 
 
-def order(client: Client, name: str, pause_s: int | None) -> ledger.Record:
+def order(client: Client, name: str, pause_s: int | None, has_record: bool = True) -> ledger.Record:
     """Store the owner's order (see `control.order_holds`). Returns the record from before it."""
     key, hold_key = schedules.key_of(name)[: kv.MAX_KEY], hold_format.hold_key(name.encode())
-    before = ledger.Record(client.get(key))
+    before = ledger.Record(client.get(key) if has_record else None)
     holds: list[int] = []
 
     def with_order(value: bytes | None) -> bytes:
@@ -201,16 +210,15 @@ def record_of(client: Client, name: str) -> tuple[bytes, Record]:
         if job.name == name and job.is_schedule:
             raise Refused(f"no board has started the schedule {name} yet: see `raftctl status`")
         if job.name == name:
-            raise Refused(
-                f"{name} is an exclusive job or a lock, and only a schedule has runs; "
-                "a pause stops any job"
-            )
+            raise Refused(f"{name} {HAS_NO_RUNS}")
     raise Refused(f"no schedule is called {name}: `raftctl jobs` lists them")
 
 
 def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
     """Raises Refused if a board would ignore `what`, such as "a stop"."""
     reports = schedules.reports_of(seen, name)
+    if _runs_unscheduled(seen, name) and not any(lacks_holds(seen[board]) for board in reports):
+        raise Refused(f"{name} {HAS_NO_RUNS}")
     old = sorted(
         board
         for board, report in reports.items()

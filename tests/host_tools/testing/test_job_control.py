@@ -10,6 +10,7 @@ from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import health, jobs, survey
 from host_tools.testing import Project
 from host_tools.testing.schedule import Options, Run
+from raft.schedules.ledger import Record
 from tests.support import projects
 
 PUMP = """
@@ -184,6 +185,19 @@ def test_the_pause_of_an_exclusive_job_is_shown(tmp_path, capsys):
         assert "paused until" in summary.line and not summary.remedy
         table = capsys.readouterr().out
         assert re.search("not scheduled +paused", table) and "no board" not in table
+
+
+def test_an_exclusive_job_that_was_a_schedule_can_be_paused(tmp_path):
+    with Project(projects.make(tmp_path, TOP_OFF % "", 1)) as project:
+        project.wait_for(lambda: project.driving(26))
+        client, leftover = project._client, Record(None).encoded()
+        client.put("_jobs/pump", leftover)
+        with pytest.raises(Refused, match="a pause stops any job"):
+            client.stop_job("pump")
+        client.pause_job("pump", 60)
+        project.run(3)
+
+        assert not project.driving(26) and client.get("_jobs/pump") == leftover
 
 
 def test_a_waiting_run_is_stopped_and_listed(tmp_path):
