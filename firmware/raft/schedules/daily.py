@@ -31,7 +31,6 @@ class Daily:
 
     def plan(self, record, view):
         memory, now = record.memory, view.utc
-        record.wait_s = record.every_s = 0
         if now and (view.jump_s or memory[COUNTED] != record.number + record.missed):
             from raft.schedules.due import remember
 
@@ -41,6 +40,7 @@ class Daily:
             if record.paused_s or view.is_stopped:
                 memory[VOID] = now or UNKNOWN_UTC
             return None
+        record.wait_s = record.every_s = 0
         if memory[HANDLED] > now + JUMP_S:  # The clock was set back, so those times come again.
             memory[HANDLED] = now
         if record.next_due and self.after(record.next_due - 1) != record.next_due:

@@ -5,7 +5,7 @@ from raft.locks.hold_format import FOR_EVER_S
 IDLE, WAIT, START = 0, 1, 2  # WAIT: a run is due, and waits for its outputs
 
 CHECKPOINT_S = 60
-REQUEST_MS = 30000  # for which a request outlives a change of holders
+REQUEST_MS = 30000  # for which a request outlives a change of holders, or a paused lock
 OVERDUE_MS = 60000
 
 
@@ -60,7 +60,8 @@ def pass_over(record, result: str, count: int) -> None:
 
 def _update_orders(record, view) -> None:
     age_ms = view.now_ms - view.ordered_ms
-    if view.is_new_holder and not (view.has_seen_order and age_ms < REQUEST_MS):
+    is_fresh = view.has_seen_order and age_ms < REQUEST_MS
+    if (view.is_new_holder or view.is_stopped) and not is_fresh:
         record.is_requested = False  # It may be days old.
     if record.paused_s < FOR_EVER_S and age_ms // 1000 >= min(CHECKPOINT_S, record.paused_s):
         record.paused_s -= age_ms // 1000

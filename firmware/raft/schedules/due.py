@@ -19,7 +19,7 @@ def remember(daily, record, view) -> None:
     """Bring the memory up to the record, and to a jump of the clock."""
     memory, count = record.memory, record.number + record.missed
     if memory[COUNTED] < count:
-        due = _last_due(daily, record, view.utc)
+        due = _last_due(daily, record, view)
         memory[HANDLED] = due
         if record.board and record.result != "missed":
             memory[LAST], memory[LAST_STAMP] = (
@@ -31,12 +31,15 @@ def remember(daily, record, view) -> None:
         memory[LAST] = _last_run(memory, view, view.jump_s)
 
 
-def _last_due(daily, record, now: int) -> int:
+def _last_due(daily, record, view) -> int:
     """The last due time that has a result.
 
     A new record has none, and a request has replaced it if the memory missed that, as under an
     earlier version. The time before the announced one stands for it then.
     """
+    now = view.utc
+    if record.every_s:  # The app's former version had an interval.
+        return now - (view.now_ms - view.started_ms) // 1000
     if not daily.timetable or record.is_scheduled() or daily.after(record.due - 1) == record.due:
         return record.due
     return _before(daily, daily.after(min(now, (record.next_due or now + 1) - 1)))

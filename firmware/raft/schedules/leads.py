@@ -62,6 +62,11 @@ class Leads:
                 return lead
         return None
 
+    def ends_short(self, mask: int) -> bool:
+        """Whether those outputs would replace a marked lead time that is still owed."""
+        lead = self._current
+        return bool(mask and lead and lead.is_marked and lead.owed_ms > 0 and not lead.pins & mask)
+
     def obstacle(self) -> str:
         """Why the run can't go on with the present step, or ""."""
         for lead in self._leads:

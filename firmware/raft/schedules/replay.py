@@ -7,9 +7,9 @@ leaves. If the booking reaches past the step, later steps are shortened by the r
 leads.py says in which order the outputs go on again.
 """
 
-from raft.schedules.leads import Leads
+from raft.schedules.leads import CHANGED, Leads
 from raft.schedules.ledger import ALL_DONE_S, NO_PLACE, PLACE_PREFIX
-from raft.schedules.run import REPLAYING
+from raft.schedules.run import REPLAYING, RUNNING
 from raft.values.padded import fields_in
 
 OUTSIDE = "a resumed run waits outside run.sleep()"
@@ -46,8 +46,10 @@ class Replay:
         if run.step == self._step:
             length_ms = min(length_ms, self._length_ms)
         left_ms = length_ms - self._skip(length_ms) if run.state == REPLAYING else length_ms
-        if left_ms and repeat:
-            left_ms = length_ms
+        if run.step >= self._step and repeat:
+            left_ms, self._unserved = length_ms, 0
+        if run.step > self._step and self._leads.ends_short(run.mask()):
+            run.cut(CHANGED)
         self._leads.begin_step(run.mask(), repeat, length_ms)
         self._leads.owe(length_ms - left_ms)
         if left_ms and self._leads.obstacle():
@@ -115,6 +117,8 @@ class Replay:
             self._held_ms += passed_ms
             if passed_ms >= left_ms or self._held_ms > 1000 * run.taking.ttl_s:
                 run.fall_short("a lead time shortened it: use repeat=True")
+        if passed_ms >= left_ms and self._skip_ms > 0 and run.state == RUNNING:
+            run.state = REPLAYING  # The booking reaches past this step, which was repeated.
         return passed_ms
 
     def check_progress(self) -> None:

@@ -10,6 +10,8 @@ YIELD_MS = 1000  # after a run, in which a task that waits takes the lock
 EARLY_MS = 2000
 TIE_MS = 2000  # Boards may see two requests within that time in different orders.
 INTERRUPTED_S = 1 << 29
+CLOCK_MS = 120000  # after a board's start, for which an interrupted run may wait for the time
+CLAIM_S = 3  # within which a holder records that its due run waits
 
 
 def waited_s(record, utc: int, late_s: int):
@@ -18,18 +20,22 @@ def waited_s(record, utc: int, late_s: int):
     It depends on no board's own count, so that two holders never wait for each other.
     """
     if record.result == "running":
-        return INTERRUPTED_S if record.every_s or utc else None
-    if record.paused_s or record.problem not in ("", "waiting"):
+        return INTERRUPTED_S
+    if record.paused_s or record.problem not in ("", "waiting", "time"):
         return None
     if record.every_s:
         return -record.wait_s if record.wait_s <= 0 else None
     return utc - record.next_due if utc and 0 <= utc - record.next_due <= late_s else None
 
 
-def _can_start(schedule) -> bool:
-    """A schedule that has failed may lack a holder for minutes, and holds up no other then."""
-    has_failed = schedule.record.result == "failed" or schedule.job.holds[REST_S]
-    return schedule.record.problem == "waiting" or not has_failed
+def _can_start(schedule, utc: int) -> bool:
+    """A schedule that lacks the time, or a holder after a failure, holds up others only briefly."""
+    record = schedule.record
+    if schedule.timing.IS_DAILY and not utc:
+        return schedule.view.now_ms < CLOCK_MS
+    has_failed = record.result == "failed" or schedule.job.holds[REST_S]
+    is_just_due = record.next_due <= utc < record.next_due + CLAIM_S and utc > 0
+    return record.problem == "waiting" or is_just_due or not has_failed
 
 
 class Sharing:
@@ -89,7 +95,7 @@ class Sharing:
         utc = max([one.view.utc for one in sharers])
         for one in sharers:
             seconds = waited_s(one.record, utc, one.timing.late_s)
-            if seconds is not None and seconds > longest_s and _can_start(one):
+            if seconds is not None and seconds > longest_s and _can_start(one, utc):
                 first, longest_s = one, seconds
         if longest_s >= 0:
             return first is schedule

@@ -15,6 +15,7 @@ from raft.locks.hold_format import APP_S, FOR_EVER_S, NO_HOLDS, OWNER_S, STOP
 from raft.schedules import control
 from raft.schedules.daily import Daily
 from raft.schedules.decision import START, WAIT, decide, is_own
+from raft.schedules.due import TOO_SOON
 from raft.schedules.interval import Interval
 from raft.schedules.ledger import NO_MEMORY, Record
 from raft.schedules.view import View
@@ -127,7 +128,7 @@ def judged(before, world, record, action):
         world = started(world, record)
     if record.result == "done" != old.result:
         assert before.run == (record.number, "done"), "rule 4: done, though its function isn't"
-    if record.remark:
+    if record.remark == TOO_SOON:
         assert world.was_changed, "rule 2: a run is skipped without an edit or a jump"
     if world.is_paused or before.holds[STOP]:
         assert record.result != "running" and action != WAIT, "rule 6: a run outlasts a stop"

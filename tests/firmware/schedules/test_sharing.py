@@ -3,6 +3,7 @@
 import pytest
 
 from raft.locks.locking import LockLost
+from raft.schedules.daily import Daily
 from tests.firmware.locks.bench import Output, having, holds_of
 from tests.firmware.schedules.bench import declared, held, leading, record_of
 
@@ -51,6 +52,28 @@ def test_which_schedule_is_next(node, schedule, own, other, rest_s, is_next):
     assert shared.must_wait(schedule) != is_next
     shared.update_need(schedule, True, 0)
     assert shared.is_wanted == is_next
+
+
+@pytest.mark.parametrize(
+    "result, utc, now_ms, must_wait",
+    [
+        ("running", 0, 119_000, True),
+        ("running", 0, 120_000, False),
+        ("running", 700, 120_000, True),
+        ("failed", 602, 0, True),
+        ("failed", 603, 0, False),
+    ],
+)
+def test_a_daily_run_that_cannot_start_is_awaited_briefly(
+    node, schedule, result, utc, now_ms, must_wait
+):
+    record = record_of(result=result, every_s=0, next_due=600)
+    rival = having(leading(node, "b", lock="pump"), record=record, timing=Daily(900, 0, None))
+    having(rival.view, utc=utc, now_ms=now_ms)
+    schedule.record = record_of(**ASKED)
+    shared = having(schedule.shared, is_wanted=True, taking=held(node, schedule.shared.job))
+
+    assert shared.must_wait(schedule) == must_wait
 
 
 @pytest.mark.parametrize(
