@@ -322,6 +322,12 @@ class Node(Driver):
 
         return survey(self)
 
+    def page_catalog(self):
+        """For the page's server on a board without an app. It is no part of the API."""
+        from raft.catalog import Catalog
+
+        return Catalog(self)
+
     # What runs beside the node. Each is a task that is started again when it fails.
 
     def task(self, function):

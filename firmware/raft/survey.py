@@ -44,14 +44,14 @@ async def survey(node) -> dict:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
     if not SMALL_HEAP and not node.supervisor:  # a computer has the sockets to ask all at once
-        statuses = await asyncio.gather(*[_status(node, member) for member in pending])
+        statuses = await asyncio.gather(*[member_status(node, member) for member in pending])
         requests.require_running(node)
     summaries, busy, standings, terms, known, last = {}, {}, {}, {0: (0, 0)}, (False, -1), 0
     for member in pending:
         if not SMALL_HEAP and not node.supervisor:
             status = statuses.pop(0)
         else:
-            status = await _status(node, member)
+            status = await member_status(node, member)
         if isinstance(status, str):
             busy[member] = status
         elif status:
@@ -100,7 +100,7 @@ def _add_heard(core, summaries: dict) -> None:
         raise NotCommitted("the leader sends no status: try again, or ask on the leader")
 
 
-async def _status(node, member: int):
+async def member_status(node, member: int):
     """A dict; the member's fault if it has no heap for one; None if it doesn't reply."""
     if IS_CLIENT:
         for _ in range(ATTEMPTS):

@@ -1,4 +1,4 @@
-"""The server of the owner's page (manual/page.md). It uses only the API that apps have.
+"""The server of the owner's page (manual/page.md).
 
 `raftctl deploy` links it into one module, for the boards that cluster.toml names.
 """

@@ -7,21 +7,28 @@ from raft.requests import ClusterError, NotCommitted
 MIN_VERDICT_MS = 5000  # between two surveys, each of which is work for every node
 MAX_VERDICT_MS = 30000
 EXPIRED_MS = 60000  # an older verdict isn't sent
-CURRENT_S = 5  # with an older local copy there is no leader, and a read would wait in vain
 MAX_AGE_S = 1000000
+
+# The linker sets these for each board.
+HAS_OWN_APP = True
+HAS_READINGS = True
 
 
 class Api:
-    """node: the app's. boards: [id, host, the port of its page or 0] of each."""
+    """config: `boards`, with [id, host, the port of its page or 0] of each; and `current_s`, an age
+    that the local copy doesn't reach while there is a leader.
+    """
 
-    def __init__(self, node, boards: list) -> None:
-        self._node = node
-        self._boards = boards
+    def __init__(self, node, config: dict) -> None:
+        self._node = self._app = node
+        if not HAS_OWN_APP:
+            self._app = node.page_catalog()
+        self._config = config
         self._verdict: dict = {}
         self._verdict_ms = EXPIRED_MS  # since its survey began
         self._survey_ms = EXPIRED_MS  # since the latest one began
         self._is_surveying = False
-        self._schedules: list = []
+        self._jobs: dict = {}  # by name: whether it is a schedule
 
     def pass_time(self, ms: int) -> None:
         self._verdict_ms = min(EXPIRED_MS, self._verdict_ms + ms)
@@ -35,7 +42,7 @@ class Api:
             elif action == "state":
                 await self._state(emit, 1000 * int(value or "30"))
             elif action == "history":
-                for run in await self._control(name).history():
+                for run in await self._control(action, name).history():
                     await emit(["run", run])
             else:
                 await self._change(action, name, value)
@@ -49,11 +56,15 @@ class Api:
         """The status is large, so no variable keeps it while a row is sent."""
         status = self._node.status()
         jobs, outputs = status.get("jobs", {}), []
-        self._schedules = [name for name in jobs if len(jobs[name]) > 3]
+        if HAS_OWN_APP:
+            for name in jobs:
+                self._jobs[name] = len(jobs[name]) > 3
+        else:
+            self._jobs = self._app.is_schedule
         for pin, lock, safe in status.get("outputs", ()):
             outputs.append([pin, lock, Pin(pin).value() != safe])
         role, leader, hosts = status["role"], status["leader"], status.get("hosts", {})
-        return ["board", status["node"], role, leader, outputs, jobs, hosts]
+        return ["board", status["node"], role, leader, outputs, jobs, hosts, status.get("active")]
 
     async def _state(self, emit, max_verdict_ms: int) -> None:
         node = self._node
@@ -61,23 +72,34 @@ class Api:
             age_s = min(node.local_age_s(), MAX_AGE_S)
         except RuntimeError:  # a client board whose app has no local copy
             age_s = 0
-        await emit(["cluster", node.cluster, age_s, self._boards])
+        if age_s < self._config["current_s"]:
+            age_s = 0
+        await emit(["cluster", node.cluster, age_s, self._config["boards"]])
         await emit(self._board_row())
+        if not HAS_OWN_APP:
+            for row in self._app.peer_rows():
+                await emit(row)
         if self._verdict_ms < EXPIRED_MS:
             await emit(["verdict", self._verdict, self._verdict_ms // 1000])
         is_due = self._survey_ms >= max(MIN_VERDICT_MS, min(max_verdict_ms, MAX_VERDICT_MS))
         if is_due and not self._is_surveying:
             self._is_surveying, self._survey_ms = True, 0
             node.task(self.page_health)
-        for setting in node.declared:
+        for setting in self._app.declared:
             try:
                 value = setting.value
             except ValueError:
                 value = None
             await emit(["setting", setting.declaration, value])
-        for name in self._schedules if age_s < CURRENT_S else ():
+        if HAS_READINGS:
+            for reading in getattr(self._app, "readings", ()):
+                fields = dict(zip(("name", "unit", "min", "max", "max_age_s"), reading.row))
+                await emit(["reading", fields, reading.value])
+        jobs = self._jobs
+        for name in () if age_s else jobs:  # Without a leader, a read would wait in vain.
             try:
-                await emit(["job", name, await node.job_control(name).state()])
+                state = await node.job_control(name).state()
+                await emit(["job" if jobs[name] else "exclusive", name, state])
             except ValueError:
                 pass  # no board has started it yet
 
@@ -90,27 +112,28 @@ class Api:
         finally:
             self._verdict_ms, self._is_surveying = self._survey_ms, False
 
-    def _control(self, name: str):
-        if not self._schedules:
+    def _control(self, action: str, name: str):
+        if name not in self._jobs:
             self._board_row()
-        if name not in self._schedules:
-            raise ValueError("this board's app has no such schedule")
+        if name not in self._jobs or not (self._jobs[name] or action.endswith("pause")):
+            raise ValueError("there is no such schedule")
         control = self._node.job_control(name)
         control.is_owner = True
         return control
 
-    async def _change(self, action: str, name: str, value: str) -> None:
+    def _change(self, action: str, name: str, value: str):
+        """Returns the coroutine that makes the change."""
         if action == "set":
-            for setting in self._node.declared:
+            for setting in self._app.declared:
                 if setting.name == name:
-                    return await setting.set(value)
-            raise ValueError("this board's app declares no such setting")
-        if action == "run":
-            return await self._control(name).run()
-        if action == "stop":
-            return await self._control(name).stop()
+                    return setting.set(value)
+            raise ValueError("there is no such setting")
         if action == "pause":
-            return await self._control(name).pause(int(value) if value else None)
+            return self._control(action, name).pause(int(value) if value else None)
         if action == "unpause":
-            return await self._control(name).unpause()
+            return self._control(action, name).unpause()
+        if action == "run":
+            return self._control(action, name).run()
+        if action == "stop":
+            return self._control(action, name).stop()
         raise ValueError("there is no such action")

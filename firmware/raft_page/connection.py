@@ -20,14 +20,14 @@ POLL_MS = 20
 HEAD = (
     b"HTTP/1.1 %d \r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"
     b"Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
+    # The page of another board must be able to read a reply. access.py decides who gets one.
+    b"Access-Control-Allow-Origin: *\r\n\r\n"
 )
-# The page of another board must be able to read a reply. access.py decides who gets one.
-READABLE = b"Access-Control-Allow-Origin: *\r\n"
 LAST_CHUNK = b"0\r\n\r\n"
 
 
 class Refusal(Exception):
-    """Its arguments are an HTTP status and a sentence (bytes)."""
+    """Its argument is an HTTP status, for which host_tools/page/refusals.py has the reply."""
 
 
 class Connection:
@@ -45,7 +45,7 @@ class Connection:
         """(method, path, host, origin, body), as bytes; origin may be None. Raises Refusal."""
         words = (await self._line()).split()
         if len(words) != 3:
-            raise Refusal(400, b"This is no HTTP request.")
+            raise Refusal(400)
         host, origin, size = b"", None, b"0"
         line = await self._line()
         while line:
@@ -58,10 +58,10 @@ class Connection:
                 size = value.strip()
             line = await self._line()
         if not size.isdigit() or int(size) > MAX_BODY:
-            raise Refusal(413, b"The request is too long.")
+            raise Refusal(413)
         while len(self._unread) < int(size):
             self._unread += await self._receive()
-        return words[0], words[1], host, origin, self._unread[: int(size)]
+        return words[0], words[1].partition(b"?")[0], host, origin, self._unread[: int(size)]
 
     async def _line(self) -> bytes:
         line, end = b"", b""
@@ -70,7 +70,7 @@ class Connection:
             line = (line + part[:MAX_LINE])[:MAX_LINE]
             self._head_bytes += len(part) + len(end)
             if self._head_bytes > MAX_HEAD:
-                raise Refusal(431, b"The request is too long.")
+                raise Refusal(431)
         return line.strip()
 
     async def _receive(self) -> bytes:
@@ -80,9 +80,9 @@ class Connection:
             if data:
                 return data
             if data is not None:
-                raise Refusal(400, b"The request is incomplete.")
+                raise Refusal(400)
             await sleep_ms(POLL_MS)
-        raise Refusal(408, b"The request is incomplete.")
+        raise Refusal(408)
 
     def _available(self):
         """Bytes, which are empty at the end of the stream; None if none have arrived."""
@@ -127,11 +127,6 @@ class Connection:
             if not self._available():
                 break
         self._socket.send(reply)
-
-
-def head(status: int) -> bytes:
-    """Of a reply whose body follows in chunks."""
-    return HEAD % status + READABLE * (status != 403) + b"\r\n"
 
 
 def chunk(line: bytes) -> bytes:

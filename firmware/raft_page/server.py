@@ -9,19 +9,20 @@ import socket
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft_page.access import Access
 from raft_page.api import Api
-from raft_page.connection import LAST_CHUNK, Connection, Refusal, chunk, head
+from raft_page.connection import HEAD, LAST_CHUNK, Connection, Refusal, chunk
 
 MAX_CONNECTIONS = 3  # lwIP has ten sockets, and a node needs up to four
 BACKLOG = 3
 ACCEPT_MS = 100  # so it takes at most ten connections a second
 FULL_MS = 500  # for which a connection may wait for a free slot
+API_FIELDS = 7  # Scripts may unpack a row of /api, so it keeps its released length.
 
 
 class Server:
-    """node: the app's. file: the reply that carries the page.
+    """node: the app's. file: the reply that carries the page; with a status appended, a refusal.
 
-    config: `port`; `salt` and `hash`, of the password; `names` and `ports`, by which boards serve
-    the page, between spaces; `boards`, see api.py.
+    config: `port`; `salt` and `hash`, of the password; `key` and `key_salt`, for proofs of
+    it; `names` and `ports`, by which boards serve the page, between spaces; and see api.py.
     """
 
     def __init__(self, node, config: dict, file: str) -> None:
@@ -29,7 +30,7 @@ class Server:
         self._port = config["port"]
         self._file = file
         self._access = Access(config)
-        self._api = Api(node, config["boards"])
+        self._api = Api(node, config)
         self._accepted: list = []  # (socket, address), until its task starts
         self._count = 0  # of open connections
 
@@ -66,7 +67,8 @@ class Server:
                 self._accepted.append((sock, address[0]))
                 self._count += 1
                 return
-            Connection(sock).refuse_at_once(refusal(503, b"The board is busy: try again."))
+            reply = HEAD % 503 + chunk(b"The board is busy: try again.") + LAST_CHUNK
+            Connection(sock).refuse_at_once(reply)
         except (OSError, MemoryError):
             pass  # usually no connection waits
         if sock:
@@ -81,7 +83,7 @@ class Server:
             try:
                 await self._reply(connection, address)
             except Refusal as e:
-                await connection.send(refusal(e.args[0], e.args[1]))
+                await connection.send_file(self._file + str(e.args[0]))
             await connection.finish()
         except (OSError, MemoryError):
             pass  # the page tries again
@@ -94,23 +96,24 @@ class Server:
         self._access.check_site(host, origin)
         if (method, path) == (b"GET", b"/"):
             return await connection.send_file(self._file)
-        if (method, path) != (b"POST", b"/api"):
-            raise Refusal(404, b"The page is at /.")
-        # Lines, not JSON: a short text of nested lists would take a lot of heap to parse.
-        password, _, body = body.partition(b"\n")
-        self._access.check_password(address, password)
-        try:
-            action, name, value = body.decode().split("\n", 2)
-        except ValueError:  # UnicodeError is one
-            raise Refusal(400, b"Send four lines of UTF-8: password, action, name and value.")
+        if method != b"POST" or path not in (b"/api", b"/signed", b"/challenge"):
+            raise Refusal(404)
 
         def emit(row: list):
+            row = row[:API_FIELDS] if path == b"/api" else row
             return connection.send(chunk(json.dumps(row).encode()))
 
-        await connection.send(head(200))
-        await self._api.reply(emit, action, name, value)
+        if path == b"/challenge":
+            await connection.send(HEAD % 200)
+            await emit(self._access.challenge_row(self._node.id))
+        else:
+            # Lines, not JSON: a short text of nested lists would take a lot of heap to parse.
+            given, _, body = body.partition(b"\n")
+            self._access.check_password(address, given, None if path == b"/api" else body)
+            try:
+                action, name, value = body.decode().split("\n", 2)
+            except ValueError:  # UnicodeError is one
+                raise Refusal(400)
+            await connection.send(HEAD % 200)
+            await self._api.reply(emit, action, name, value)
         await connection.send(LAST_CHUNK)
-
-
-def refusal(status: int, sentence: bytes) -> bytes:
-    return head(status) + chunk(sentence) + LAST_CHUNK

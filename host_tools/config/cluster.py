@@ -223,8 +223,10 @@ def _check_page(root: Table, described: Cluster) -> None:
     for table, boards in sections:
         if table.values.get("page") and described.link == ESPNOW:
             table.fail("page", 'needs a network, and `link` is "espnow": make that "both"')
-        if table.values.get("page") and all(b.sleeps or not described.app_of(b) for b in boards):
-            table.fail("page", "needs a board that has an app and doesn't sleep: see [app]")
+        if table.values.get("page") and not any(map(described.app_of, everyone.values())):
+            table.fail("page", "needs a board that has an app: see [app]")
+        if table.values.get("page") and all(board.sleeps for board in boards):
+            table.fail("page", "needs a board that doesn't sleep")
 
 
 def _refuse_cpu_mhz(table: Table) -> None:

@@ -242,8 +242,10 @@ class Cluster:
 
     def page_port(self, member: Member) -> int:
         """At which its board serves the owner's page; 0 if it doesn't."""
-        is_able = self.running_app(member) and not member.sleeps
-        return self.settings_of(member).page or 0 if is_able else 0
+        # A node without an app may have none to save its heap, so only its own `page` counts.
+        is_meant = self.running_app(member) or member.is_client or member.settings.page
+        is_able = not member.sleeps and any(map(self.app_of, self.everyone.values()))
+        return self.settings_of(member).page or 0 if is_meant and is_able else 0
 
     def around(self, client: int) -> "Cluster":
         """A client board as raftctl speaks to it: as a cluster of one, with that board's key."""

@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+import math
 from collections.abc import Mapping
 from typing import Any
 
@@ -14,6 +15,9 @@ from host_tools.config.secrets_file import Secrets, SecretsError
 
 SETTING = "_page"  # in the app's settings, from which firmware/raft_page/start.py removes it
 SALT_DIGITS = 32
+KEY_ROUNDS = 20_000  # as in page/parts/proof.js
+GRACE_S = 5  # for lost datagrams; the page takes an age from here on for stale
+CACHE_LAG_S = 5  # of a client board's copy, while its watch moves from a dead node to another
 
 
 def serving(described: Cluster) -> dict[int, int]:
@@ -36,21 +40,36 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
     """What firmware/raft_page/server.py needs. entry: the app's module. Raises SecretsError."""
     # Not random, so that an unchanged deployment stays unchanged.
     salt = hmac.new(bytes.fromhex(secrets.keys[0]), b"page", "sha256").hexdigest()[:SALT_DIGITS]
+    key_salt = hashlib.sha256(salt.encode()).hexdigest()[:16]  # This one is public.
     ports = serving(described)
     # No board can find a client board whose address may change.
     clients = [one for one in described.clients.values() if one.id in ports and one.host != AUTO]
     boards = [*described.nodes.values(), *clients]
-    names = {board_names(one.id)[-1] for one in (*boards, member)}
+    names = {board_names(board)[0] for board in (*described.nodes, *ports, member.id)}
     names |= {one.host.lower() for one in boards if one.host != AUTO and not is_address(one.host)}
     return {
         "entry": entry,
         "port": described.page_port(member),
         "salt": salt,
         "hash": hashlib.sha256((salt + password(described, secrets)).encode()).hexdigest(),
+        "key_salt": key_salt,
+        "key": proof_key(password(described, secrets), key_salt),
+        "current_s": _current_s(described, member),
         "names": " ".join(sorted(names)),
         "ports": " ".join(map(str, sorted(set(ports.values())))),
         "boards": [[one.id, one.host * (one.host != AUTO), ports.get(one.id, 0)] for one in boards],
     }
+
+
+def proof_key(password: str, salt: str) -> str:
+    """The key with which a browser signs its requests (manual/protocol.md)."""
+    return hashlib.pbkdf2_hmac("sha256", password.encode(), salt.encode(), KEY_ROUNDS).hex()
+
+
+def _current_s(described: Cluster, member: Member) -> int:
+    """A healthy follower counts its copy as two checks of the quorum old (`Core.age_ms`)."""
+    lag_s = math.ceil((2 * described.election_ms[1] + 3 * described.heartbeat_ms) / 1000)
+    return GRACE_S + max(lag_s, CACHE_LAG_S * member.is_client)
 
 
 def line(described: Cluster, boards: Mapping[int, str]) -> str:

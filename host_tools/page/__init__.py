@@ -7,18 +7,19 @@ import re
 from pathlib import Path
 
 PARTS = Path(__file__).resolve().parent / "parts"
-MODULES = "dom", "words", "jobs", "settings", "boards", "app"  # each imports only earlier ones
+# Each imports only earlier ones.
+MODULES = "dom", "words", "jobs", "readings", "settings", "boards", "app"
 IMPORT = re.compile(r"^import .*;$|^export ", re.M)
 COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc
 
 
 def for_view() -> str:
-    return _assembled("from_view", "'self'")
+    return _assembled(["from_view"], "'self'")
 
 
 def for_boards() -> str:
     """It may connect to any address, since the other boards' addresses can change."""
-    return _assembled("from_boards", "http:")
+    return _assembled(["proof", "from_boards"], "http:")
 
 
 def http_reply() -> bytes:
@@ -38,9 +39,10 @@ def http_reply() -> bytes:
     return "\r\n".join([*head, "", ""]).encode() + body
 
 
-def _assembled(source: str, may_connect: str) -> str:
-    """source: the module that fetches the data and starts the page."""
-    script = _stripped(IMPORT.sub("", "".join(_read(f"{name}.js") for name in (*MODULES, source))))
+def _assembled(sources: list[str], may_connect: str) -> str:
+    """sources: the modules that fetch the data and start the page."""
+    modules = [_read(f"{name}.js") for name in (*MODULES, *sources)]
+    script = _stripped(IMPORT.sub("", "".join(modules)))
     style = _stripped(_read("page.css"))
     policy = (
         f"default-src 'none'; script-src {_digest(script)}; style-src {_digest(style)}; "

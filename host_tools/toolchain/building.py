@@ -155,14 +155,14 @@ def forget() -> None:
 
 @lru_cache(maxsize=8)
 def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
-    if not name:
+    if not name and page_server.KEY not in board:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
         estimated = budget.estimate(loaded, False, [], board, running=running.NODE_BYTES)
         return Built(node.files, node.symbols, estimated)
-    main = main_file(name, project)
+    main = main_file(name, project) if name else page_server.NO_APP
     machine_code = min(board & set(MACHINE_CODES.values()), default="")
-    app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
+    app = compile_app(main, not name or main.parent == FIRMWARE / APPS, machine_code)
     if page_server.KEY in board:
         app = page_server.added_to(app)
     computes_names = features.computes_names(app.usage)
@@ -196,7 +196,8 @@ def _is_cramped(plan: Budget) -> bool:
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
     node = cache.firmware(used, board)
     wanted = sharing.needed(app.usage, bool(app.missing), board)
-    page = page_server.linked() if page_server.KEY in board else Firmware({}, (), Symbols({}, ()))
+    has_page = page_server.KEY in board
+    page = page_server.linked_for(app) if has_page else Firmware({}, (), Symbols({}, ()))
     # An app that only fits without the modules for sharing gets warnings in their place.
     for shared in (wanted, ()):
         added = sharing.files(shared)

@@ -1,9 +1,12 @@
 """Requests to the page's server, byte by byte as a test wants them."""
 
+import hmac
 import json
 import socket
 from http.client import HTTPResponse
 from typing import Any
+
+from host_tools.ops.page import proof_key
 
 Address = tuple[str, int]
 PATIENCE_S = 30
@@ -31,6 +34,13 @@ def exchange(address: Address, data: bytes, source: str = "127.0.0.1") -> tuple[
     with connected(address, source) as sock:
         sock.sendall(data)
         return reply_on(sock)
+
+
+def signed(address: Address, password: str, lines: str) -> bytes:
+    """A request as the page makes it, with a new challenge of that board."""
+    _, challenge, salt = json.loads(exchange(address, request(address, "", "POST /challenge"))[1])
+    proof = hmac.new(proof_key(password, salt).encode(), f"{challenge}\n{lines}".encode(), "sha256")
+    return request(address, f"{challenge} {proof.hexdigest()}\n{lines}", "POST /signed")
 
 
 def rows(address: Address, password: str, action: str, name: str = "", value: str = "") -> Any:

@@ -45,7 +45,7 @@ class Agent:
 
 
 def _packed(status: dict) -> bytes:
-    for name in "jobs", "outputs":  # their names are the app's, and may be long
+    for name in "active", "jobs", "outputs":  # their names are the app's, and may be long
         if len(json.dumps(status).encode()) > messages.MAX_REPLY:
             status.pop(name, None)
     return json.dumps(status).encode()

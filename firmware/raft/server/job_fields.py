@@ -12,7 +12,17 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     troubles = [one for one in troubles if one[1]]
     if troubles:
         found["troubles"] = troubles[:MAX_TROUBLES]
+    active = {key.decode(): _activity(jobs[key]) for key in jobs if jobs[key].state == "running"}
+    if active:
+        found["active"] = active
     return found
+
+
+def _activity(job) -> list:
+    """[whether an output is on, or None if it has none; the seconds left of its run's sleeps]"""
+    levels = [output.is_active for output in job.outputs]
+    run = job.schedule and job.schedule.view.run
+    return [any(levels) if levels else None, max(0, run.planned_s - run.seconds()) if run else 0]
 
 
 def _entry(job, now_ms: int) -> list:

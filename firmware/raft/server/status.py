@@ -18,7 +18,7 @@ LEADER_ITSELF = 255
 # What is left out of a status that is too long, in this order. The first two stay as empty objects.
 # MEMBERS tells `silent` too, and `stat` events have the eleven from `gc` on.
 SPARABLE = (
-    "hosts", "silent", "long_values", "state_version", "repaired",
+    "hosts", "silent", "active", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
     "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "machines",

@@ -97,6 +97,8 @@ def _builds(
         if app:
             notes += [*apps[member.id].warnings(), *timing.notes(described, member, apps)]
             notes += resuming.warnings(apps[member.id])
+            if member.is_client and member.app is None and apps[member.id].names("output"):
+                notes.append(_inherited_note(member, app))
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
             rooms.append(built.budget.room_kb)
@@ -118,6 +120,13 @@ def key_notes(described: Cluster) -> list[str]:
     }
     keys = {app: building.keys_of(app, code, described.folder) for app, code in codes.items()}
     return [*dict.fromkeys(key_warnings.warnings(described, keys, _apps(described).values()))]
+
+
+def _inherited_note(client: Member, app: str) -> str:
+    return (
+        f"client {client.id} inherits the app {app}, so it takes turns at switching its outputs: "
+        f'in its [[client]], write `app = false` if it has no relay, or `app = "{app}"` if it has'
+    )
 
 
 def _expiry_note(room_kb: int) -> str:

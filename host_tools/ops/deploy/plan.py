@@ -101,7 +101,8 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         config = described.config(member.id, secrets.keys)
     config["board"] = board_config(described, member, kind)
     config["wifi"] = {"ssid": wifi.ssid, "password": wifi.password}
-    if app := described.app_of(member):
+    # A board starts the page's server as its app, which has no name if there is no other.
+    if app := described.app_of(member) or ({"name": ""} if described.page_port(member) else {}):
         config |= app_settings.config(app)
         made = built(config, described.folder)
         if made.entry != f"apps.{app['name']}":

@@ -3,19 +3,21 @@
 import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";
 import { JobCard } from "./jobs.js";
+import { readingLine } from "./readings.js";
 import { SettingRow } from "./settings.js";
 import { capitalized, duration } from "./words.js";
 
 /**
  * @typedef {any[][]} Rows
- * @typedef {{ id: number, role: string, isSilent: boolean, outputs: any[][], jobs: Map<string, any[]> }} Board
- * @typedef {object} Source Its promises are rejected if no reply comes.
+ * @typedef {{ id: number, role: string, isSilent: boolean, outputs: any[][], jobs: Map<string, any[]>,
+ *   active: Map<string, any[]> }} Board
+ * @typedef {object} Source Its promises are rejected if no reply comes, or with a Refusal.
  * @property {(verdictS: number) => Promise<Rows>} read verdictS: the age that a verdict may have
  * @property {(action: string, name: string, value: string) => Promise<Rows>} request
  * @typedef {Pick<App, "change" | "history">} Actions
  */
 
-export const CURRENT_S = 5; // as in firmware/raft_page/api.py
+export const CURRENT_S = 5; // GRACE_S of ops/page.py
 const POLL_MS = 3000;
 const HURRIED_MS = 1000; // while a change is taking effect, or a verdict is awaited
 const HURRY_MS = 5000;
@@ -27,6 +29,14 @@ const NEVER_S = 1000000;
 /** @param {Rows} rows @param {string} type @returns {Rows} without their first field */
 export const rowsOf = (rows, type) => rows.filter((row) => row[0] === type).map((row) => row.slice(1));
 
+export class Refusal extends Error {
+  /** @param {number} status @param {string} text */
+  constructor(status, text) {
+    super(text.trim().slice(0, 200));
+    this.status = status;
+  }
+}
+
 export class App {
   /** @param {Source} source */
   constructor(source) {
@@ -35,8 +45,9 @@ export class App {
     this.cards = new Map();
     /** @type {Map<string, SettingRow>} */
     this.settings = new Map();
-    /** @type {Map<string, any>} */
-    this.states = new Map();
+    /** @type {Map<string, boolean>} whether each job is a schedule */
+    this.jobs = new Map();
+    this.refusal = ""; // why the latest reply is missing or incomplete, if a board has said so
     this.picture = ""; // all that shows here of what a verdict depends on
     this.changedAt = this.readAt = this.sentAt = this.polledAt = this.ageS = 0;
     this.isPolling = this.isOn = this.isHealthy = this.hasVerdict = this.hasFailed = false;
@@ -46,6 +57,8 @@ export class App {
   /** @param {boolean} isOn */
   show(isOn) {
     this.isOn = isOn;
+    this.refusal = "";
+    this.hasFailed = false;
     this.polledAt = 0;
     at("main").hidden = !isOn;
   }
@@ -63,7 +76,10 @@ export class App {
     const began = Date.now();
     const usualS = this.isHealthy ? HEALTHY_S : UNHEALTHY_S;
     this.isPolling = true;
-    const rows = await this.source.read(this.hasVerdict ? usualS : 0).catch(() => null);
+    const reply = await this.source.read(this.hasVerdict ? usualS : 0)
+      .catch((error) => error instanceof Refusal ? [["refused", error.message]] : []);
+    const rows = rowsOf(reply, "cluster").length ? reply : null;
+    this.refusal = reply.find(([type]) => type === "refused" || type === "unknown")?.[1] ?? "";
     this.isPolling = false;
     this.hasFailed = !rows;
     if (began < this.sentAt) return; // it may show what was there before that change
@@ -75,7 +91,10 @@ export class App {
     const silentMs = Date.now() - this.readAt;
     const age = this.ageS < NEVER_S ? `${duration(this.ageS + silentMs / 1000)} old` : "out of date";
     let text = "";
-    if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
+    if (this.refusal) {
+      text = `Refused: ${this.refusal.replace(/\.$/, "")}.`;
+      if (this.readAt && this.hasFailed) text += ` What you see is ${age}.`;
+    } else if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
     else if (this.hasFailed || silentMs > STALE_MS) text = `No reply: what you see is ${age}.`;
     else if (this.ageS >= CURRENT_S) text = `No leader is in reach: jobs and settings are ${age}.`;
     setText(at("stale"), text);
@@ -90,23 +109,32 @@ export class App {
     this.readAt = Date.now();
     this.ageS = ageS;
     setText(at("name"), document.title = name);
-    for (const job of ageS < CURRENT_S ? this.states.keys() : []) {
-      if (!boards.some((board) => board.jobs.has(job))) this.states.delete(job); // no app has it now
-    }
-    for (const [job, state] of rowsOf(rows, "job")) this.states.set(job, state);
-    const jobs = new Set([...this.states.keys(), ...boards.flatMap((board) => [...board.jobs.keys()])]);
-    setChildren(at("jobs"), [...jobs].sort().map((job) => {
-      const card = this.cards.get(job) ?? new JobCard(job, this);
-      this.cards.set(job, card);
-      card.draw(this.states.get(job), boards);
-      return card.root;
-    }));
+    const readings = rowsOf(rows, "reading");
+    setChildren(at("readings"), readings.map(readingLine));
+    this.drawJobs(rows, boards);
     this.drawSettings(settings);
     setChildren(at("boards"), boards.map(boardLine));
-    const results = [...this.states.values()].map((state) => [state.cut, state.missed, state.problem]);
+    const results = rowsOf(rows, "job").map(([, state]) => [state.cut, state.missed, state.problem]);
     const silent = boards.filter((board) => board.isSilent).map((board) => board.id);
-    const misfits = settings.filter(([, value]) => value === null).length;
+    const misfits = [...settings, ...readings].filter(([, value]) => value === null).length;
     this.drawVerdict(rowsOf(rows, "verdict")[0], JSON.stringify([results, silent, misfits, ageS < CURRENT_S]));
+  }
+
+  /** An incomplete reply removes no card, so its buttons stay. @param {Rows} rows @param {Board[]} boards */
+  drawJobs(rows, boards) {
+    const states = new Map();
+    if (this.ageS < CURRENT_S && !this.refusal) this.jobs.clear();
+    for (const [type, job, state] of rows.filter(([type]) => type === "job" || type === "exclusive")) {
+      this.jobs.set(job, type === "job");
+      states.set(job, state);
+    }
+    for (const [job, report] of boards.flatMap((board) => [...board.jobs])) this.jobs.set(job, report.length > 3);
+    setChildren(at("jobs"), [...this.jobs].sort().map(([job, isSchedule]) => {
+      const card = this.cards.get(job) ?? new JobCard(job, this);
+      this.cards.set(job, card);
+      card.draw(states.get(job), isSchedule, boards);
+      return card.root;
+    }));
   }
 
   /** @param {Rows} settings */
@@ -169,11 +197,14 @@ export class App {
   }
 }
 
-/** @param {Rows} rows @returns {Board[]} */
+/** By the most direct row that each board has. @param {Rows} rows @returns {Board[]} */
 function boardsOf(rows) {
-  const replying = rowsOf(rows, "board").map(([id, role, , outputs, jobs]) =>
-    ({ id, role, isSilent: false, outputs, jobs: new Map(Object.entries(jobs)) }));
+  const mapOf = (/** @type {any} */ fields) => new Map(Object.entries(fields ?? {}));
+  const replying = [...rowsOf(rows, "board"), ...rowsOf(rows, "peer")]
+    .map(([id, role, , outputs, jobs, , active]) =>
+      ({ id, role, isSilent: false, outputs, jobs: mapOf(jobs), active: mapOf(active) }));
   const others = rowsOf(rows, "other").map(([id, role, isSilent]) =>
-    ({ id, role, isSilent, outputs: [], jobs: new Map() }));
-  return [...replying, ...others].sort((one, other) => one.id - other.id);
+    ({ id, role, isSilent, outputs: [], jobs: new Map(), active: new Map() }));
+  return [...replying, ...others].sort((one, other) => one.id - other.id)
+    .filter((board, i, all) => board.id !== all[i - 1]?.id);
 }

@@ -1,7 +1,8 @@
 // The page as boards serve it: it signs in, reads one board, and goes on with another if that fails.
 
-import { App, CURRENT_S, rowsOf } from "./app.js";
+import { App, CURRENT_S, Refusal, rowsOf } from "./app.js";
 import { at, button, setText } from "./dom.js";
+import { proofKey, signed } from "./proof.js";
 
 /**
  * @typedef {import("./app.js").Rows} Rows
@@ -9,6 +10,7 @@ import { at, button, setText } from "./dom.js";
  * @property {number} id
  * @property {string} url empty if it serves no page, or its address isn't known
  * @property {any[]|null} [row] its latest; null if it didn't reply
+ * @property {string} [refusal] the reason, if it has refused the latest request
  * @property {number} dueAt when to request its row again
  */
 
@@ -17,16 +19,8 @@ const REPLY_MS = 20000;
 const PEER_MS = 4000;
 const REFUSED_MS = 60000; // each wrong password counts as a guess
 const BUSY = 503, BUSY_TRIES = 4, BUSY_MS = 400;
-const WRONG = 401, BLOCKED = 429;
-const STORED = "password";
-
-class Refusal extends Error {
-  /** @param {number} status @param {string} text */
-  constructor(status, text) {
-    super(text.trim());
-    this.status = status;
-  }
-}
+const WRONG = 401, NOT_FOUND = 404, EXPIRED = 409, BLOCKED = 429;
+const STORED = "key", STORED_BY_0_4 = "password";
 
 /** @type {Map<number, Peer>} */
 const peers = new Map();
@@ -34,20 +28,40 @@ const peers = new Map();
 let serving = { id: 0, url: location.origin, dueAt: 0 };
 /** @type {Peer|null} */
 let lost = null;
-let password = "";
+let password = ""; // only until the first challenge has brought the salt for the key
+let signingKey = "";
+
+/** @param {string} url @param {string} body @returns {Promise<Rows>} */
+async function fetchRows(url, body) {
+  const abort = new AbortController();
+  const timer = setTimeout(() => abort.abort(), HEAD_MS);
+  setTimeout(() => abort.abort(), REPLY_MS);
+  const reply = await fetch(url, { method: "POST", body, signal: abort.signal, redirect: "error" });
+  clearTimeout(timer);
+  const text = await reply.text();
+  if (reply.ok) return text.split("\n").filter(Boolean).map((line) => JSON.parse(line));
+  // A proxy's own error doesn't say whether the board has got the request.
+  if (reply.status >= 500 && reply.status !== BUSY) throw new Error(text);
+  // The page never falls back to the password: a stranger could claim to be an old board.
+  const isOld = reply.status === NOT_FOUND;
+  throw new Refusal(reply.status, isOld ? "The board has another version: reload the page from it." : text);
+}
 
 /** @param {Peer} peer @param {string} action @returns {Promise<Rows>} */
 async function post(peer, action, name = "", value = "") {
-  const body = [password, action, name, value].join("\n");
   for (let tries = 1; ; tries++) {
-    const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), HEAD_MS);
-    setTimeout(() => abort.abort(), REPLY_MS);
-    const reply = await fetch(`${peer.url}/api`, { method: "POST", body, signal: abort.signal });
-    clearTimeout(timer);
-    const text = await reply.text();
-    if (reply.ok) return text.split("\n").filter(Boolean).map((line) => JSON.parse(line));
-    if (reply.status !== BUSY || tries === BUSY_TRIES) throw new Refusal(reply.status, text);
+    try {
+      const [[, challenge, salt]] = await fetchRows(`${peer.url}/challenge`, "");
+      // A line break in a challenge would let its sender choose the request that is signed.
+      if (!new RegExp(`^${+peer.id || "\\d+"}-[0-9a-f]{16}$`).test(challenge)) {
+        throw new Error("another device has its address now");
+      }
+      if (password) setKey(proofKey(password, salt));
+      if (!signingKey) throw new Error("the owner has signed out");
+      return await fetchRows(`${peer.url}/signed`, signed(signingKey, challenge, [action, name, value].join("\n")));
+    } catch (error) {
+      if (!(error instanceof Refusal && [BUSY, EXPIRED].includes(error.status)) || tries === BUSY_TRIES) throw error;
+    }
     await new Promise((resume) => setTimeout(resume, BUSY_MS * (1 + Math.random())));
   }
 }
@@ -55,6 +69,7 @@ async function post(peer, action, name = "", value = "") {
 /** @param {Peer} peer @param {unknown} error */
 function noteFailure(peer, error) {
   peer.row = null;
+  peer.refusal = error instanceof Refusal ? error.message : "";
   peer.dueAt = Date.now() + (error instanceof Refusal && error.status === WRONG ? REFUSED_MS : PEER_MS);
 }
 
@@ -63,6 +78,8 @@ async function read(verdictS) {
   const others = [...peers.values()].filter((peer) => peer.url && peer !== serving);
   /** @type {[Peer, Rows]|undefined} */
   let best;
+  /** @type {Refusal|undefined} */
+  let refusal;
   for (const peer of [serving, ...others.sort((one, other) => +!one.row - +!other.row)]) {
     if (best ? !peer.row?.[3] : peer !== serving && !peer.row && peer.dueAt > Date.now() + PEER_MS) continue;
     try {
@@ -72,15 +89,13 @@ async function read(verdictS) {
       if (isCurrent || !best) best = [peer, rows];
       if (isCurrent) break;
     } catch (error) {
-      if (peer === serving && error instanceof Refusal && [WRONG, BLOCKED].includes(error.status)) {
-        signOut(error.message);
-        break;
-      }
+      if (peer === serving && error instanceof Refusal) refusal = error;
       noteFailure(peer, error);
     }
   }
-  if (!best) throw new Error("no board answers");
-  return follow(...best);
+  if (best) return follow(...best);
+  if (refusal && [WRONG, BLOCKED].includes(refusal.status)) signOut(refusal.message);
+  throw refusal ?? new Error("no board answers");
 }
 
 /** Makes that board the serving one. Returns its rows, and one for each other board. @param {Peer} peer @param {Rows} rows */
@@ -96,7 +111,7 @@ function follow(peer, rows) {
     if (known !== serving && address && port) known.url = `http://${address}:${port}`;
     peers.set(other, known);
   }
-  const why = lost?.row ? "is cut off from the others" : "has stopped answering";
+  const why = lost?.row ? "is cut off from the others" : lost?.refusal ? "refuses this page" : "has stopped answering";
   setText(at("notice"), lost ? `Board ${lost.id} ${why}. This page goes on with board ${id}.` : "");
   setText(at("source"), `From board ${id}, at ${new URL(peer.url).host}.`);
   const others = [...peers.values()].filter((other) => other !== serving);
@@ -105,8 +120,8 @@ function follow(peer, rows) {
 }
 
 /** @param {Peer} peer @param {number} leader */
-function otherRow({ id, url, row }, leader) {
-  if (row === null) return ["other", id, "doesn't answer", true];
+function otherRow({ id, url, row, refusal }, leader) {
+  if (row === null) return ["other", id, refusal || "doesn't answer", true];
   return ["other", id, url ? "…" : `${id === leader ? "leader; " : ""}no page in reach`, false];
 }
 
@@ -116,7 +131,7 @@ async function refresh(peer) {
   peer.dueAt = Infinity;
   try {
     const [row] = await post(peer, "board");
-    if (row[1] !== peer.id) throw new Error("another board has its address now");
+    if (row[0] !== "board") throw new Refusal(0, row[1]);
     peer.row = row;
     peer.dueAt = Date.now() + PEER_MS / 2;
   } catch (error) {
@@ -130,15 +145,13 @@ async function refresh(peer) {
  */
 async function request(action, name, value) {
   const first = serving;
-  try {
-    return await post(first, action, name, value);
-  } catch (error) {
-    if (error instanceof Refusal) return [["refused", error.message]];
-    const other = [...peers.values()].find((peer) => peer.row && peer !== first);
-    const rows = other && ["stop", "pause"].includes(action) ? await post(other, action, name, value) : [];
-    if (rows[0]?.[0] === "committed") return rows;
-    throw error;
-  }
+  const send = (/** @type {Peer} */ peer) => post(peer, action, name, value)
+    .catch((error) => [error instanceof Refusal ? ["refused", error.message] : ["unknown"]]);
+  const rows = await send(first);
+  const other = [...peers.values()].find((peer) => peer.row && peer !== first);
+  if (!other || !["stop", "pause"].includes(action) || rows[0]?.[0] === "committed") return rows;
+  const again = await send(other);
+  return again[0]?.[0] === "refused" ? rows : again;
 }
 
 const app = new App({ read, request });
@@ -153,12 +166,22 @@ function withStorage(use) {
   }
 }
 
-/** @param {string} given empty to sign out */
-function signIn(given) {
+/** @param {string} key */
+function setKey(key) {
+  password = "";
+  signingKey = key;
+  withStorage((storage) => {
+    storage.removeItem(STORED_BY_0_4);
+    return key ? storage.setItem(STORED, key) : storage.removeItem(STORED);
+  });
+}
+
+/** With neither a password nor a key, it signs out. @param {string} given */
+function signIn(given, key = "") {
+  setKey(key);
   password = given;
-  withStorage((storage) => given ? storage.setItem(STORED, given) : storage.removeItem(STORED));
-  at("sign-in").hidden = !(leave.hidden = !given);
-  app.show(!!given);
+  at("sign-in").hidden = !(leave.hidden = !(given || key));
+  app.show(!leave.hidden);
 }
 
 /** @param {string} reason */
@@ -175,4 +198,5 @@ at("sign-in").onsubmit = (/** @type {Event} */ event) => {
   signIn(at("password").value);
   at("password").value = "";
 };
-signIn(withStorage((storage) => storage.getItem(STORED)) ?? "");
+const storedAs = (/** @type {string} */ name) => withStorage((storage) => storage.getItem(name)) ?? "";
+signIn(storedAs(STORED_BY_0_4), storedAs(STORED));

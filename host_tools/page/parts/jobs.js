@@ -32,14 +32,12 @@ export class JobCard {
     this.run = button("Run now", () => change("run", "a run is requested"), "main");
     this.stop = button("Stop", () => change("stop", "the run ends"), "main");
     this.unpause = button("End the pause", () => change("unpause", "the pause is over"));
-    this.pause = element("select", "", new Option("Pause…", ""),
-      ...PAUSES.map(([text, value]) => new Option(text, value)));
-    this.pause.setAttribute("aria-label", `Pause ${name}`);
-    this.pause.onchange = () => {
-      change("pause", "it is paused", this.pause.value.replace("end", ""));
-      this.pause.value = "";
-    };
-    this.buttons = element("div", "row buttons", this.run, this.stop, this.pause, this.unpause);
+    const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
+    length.setAttribute("aria-label", `How long to pause ${name}`);
+    const pause = button("Pause", () => change("pause", "it is paused", length.value.replace("end", "")));
+    this.buttons = element("div", "row buttons", this.run, this.stop, this.unpause,
+      element("div", "row", pause, length));
+    this.activity = element("p", "activity");
     this.timeline = element("ol", "");
     this.more = button("Earlier runs", () => {
       setText(this.more, this.timeline.classList.toggle("all") ? "Fewer runs" : "Earlier runs");
@@ -47,37 +45,40 @@ export class JobCard {
     this.more.hidden = true;
     outcome.setAttribute("role", "status");
     this.root = element("article", "card job", element("div", "row", element("h3", "", name), this.badge),
-      this.next, this.problem, this.buttons, outcome, this.timeline, this.more);
+      this.activity, this.next, this.problem, this.buttons, outcome, this.timeline, this.more);
     this.seen = "";
     this.tries = 0;
     this.readAt = 0;
   }
 
-  /** @param {any} state of a schedule, if it has one @param {Board[]} boards */
-  draw(state, boards) {
+  /**
+   * Stop and Pause are always enabled, because a run may have started since the last reply.
+   * @param {any} state null if the latest reply has none @param {boolean} isSchedule @param {Board[]} boards
+   */
+  draw(state, isSchedule, boards) {
     const having = boards.filter((board) => board.jobs.has(this.name));
     const reports = having.map((board) => board.jobs.get(this.name) ?? []);
     const holder = having[reports.findIndex((report) => report[0] === "running")];
     const report = holder?.jobs.get(this.name);
-    const isSchedule = state || reports.some((one) => one.length > 3);
-    const isRunning = isSchedule ? state?.result === "running" : !!holder;
+    const [isOn, leftS] = holder?.active.get(this.name) ?? [];
     const isPaused = !!state && state.paused_s !== 0;
+    const isRunning = isSchedule ? state?.result === "running" : !!holder;
     const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
     const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
-    setText(this.badge, isRunning ? running : isPaused ? "paused" : "idle");
+    setText(this.badge, isRunning ? running : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
     this.badge.classList.toggle("on", isRunning);
     setText(this.problem, [PROBLEMS[state?.problem], reason].filter(Boolean).join(" "));
-    this.buttons.hidden = !state;
-    if (!state) {
-      const without = holder ? "It runs all the time, on one board." : "No board reports running it.";
-      return setText(this.next, isSchedule ? "Its state isn't known yet." : without);
-    }
-    setText(this.next, nextRun(state, report?.[3]));
+    const output = typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
+    const left = isRunning && leftS ? `${duration(leftS)} left, unless more steps follow.` : "";
+    setText(this.activity, isSchedule ? left : output);
+    this.run.hidden = this.stop.hidden = !isSchedule;
     this.run.disabled = isRunning || isPaused;
-    this.stop.disabled = !isRunning;
-    this.pause.hidden = isPaused;
+    this.stop.classList.toggle("main", isRunning);
     this.unpause.hidden = !isPaused;
-    this.followHistory(state);
+    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, report?.[3]));
+    else if (isSchedule) setText(this.next, "Its state isn't known now.");
+    else setText(this.next, holder ? "" : "No board that this page can read is running it.");
+    if (state && isSchedule) this.followHistory(state);
   }
 
   /** @param {any} state */

@@ -1,6 +1,7 @@
 // A declared setting, as the control that fits its type. The cluster checks what is entered.
 
-import { element, setText } from "./dom.js";
+import { button, element, setText } from "./dom.js";
+import { inLargerUnits } from "./words.js";
 
 let settingCount = 0;
 
@@ -11,27 +12,39 @@ export class SettingRow {
     const outcome = element("p", "outcome");
     const control = this.control = controlFor(declared);
     const label = element("label", "", name, element("p", "weak", rangeOf(declared)));
-    const isTyped = type !== "switch" && type !== "choice";
+    const isTyped = type !== "switch"; // A list needs Save too, because an arrow key changes it.
+    const sign = button("±", () => {
+      control.value = `-${control.value}`.replace("--", "");
+      control.oninput();
+    });
+    sign.type = "button";
+    sign.hidden = type !== "number" || (declared.min ?? -1) >= 0; // Some keypads have no minus.
+    sign.setAttribute("aria-label", `Change the sign of ${name}`);
+    this.unit = unit ?? name.match(/_(ms|s|h)$/)?.[1] ?? name;
+    this.length = element("p", "weak length");
     label.htmlFor = control.id = `setting-${++settingCount}`;
     outcome.setAttribute("role", "status");
     this.save = element("button", "main", "Save");
     this.save.hidden = !isTyped;
     this.misfit = element("p", "bad");
     this.root = element("form", "setting",
-      element("div", "row", label, control, unit ?? "", this.save), this.misfit, outcome);
+      element("div", "row", label, sign, control, unit ?? "", this.save), this.length, this.misfit, outcome);
     this.root.noValidate = true;
     this.setEdited(false);
     const send = async () => {
       const value = type === "switch" ? `${control.checked}` : control.value;
-      const isCommitted = await actions.change(outcome, "set", name, value, "it is saved");
+      // Some keypads have only a decimal comma. Before three digits it could mean thousands.
+      const text = type === "number" ? value.replace(/,(\d\d?)$/, ".$1") : value;
+      const isCommitted = await actions.change(outcome, "set", name, text, "it is saved");
       if (!isTyped || isCommitted && control.value === value) this.setEdited(false);
       if (!isTyped && !isCommitted) this.draw(this.stored);
     };
     control.oninput = () => {
       this.setEdited(!isTyped || control.value !== this.shown);
       setText(outcome, "");
+      this.drawLength();
     };
-    control.onchange = () => isTyped || send();
+    control.onchange = () => type === "choice" ? control.oninput() : isTyped || send();
     this.root.onsubmit = (/** @type {Event} */ event) => {
       event.preventDefault();
       send();
@@ -52,6 +65,11 @@ export class SettingRow {
     if (this.isEdited) return;
     if (this.control.type === "checkbox") this.control.checked = value;
     else if (this.control.value !== this.shown) this.control.value = this.shown;
+    this.drawLength();
+  }
+
+  drawLength() {
+    setText(this.length, inLargerUnits(+this.control.value, this.unit));
   }
 }
 
@@ -64,7 +82,7 @@ function controlFor({ type, max, options, default: usual }) {
   // A field of the type "number" drops what it doesn't know, and so would send 1,5 as 15.
   input.type = type === "switch" ? "checkbox" : type === "number" ? "text" : type;
   if (type === "switch") input.setAttribute("role", "switch");
-  if (type === "number") input.className = "number";
+  if (type === "number") Object.assign(input, { className: "number", inputMode: "decimal" });
   if (type === "time" && usual.length > 5) input.step = 1;
   if (type === "text") input.maxLength = max;
   return input;

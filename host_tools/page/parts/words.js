@@ -1,7 +1,9 @@
 // Times and durations, in the browser's time zone.
 
 /** @type {[number, string][]} */
-const UNITS = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
+const UNITS = [[86400, "day"], [3600, "h"], [60, "min"], [1, "s"]];
+/** @type {[RegExp, number][]} */
+const SECONDS_IN = [[/^ms$/, 0.001], [/^(s|sec|seconds)$/, 1], [/^min(utes)?$/, 60], [/^h(ours)?$/, 3600]];
 const DAY_MS = 86400000;
 
 /** Such as "2 h 5 min". @param {number} seconds */
@@ -10,7 +12,15 @@ export function duration(seconds) {
   if (first < 0) return "0 s";
   const [[size, unit], next] = UNITS.slice(first);
   const rest = next ? Math.floor((seconds % size) / next[0]) : 0;
-  return `${Math.floor(seconds / size)} ${unit}${rest ? ` ${rest} ${next[1]}` : ""}`;
+  return `${Math.floor(seconds / size)} ${unit}${seconds >= 2 * 86400 ? "s" : ""}${rest ? ` ${rest} ${next[1]}` : ""}`;
+}
+
+/** Such as "1 day" for 86400 s; empty if that adds nothing. @param {number} count @param {string} unit */
+export function inLargerUnits(count, unit) {
+  const size = SECONDS_IN.find(([names]) => names.test(unit))?.[1] ?? NaN;
+  const seconds = count * size, first = UNITS.findIndex(([larger]) => larger > size && seconds >= larger);
+  if (first < 0 || !Number.isFinite(seconds)) return "";
+  return `${seconds % (UNITS[first + 1]?.[0] ?? 1) ? "about " : ""}${duration(seconds)}`;
 }
 
 /** Such as "today 06:00". @param {number} ms since 1970 */

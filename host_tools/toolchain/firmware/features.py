@@ -88,7 +88,11 @@ COSTLY = {"schedule", "job_control", "from_addresses", *DECLARING, "declared", "
 # Attributes by which the firmware's parts reach each other; they are no API.
 PLUMBING = {
     "deployed_on", "known_jobs", "log_device", "readings", "runner", "takings", "time_of_day",
+    "page_catalog",
 }  # fmt: skip
+# What the page's server uses beyond the API. It names PAGE, which no app can.
+PAGE = "<page>"
+FOR_PAGE = {"is_owner", "is_schedule", "peer_rows", "row"}
 COMPUTING = {"dir", "eval", "exec", "execfile"}  # may reach any attribute, as `getattr` may
 
 
@@ -166,6 +170,7 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     keywords |= {name for method in attributes for name in node_parameters(method)}
     attributes |= named & set(EVENTS) if "events" in named else set()
     attributes |= set(MACHINE) if "machine" in named else set()
+    attributes |= named & FOR_PAGE if PAGE in named else set()
     reserved = usage.stored
     if goes_inside:
         reserved = named | usage.own | usage.functions | usage.defined

@@ -167,6 +167,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules += [SHARING] * ("lock" in features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
         modules += [READINGS] * (features.has_clock and "set_time" in features.attributes)
+        modules += ["raft.catalog"] * ("page_catalog" in features.attributes)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
 

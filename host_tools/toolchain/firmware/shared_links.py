@@ -47,7 +47,7 @@ def with_whole_api(used: Features) -> Features:
 def _whole_api() -> Features:
     names = features.public_attributes()
     usage = Usage(
-        read=names,
+        read=names | page_server.ATTRIBUTES | page_server.OF_READINGS,
         awaited=names,
         texts={keyword for name in names for keyword in node_parameters(name)},
         passed={("schedule", keyword) for keyword in features.TIMING},

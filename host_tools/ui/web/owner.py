@@ -10,7 +10,7 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
 from host_tools.ops import survey
-from host_tools.raftlib import setting_rules
+from host_tools.raftlib import hold_format, setting_rules
 
 Row = list[Any]
 Levels = Callable[[int], Mapping[str, Any] | None]
@@ -70,6 +70,7 @@ class Owner:
             *self._readings,
             *self._settings,
             *map(_job, jobs),
+            *(_exclusive(j.name, found.holds.get(j.name)) for j in found.jobs if not j.is_schedule),
             *(self._board(board, status, idle) for board, status in everyone.items()),
             *(
                 ["other", one.id, *_absence(one.sleeps, one.id in busy)]
@@ -89,7 +90,8 @@ class Owner:
             is_off = lock in idle or lock in reports and reports[lock][0] != "running"
             level = levels.get(str(pin), safe if is_off else None)
             outputs.append([pin, lock, None if level is None else level != safe])
-        return ["board", board, status["role"], status["leader"], outputs, reports, {}]
+        active = status.get("active")
+        return ["board", board, status["role"], status["leader"], outputs, reports, {}, active]
 
 
 def _absence(sleeps: bool, is_busy: bool) -> tuple[str, bool]:
@@ -104,6 +106,11 @@ def _job(job: schedules.Job) -> Row:
         "missed": job.missed, "cut": job.cut, "problem": job.problem, "paused_s": job.paused_s,
     }  # fmt: skip
     return ["job", job.name, state]
+
+
+def _exclusive(name: str, holds: list[int] | None) -> Row:
+    paused_s = max(holds[hold_format.OWNER_S], holds[hold_format.APP_S]) if holds else 0
+    return ["exclusive", name, {"paused_s": schedules.pause_left_s(paused_s)}]
 
 
 def _settings(client: Client, statuses: settings.Statuses) -> Iterator[Row]:

@@ -18,13 +18,14 @@ from hypothesis import strategies as st
 from host_tools import page as html
 from host_tools.config.board_settings import BoardSettings
 from host_tools.ops import page
+from host_tools.toolchain.firmware import page_server
 from raft.requests import NotCommitted, Unknown
 from raft_page import access, connection
 from raft_page.access import Access
 from raft_page.connection import Connection, Refusal
 from tests.boards import deployed
 from tests.boards.apps.broker import free_port
-from tests.support.raw_http import connected, exchange, reply_on, request, rows
+from tests.support.raw_http import connected, exchange, reply_on, request, rows, signed
 from tests.support.waiting import until
 
 PASSWORD = "rain or shine"
@@ -42,7 +43,7 @@ def config_for(folder, port):
 class App:
     """A node whose app has one setting. error: what a write raises."""
 
-    name, error = "seconds", None
+    id, name, error = 1, "seconds", None
 
     def __init__(self):
         self.declared, self.written, self.tasks = [self], [], []
@@ -68,7 +69,8 @@ def served(tmp_path, monkeypatch):
     monkeypatch.setattr(module, "ACCEPT_MS", 5)
     monkeypatch.setattr(module, "FULL_MS", 20)
     monkeypatch.setattr(socket, "getaddrinfo", only_loopback(socket.getaddrinfo))
-    (tmp_path / "reply").write_bytes(html.http_reply())
+    for path, reply in page_server.replies().items():
+        (tmp_path / path.replace(page_server.REPLY, "reply")).write_bytes(reply)
     app, address, loop = App(), (LOOPBACK, free_port()), asyncio.SelectorEventLoop()
     server = module.Server(app, config_for(tmp_path, address[1]), str(tmp_path / "reply"))
     thread = threading.Thread(target=loop.run_forever)
@@ -153,6 +155,12 @@ def test_a_refused_request_changes_nothing(served, body, headers, status):
         ("192.168.1.5.example.org", None, False),
         ("raft-1.local.example.org", None, False),
         ("", None, False),
+        ("raft-1", "http://raft-2.fritz.box", True),
+        ("raft-1.home.arpa.:80", None, True),
+        ("raft-1.example.org", None, False),
+        ("raft-1.example.lan", None, False),
+        ("raft-1.box", None, False),
+        ("printer.lan", None, False),
     ],
 )
 def test_only_boards_are_hosts_and_origins(tmp_path, host, origin, is_served):
@@ -162,6 +170,32 @@ def test_only_boards_are_hosts_and_origins(tmp_path, host, origin, is_served):
         if not is_served:
             stack.enter_context(pytest.raises(Refusal, match="403"))
         guard.check_site(host.encode(), origin and origin.encode())
+
+
+def test_a_proof_is_good_for_one_request_once(served):
+    app, address = served
+    good, other = (signed(address, PASSWORD, "set\nseconds\n7") for _ in range(2))
+    guess = signed(address, "snow or shine", "set\nseconds\n7")
+
+    statuses = [exchange(address, data)[0] for data in (other[:-1] + b"8", guess, good, good)]
+
+    assert statuses == [401, 401, 200, 409] and app.written == ["7"]
+
+
+def test_a_challenge_expires(tmp_path):
+    guard = Access(config_for(tmp_path, 80))
+    challenge = guard.challenge_row(1)[1]
+    for _ in range(access.MAX_CHALLENGES):
+        guard.pass_time(access.AGING_MS)
+
+    with pytest.raises(Refusal, match="409"):
+        guard.check_password("phone", challenge.encode() + b" proof", b"")
+
+
+def test_scripts_get_the_released_row_of_a_board(served):
+    jobs = {"lamp": ["running", 0, ""]}
+
+    assert rows(served[1], PASSWORD, "board") == [["board", 1, "leader", 1, [], jobs, {}]]
 
 
 def test_guessing_is_slow_and_does_not_lock_the_owner_out(tmp_path):

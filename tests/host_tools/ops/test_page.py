@@ -38,6 +38,8 @@ def project(folder, in_cluster="page = true", at_end=APP, secrets=PASSWORD):
         ("page = 8080", "page = false" + APP, {1: 8080, 2: 8080}),
         ("page = true", "app = false" + APP + CLIENT + "sleeps = true", {1: 80, 2: 80}),
         ("", APP + CLIENT + "page = true", {21: 80}),
+        ("", "app = false\npage = true" + APP, {3: 80}),
+        ("page = true", APP + CLIENT + "app = false", {1: 80, 2: 80, 3: 80, 21: 80}),
     ],
 )
 def test_only_the_boards_that_are_named_and_able_get_the_server(

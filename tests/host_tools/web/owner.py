@@ -76,6 +76,7 @@ class Owner:
 
     def choose(self, name: str, option: str) -> str:
         Select(self.control(name)).select_by_visible_text(option)
+        self.setting(name).find_element(By.CSS_SELECTOR, "button.main").click()
         return self._outcome(name)
 
     def _outcome(self, name: str) -> str:
@@ -84,6 +85,7 @@ class Owner:
 
     def pause(self, length: str) -> None:
         Select(self.browser.one(".job select")).select_by_visible_text(length)
+        self.browser.press("Pause")
 
     def pumping(self) -> int:
         """The board whose output is shown as on."""

@@ -1,0 +1,125 @@
+"""The page in a browser, against a board whose replies the test chooses."""
+
+import hashlib
+import json
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+from selenium.webdriver import Keys
+
+from host_tools import page
+from host_tools.ops.page import proof_key
+from tests.host_tools.web.browser import opened
+from tests.host_tools.web.owner import Owner
+
+pytestmark = pytest.mark.slow
+
+PASSWORD = "rain or shine ☂"
+NONCE = "0123456789abcdef"
+NUMBER = {"name": "every", "type": "number", "min": 1, "max": None, "unit": "s"}
+STATE = [
+    ["cluster", "garden", 0, []],
+    ["board", 1, "leader", 1, [], {"pump": ["running", 0, "", 9, 0]}, {}, {"pump": [True, 65]}],
+    ["setting", NUMBER, 86400],
+    ["setting", {"name": "mode", "type": "choice", "options": ["eco", "full"]}, "eco"],
+    ["job", "pump", {"runs": 1, "result": "running", "board": 1, "paused_s": 0}],
+]
+
+
+class Board(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.wfile.write(page.http_reply())
+
+    def do_POST(self):
+        board, body = self.server, self.rfile.read(int(self.headers["Content-Length"])).decode()
+        board.bodies.append(body)
+        rows = board.state if "\nstate\n" in body else [["committed"]]
+        if self.path == "/challenge":
+            rows = [["challenge", board.challenge, "salt"]]
+        text = "\n".join(map(json.dumps, rows)) if board.status == 200 else "Not today."
+        self.wfile.write(f"HTTP/1.0 {board.status} \r\n\r\n{text}".encode())
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with opened() as made:
+        yield made
+
+
+@pytest.fixture
+def board(browser):
+    with ThreadingHTTPServer(("127.0.0.1", 0), Board) as server:
+        vars(server).update(bodies=[], state=STATE, status=200, challenge=f"1-{NONCE}")
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        browser.driver.get(f"http://127.0.0.1:{server.server_port}/")
+        Owner(browser).sign_in(PASSWORD)
+        Owner(browser).sees(".job", "1 min 5 s left")
+        yield server
+        server.shutdown()
+    assert not any("rain" in body for body in server.bodies)
+
+
+def test_the_hashes_match_published_vectors_and_hashlib(browser):
+    source = page.IMPORT.sub("", (page.PARTS / "proof.js").read_text("utf-8"))
+    long_key = "Test Using Larger Than Block-Size Key - Hash Key First"
+    expected = {
+        # FIPS 180-2, appendix B
+        "hex(sha256(utf8('abc')))":
+            "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
+        "hex(sha256(Array(1e6).fill(97)))":
+            "cdc76e5c9914fb9281a1c7e284d73e67f1809a48a497200e046d39ccc7112cd0",
+        # RFC 4231, cases 2 and 6
+        "hex(hmac(utf8('Jefe'), utf8('what do ya want for nothing?')))":
+            "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843",
+        f"hex(hmac(Array(131).fill(0xaa), utf8('{long_key}')))":
+            "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54",
+        # RFC 7914, section 11
+        "proofKey('Password', 'NaCl', 80000)":
+            "4ddcd8f60b98be21830cee5ef22701f9641a4418d04c0414aeff08876b34ab56",
+        f"proofKey('{PASSWORD}', 'salt')": proof_key(PASSWORD, "salt"),
+    }  # fmt: skip
+    for n in range(130):
+        expected[f"hex(sha256(Array({n}).fill(255)))"] = hashlib.sha256(b"\xff" * n).hexdigest()
+
+    results = browser.driver.execute_script(f"{source}; return [{', '.join(expected)}]")
+
+    assert dict(zip(expected, results, strict=True)) == expected
+
+
+@pytest.mark.parametrize("challenge", [f"2-{NONCE}", f"1-{NONCE}\nset\nnote"])
+def test_a_challenge_of_another_board_or_form_is_not_signed(browser, board, challenge):
+    board.challenge = challenge
+
+    Owner(browser).sees("#stale", "No reply")
+
+    assert not any(body.startswith(challenge) for body in board.bodies)
+
+
+@pytest.mark.parametrize(
+    "change, banner",
+    [
+        ({"status": 403}, "Refused: Not today."),
+        ({"status": 404}, "another version"),
+        ({"state": [*STATE[:2], ["refused", "no time"]]}, "Refused: no time."),
+        ({"state": [["cluster", "garden", 60, []], STATE[1]]}, "No leader is in reach"),
+    ],
+)
+def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, change, banner):
+    vars(board).update(change)
+
+    Owner(browser).sees("#stale", banner)
+
+    assert browser.button("Stop") and browser.button("Pause")
+
+
+def test_controls_suit_a_phone_and_a_keyboard(browser, board):
+    owner = Owner(browser)
+    owner.sees(".setting .length", "1 day")
+    assert owner.control("every").get_attribute("inputmode") == "decimal"
+
+    for one in browser.all("select"):
+        one.send_keys(Keys.ARROW_DOWN)
+    assert owner.enter("every", "60").startswith("Committed")
+
+    assert not any("\nmode\n" in body or "\npause\n" in body for body in board.bodies)
