@@ -34,8 +34,10 @@ def released(folder: Path, number: int) -> Board:
 
 
 @contextmanager
-def serving(folder: Path, app: str) -> Iterator[tuple[Desk, list[tuple[str, int]]]]:
-    """The desk, and the address of each board's page."""
+def serving(
+    folder: Path, app: str, last_node: str = ""
+) -> Iterator[tuple[Desk, list[tuple[str, int]]]]:
+    """The desk, and the address of each board's page. last_node: more lines for its section."""
     port = free_port()
     with ExitStack() as stack:
         boards = [stack.enter_context(released(folder, number)) for number in range(3)]
@@ -45,6 +47,6 @@ def serving(folder: Path, app: str) -> Iterator[tuple[Desk, list[tuple[str, int]
         desk.init()
         save_app_and_password(folder, app)
         text = desk.file.read_text().replace("[cluster]\n", f"[cluster]\npage = {port}\n")
-        desk.file.write_text(text + '\n[app]\nname = "pump"\n')
+        desk.file.write_text(text + last_node.format(port=port) + '\n[app]\nname = "pump"\n')
         desk.told("deploy", *desk.ports)
         yield desk, [(board.address, port) for board in boards]

@@ -1,4 +1,4 @@
-"""The manual's frost guard on three plain nodes, and its page on a client board without an app."""
+"""The page on plain ESP32s without an app: a client board beside the frost guard, and a node."""
 
 import json
 import re
@@ -11,10 +11,10 @@ from host_tools.folders import FIRMWARE
 from raft.locks.hold_format import APP_S, OWNER_S
 from tests.boards.apps.broker import free_port
 from tests.boards.board import PROMPT, level
-from tests.boards.page import PASSWORD, released, save_app_and_password
+from tests.boards.page import PASSWORD, released, save_app_and_password, serving
 from tests.boards.several_boards import Desk
 from tests.host_tools.web.browser import opened
-from tests.host_tools.web.owner import PHONE, Owner
+from tests.host_tools.web.owner import APP, PHONE, Owner
 from tests.support.clusters import free_cluster
 from tests.support.waiting import until
 
@@ -55,7 +55,6 @@ def site(tmp_path):
         desk.boards.append(client)
         desk.told("deploy", *desk.ports)
         yield desk, f"http://{client.address}:{port}/"
-        print(client.text[-3000:])
 
 
 def test_an_owner_sees_the_temperature_pauses_the_heater_and_loses_the_sensor(site, tmp_path):
@@ -99,3 +98,15 @@ def test_an_owner_sees_the_temperature_pauses_the_heater_and_loses_the_sensor(si
         assert PASSWORD not in driver.execute_script(
             "return JSON.stringify([bodies, localStorage])"
         )
+
+
+def test_a_node_without_an_app_shows_and_stops_the_run_of_another(tmp_path):
+    app, last_node = APP.format(name="note"), "app = false\npage = {port}\n"
+    with serving(tmp_path, app, last_node) as (desk, addresses), opened() as browser:
+        owner = Owner(browser)
+        browser.driver.get("http://{}:{}/".format(*addresses[2]))
+        owner.sign_in(PASSWORD)
+        owner.sees(".job .activity", "left")
+        assert owner.choose("mode", "full").startswith("Committed")
+        owner.stop_the_run()
+        assert "From board 3" in browser.text("#source") and not desk.boards[2].events("failure")
