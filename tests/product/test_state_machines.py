@@ -93,4 +93,4 @@ def test_a_snapshot_that_cannot_be_restored_is_not_overwritten(tmp_path):
         before = compact(scene)
         restart(scene)
         until(scene, lambda: said(scene, "NotCommitted: restore() of the state machine"))
-        assert compact(scene) == before and problems(scene) == {"machine"}
+        assert compact(scene) == before and problems(scene) == {"machine", "failing"}

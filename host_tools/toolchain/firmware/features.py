@@ -56,7 +56,7 @@ PARTS = {
     "client": Part(
         "raft.client", "watch after timeout_ms session number in_doubt",
         "get put delete cas add lock unlock query command",
-        "key value expected new delta owner ttl_s prefix after payload wait",
+        "key value expected new delta owner ttl_s prefix after payload wait began",
     ),
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`
