@@ -24,7 +24,7 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-sample test-home-assistant
 .PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
-.PHONY: selftest
+.PHONY: selftest status raftctl test-core
 
 help:  ## list these commands
 	@awk -F ':.*## ' '/^## / {print substr($$0, 4)} \
@@ -45,6 +45,9 @@ view: $(VENV)/view  ## watch five nodes in a browser, or the cluster of cluster.
 test: TIER := quick
 test: $(VENV)/dev  ## run the quick tests of every package, or the tests named (ARGS="-k election")
 	$(run_tests)
+
+test-core: $(VENV)/dev micropython  ## test the Raft core alone, under CPython and MicroPython
+	@$(BIN)/python -m pytest -n auto --tier quick tests/firmware/consensus $(ARGS)
 
 test-sample: TIER := slow --sample
 test-sample: $(VENV)/dev  ## run the slow tests that CI runs (tests/support/sample.toml)
@@ -125,6 +128,9 @@ up: $(VENV)/runtime  ## make boards nodes of cluster.toml: flash, deploy, start 
 deploy: $(VENV)/runtime  ## the same for boards that have MicroPython
 	$(RAFTCTL) deploy $(NODE) $(PORTS) $(ARGS)
 
+status: $(VENV)/runtime  ## say whether the cluster is healthy
+	$(RAFTCTL) status $(ARGS)
+
 monitor: $(VENV)/runtime  ## watch boards
 	$(RAFTCTL) monitor $(NODE) $(PORT:%='%') $(ARGS)
 
@@ -133,6 +139,9 @@ doctor: $(VENV)/runtime  ## find what is wrong with them, and what to do
 
 selftest: $(VENV)/runtime  ## reset them under writes, and check that none is lost
 	$(RAFTCTL) selftest $(PORTS) $(ARGS)
+
+raftctl: $(VENV)/runtime  ## run any other command (ARGS="put settings/run_s 5")
+	$(RAFTCTL) $(ARGS)
 
 ## For one board: PORT=/dev/ttyUSB0 or NODE=2 (else the only one there is)
 

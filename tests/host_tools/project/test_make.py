@@ -24,6 +24,8 @@ def made(*arguments: str) -> str:
     ("arguments", "command"),
     [
         (["up"], "up"),
+        (["status", "ARGS=--json"], "status --json"),
+        (["raftctl", "ARGS=get settings/run_s"], "get settings/run_s"),
         (
             ["up", "PORT=/dev/ttyUSB0 /dev/ttyUSB1", "NODE=1 2", "FIRMWARE=a.bin b.bin"],
             "up 1 2 --port '/dev/ttyUSB0' --port '/dev/ttyUSB1' "

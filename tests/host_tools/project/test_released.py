@@ -262,7 +262,7 @@ def test_a_simulation_is_reported_with_its_released_keys(starter):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c"])
+@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e"])
 def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path, commit):
     release, project = checked_out(tmp_path / "release", commit), tmp_path / "project"
     project.mkdir()
