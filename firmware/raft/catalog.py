@@ -10,8 +10,8 @@ from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.locks.hold_format import PREFIX as HOLDS
 from raft.requests import ClusterError
 from raft.schedules.ledger import PREFIX as RECORDS
+from raft.settings.reading import MAX_MISSING, POLL_MS, Reading
 from raft.settings.reading import PAGES as READING_PAGES
-from raft.settings.reading import POLL_MS, Reading
 from raft.settings.reading import PREFIX as READINGS
 from raft.settings.rules import DAYS, NAME, TIMES, TYPE
 from raft.settings.rules import PAGES as SETTING_PAGES
@@ -51,6 +51,9 @@ class Catalog:
         while True:
             for reading in self.readings:
                 reading.refresh()
+            # The field `readings` would say that this board's own declarations are in force.
+            missing = [reading.row[NAME] for reading in self.readings if reading.value is None]
+            self._node.about["unshown"] = missing[:MAX_MISSING]
             await sleep_ms(POLL_MS)
 
     async def _keep_catalog(self) -> None:

@@ -50,7 +50,7 @@ TABLE = {
     },
     "task": {"failing": "`raftctl logs BOARD` shows the traceback"},
     "setting": {"misfit": "`put` a value that `raftctl settings` shows as allowed"},
-    "reading": {"no_value": "check its sensor, that sensor's board, and the declared range"},
+    "reading": {"no_value": "check its sensor and board, its range, and that the store has room"},
     "time of day": {"no_time": TIME_REMEDY},
     "two sources of time": {"clock": "correct the one that is wrong, or run `raftctl time --set`"},
 }

@@ -46,6 +46,12 @@ def test_a_task_is_a_problem_while_it_keeps_failing(tmp_path, period_s):
         assert problems(pump, 2 * period_s + 36) == failing[1:]
 
 
+def test_a_task_that_fails_at_uneven_times_stays_a_problem(tmp_path):
+    app = (FAILS % ("task", 0)).replace("sleep(0)", "sleep(gaps.pop(0))")
+    with running(tmp_path, app + "    gaps = [1, 1, 40, 1, 99]", 1) as pump:
+        assert problems(pump, 50) == problems(pump, 40) == [("task measure on node 1", "failing")]
+
+
 def test_a_failing_job_is_not_also_a_failing_task(tmp_path):
     with running(tmp_path, FAILS % ('exclusive("heat")', 0), 1) as pump:
         pump.simulation.run(3)
@@ -82,6 +88,7 @@ def test_the_host_shows_no_value_that_has_outlived_an_outage_and_exports_none(tm
         client.put("readings/mine", "[1, 2, 3, 4]")
         project.run(3)
         assert [one.value for one in survey.take(client, 1).readings] == [1e-7] + [None] * 4
+        assert "reading c (and 1 more) has no" in survey.take(client, 1).verdict.text
         assert [*restore.exported(client, b"").entries] == [b"readings/mine"]
 
         board.cut_power()

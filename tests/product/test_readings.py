@@ -60,6 +60,17 @@ def test_no_board_takes_an_old_value_for_a_current_one(tmp_path):
         assert all(live(pump, 8, 1)[-4:]) and not said(pump, " failure ")
 
 
+def test_a_restarted_board_soon_has_a_value_that_is_rarely_reported(tmp_path):
+    with running(tmp_path, 'node.air = node.reading("air", max_age_s=3600)', 1, True) as pump:
+        pump.simulation.run(5)
+        pump.boards[1].node.air.report(-2)
+        pump.simulation.run(5)
+        pump.cut_power(pump.boards[0], 1000)
+        pump.simulation.run(32)
+
+        assert values(pump) == [-2, -2]
+
+
 @pytest.mark.parametrize("bad", [-1, 10000, float("nan"), float("inf"), None, "5", [5]])
 def test_a_bad_value_is_not_shared(tmp_path, bad):
     with running(tmp_path, PROGRAM, 1) as pump:

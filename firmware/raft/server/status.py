@@ -21,7 +21,7 @@ SPARABLE = (
     "hosts", "silent", "active", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
     "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
-    "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "machines",
+    "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "unshown", "machines",
 )  # fmt: skip
 
 

@@ -17,6 +17,6 @@ def task_fields(node) -> dict:
 
 
 def _keeps_failing(now_ms: int, first: int, second: int, third: int) -> bool:
-    """A task works again once it has run for much longer than between its last two failures."""
-    is_series = third - first < WITHIN_MS and third - second < 2 * (second - first) + SLACK_MS
-    return is_series and now_ms - third < 2 * (third - second) + SLACK_MS
+    """A task works again once it has run for much longer than between those failures."""
+    longest_ms = max(second - first, third - second)
+    return third - first < WITHIN_MS and now_ms - third < 2 * longest_ms + SLACK_MS

@@ -20,6 +20,7 @@ NAME, UNIT, MIN, MAX, MAX_AGE_S = 0, 1, 2, 3, 4
 
 LIMIT = 10**9  # of a value without MIN or MAX
 WRITES = 4  # in `max_age_s`
+MAX_INTERVAL_MS = 30000  # A board that has started has no value until the next write.
 POLL_MS = 500
 WRITE_MS = 6000  # that a value may have aged besides: by rounding, and within a write's timeout
 RETRY_MS, REVIEW_MS = 3000, 60000  # The declarations may have been deleted since.
@@ -62,7 +63,7 @@ def sample_in(row, stored) -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
-    _stored = _number = _reported = None
+    _stored = _number = _reported = _written = None
     _board = 0
     # When the stored value was measured at the earliest, and when the copy was last known current
     _measured_ms = _current_ms = _written_ms = NEVER_MS
@@ -95,29 +96,34 @@ class Reading:
             self._current_ms = node.events.uptime() - node.stale_ms()
 
     async def share(self) -> None:
-        """The task that writes this board's reports."""
-        interval_ms = 1000 * self.row[MAX_AGE_S] // WRITES
+        """The task that writes this board's latest report, and repeats it while it is current."""
+        interval_ms = min(1000 * self.row[MAX_AGE_S] // WRITES, MAX_INTERVAL_MS)
         while True:
             await sleep_ms(POLL_MS)
             # While another board's values keep coming, this one stands by.
             is_other = self._board not in (0, self._node.id)
-            is_spare = is_other and self._age_ms(self._measured_ms) < 2 * interval_ms
+            is_spare = is_other and (
+                self._age_ms(self._measured_ms) < 500 * self.row[MAX_AGE_S]
+                or self._reported is self._written
+            )
             is_due = self._age_ms(self._written_ms) >= interval_ms and not is_spare
             # Without a leader, the write could wait until its value is old.
             if self._reported and is_due and self._age_ms(self._current_ms) < 2 * interval_ms:
-                await self._write(*self._reported)
+                await self._write(self._reported)
 
-    async def _write(self, number, reported_ms: int) -> None:
+    async def _write(self, report: tuple) -> None:
+        number, reported_ms = report
         node, age_s = self._node, self._age_ms(reported_ms) // 1000
-        ttl_s, self._reported = self.row[MAX_AGE_S] - age_s, None
+        ttl_s = self.row[MAX_AGE_S] - age_s
         if ttl_s > 0:
             value = json.dumps([number, node.id, draw(100000, 999999), age_s]).encode()
             try:
                 put = requests.put(PREFIX + self.row[NAME].encode(), value, ttl_s)
                 await node.client().command(put)
-                self._written_ms = node.events.uptime()
-            except ClusterError:  # The verdict shows it if that lasts.
-                self._reported = self._reported or (number, reported_ms)
+            except ClusterError as e:  # The verdict shows it if that lasts.
+                if e.is_outage:
+                    return
+            self._written, self._written_ms = report, node.events.uptime()
 
     def _age_ms(self, since_ms: int) -> int:
         return self._node.events.uptime() - since_ms

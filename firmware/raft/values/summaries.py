@@ -25,7 +25,10 @@ def summary(status) -> tuple:
     misfits = status.get("settings", ())[1:]
     doubted = tuple(status.get("doubted", ())[:2])
     jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
-    failing, readings = status.get("failing", ()), status.get("readings")
+    failing, readings = status.get("failing", ()), status.get("readings", status.get("unshown"))
+    unnamed = readings and bin(status.get("no_values", 0)).count("1") - len(readings)
+    if readings and unnamed > 0:
+        readings = readings[:-1] + ["%s (and %d more)" % (readings[-1], unnamed)]
     app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
     found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles, app
     if MAY_ADD_MACHINE and "machines" in status:
