@@ -28,8 +28,9 @@ MAX_NAMES = 48  # of each: settings, readings, schedules and other jobs
 class Catalog:
     """declared, readings: as a node with an app has them. is_schedule: by the name of each job."""
 
-    def __init__(self, node) -> None:
-        self._node = node
+    def __init__(self, node, boards: list) -> None:
+        """boards: those that have an app. The declarations of any other are left over."""
+        self._node, self._boards = node, boards
         self.declared: list = []
         self.readings: list = []
         self.is_schedule: dict = {}
@@ -119,7 +120,8 @@ class Catalog:
         for key in await self._keys_at(prefix):
             page = requests.get_answer(await self._node.client().query(requests.get_query(key)))
             try:
-                if prefix not in self._left_over.get(int(key.split(b"/")[1]), ()):
+                board = int(key.split(b"/")[1])
+                if board in self._boards and prefix not in self._left_over.get(board, ()):
                     for row in json.loads(page)[1:]:
                         if len(rows) < MAX_NAMES and row[NAME] not in [one[NAME] for one in rows]:
                             rows.append(_validated(prefix, row))

@@ -322,11 +322,11 @@ class Node(Driver):
 
         return survey(self)
 
-    def page_catalog(self):
+    def page_catalog(self, boards):
         """For the page's server on a board without an app. It is no part of the API."""
         from raft.catalog import Catalog
 
-        return Catalog(self)
+        return Catalog(self, boards)
 
     # What runs beside the node. Each is a task that is started again when it fails.
 

@@ -22,7 +22,7 @@ class Api:
     def __init__(self, node, config: dict) -> None:
         self._node = self._app = node
         if not HAS_OWN_APP:
-            self._app = node.page_catalog()
+            self._app = node.page_catalog(config["with_app"])
         self._config = config
         self._verdict: dict = {}
         self._verdict_ms = EXPIRED_MS  # since its survey began

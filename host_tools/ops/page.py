@@ -47,7 +47,9 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
     boards = [*described.nodes.values(), *clients]
     names = {board_names(board)[0] for board in (*described.nodes, *ports, member.id)}
     names |= {one.host.lower() for one in boards if one.host != AUTO and not is_address(one.host)}
+    with_app = [id for id, one in described.everyone.items() if described.app_of(one)]
     return {
+        **({} if member.id in with_app else {"with_app": with_app}),
         "entry": entry,
         "port": described.page_port(member),
         "salt": salt,

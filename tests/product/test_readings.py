@@ -71,6 +71,21 @@ def test_a_restarted_board_soon_has_a_value_that_is_rarely_reported(tmp_path):
         assert values(pump) == [-2, -2]
 
 
+def test_a_second_sensor_takes_over_soon_but_never_with_an_older_value(tmp_path):
+    with running(tmp_path, 'node.air = node.reading("air", max_age_s=300)', 1, True) as pump:
+        pump.simulation.run(5)
+        first, second = (board.node.air for board in pump.boards)
+        for sensor, celsius in (first, 9), (second, 10), (first, -2):
+            sensor.report(celsius)
+            pump.simulation.run(10)
+        pump.simulation.run(65)
+        assert values(pump) == [-2, -2]
+
+        second.report(1)
+        pump.simulation.run(4)
+        assert values(pump) == [1, 1]
+
+
 @pytest.mark.parametrize("bad", [-1, 10000, float("nan"), float("inf"), None, "5", [5]])
 def test_a_bad_value_is_not_shared(tmp_path, bad):
     with running(tmp_path, PROGRAM, 1) as pump:

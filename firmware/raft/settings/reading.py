@@ -63,7 +63,7 @@ def sample_in(row, stored) -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
-    _stored = _number = _reported = _written = None
+    _stored = _number = _reported = None
     _board = 0
     # When the stored value was measured at the earliest, and when the copy was last known current
     _measured_ms = _current_ms = _written_ms = NEVER_MS
@@ -100,19 +100,16 @@ class Reading:
         interval_ms = min(1000 * self.row[MAX_AGE_S] // WRITES, MAX_INTERVAL_MS)
         while True:
             await sleep_ms(POLL_MS)
-            # While another board's values keep coming, this one stands by.
-            is_other = self._board not in (0, self._node.id)
-            is_spare = is_other and (
-                self._age_ms(self._measured_ms) < 500 * self.row[MAX_AGE_S]
-                or self._reported is self._written
-            )
-            is_due = self._age_ms(self._written_ms) >= interval_ms and not is_spare
+            is_due = self._age_ms(self._written_ms) >= interval_ms
+            # Another board's value is replaced only once it is overdue, and only by a newer one.
+            if is_due and self._reported and self._board not in (0, self._node.id):
+                is_overdue = self._age_ms(self._measured_ms) >= 2 * interval_ms
+                is_due = is_overdue and self._reported[1] > self._measured_ms
             # Without a leader, the write could wait until its value is old.
             if self._reported and is_due and self._age_ms(self._current_ms) < 2 * interval_ms:
-                await self._write(self._reported)
+                await self._write(*self._reported)
 
-    async def _write(self, report: tuple) -> None:
-        number, reported_ms = report
+    async def _write(self, number, reported_ms: int) -> None:
         node, age_s = self._node, self._age_ms(reported_ms) // 1000
         ttl_s = self.row[MAX_AGE_S] - age_s
         if ttl_s > 0:
@@ -123,7 +120,7 @@ class Reading:
             except ClusterError as e:  # The verdict shows it if that lasts.
                 if e.is_outage:
                     return
-            self._written, self._written_ms = report, node.events.uptime()
+            self._written_ms = node.events.uptime()
 
     def _age_ms(self, since_ms: int) -> int:
         return self._node.events.uptime() - since_ms

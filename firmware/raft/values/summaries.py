@@ -28,7 +28,7 @@ def summary(status) -> tuple:
     failing, readings = status.get("failing", ()), status.get("readings", status.get("unshown"))
     unnamed = readings and bin(status.get("no_values", 0)).count("1") - len(readings)
     if readings and unnamed > 0:
-        readings = readings[:-1] + ["%s (and %d more)" % (readings[-1], unnamed)]
+        readings = readings + ["of %d more sensor%s" % (unnamed, "s" * (unnamed > 1))]
     app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
     found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles, app
     if MAY_ADD_MACHINE and "machines" in status:

@@ -73,8 +73,8 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     try:
         with _reporting(console, as_json or is_report) as report:
             report("asking the boards")
-            if described and not names and not ports.found():
-                surveyed: Survey | None = _survey(described)
+            surveyed = _survey(listed) if listed and not names and not ports.found() else None
+            if surveyed and (described or surveyed.nodes):
                 found, examined = [], _remote(surveyed, [])
             else:
                 found = detect.ask_all(names or ports.candidates())
