@@ -12,6 +12,7 @@ If its chip then repeats it, all boards get that time as STOPPED, and none uses 
 """
 
 from raft.daytime.timekeeper import CHIP, JUMP_S, STEP_MS, STOPPED
+from raft.loader import keep
 
 REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
 ADVANCE_MS = 10000  # between two readings, at least, for the second to confirm the first
@@ -24,6 +25,7 @@ EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
 
 def take_reading(clock, utc_ms: int, source: str) -> bool:
     """Returns whether it is believed."""
+    keep(__name__, source == CHIP and bool(clock.given))  # An app may read its chip each second.
     utc = utc_ms // 1000
     has_stopped = source == CHIP and _stands_still(clock, utc)
     if has_stopped or not EARLIEST_DAY <= utc // DAY_S < LATEST_DAY:

@@ -52,6 +52,7 @@ async def await_release(job) -> None:
         keep(__name__)
         await sleep_ms(POLL_MS)
     await sleep_ms(3 * POLL_MS if job.pause_s else 0)
+    _leave_heap(job)
 
 
 async def pause(job, taking) -> None:
@@ -63,15 +64,21 @@ async def pause(job, taking) -> None:
         watch.note(holder, now)
         # Boards that take turns never leave the lock free. The failed one sits out instead.
         if job.rotates and job.node.events.uptime() - job.failed_ms >= 1000 * job.pause_s:
-            return
+            break
         # A lock that has an owner is free once it wasn't renewed for its time.
         expiry_ms = 1000 * taking.ttl_s * (holder[2] > 0)
         is_free = ticks_diff(now, watch.changed_at) >= expiry_ms
         if is_free and ticks_diff(now, watch.restarted_at) >= 1000 * job.pause_s + expiry_ms:
-            return
+            break
         if ticks_diff(now, watch.taken_at) >= 1000 * WELL_S:
             job.start_over()
         await sleep_ms(POLL_MS)
+    _leave_heap(job)
+
+
+def _leave_heap(job) -> None:
+    """The job's start needs the room that this code takes, unless another job has a pause too."""
+    keep(__name__, any([one.pause_s for one in job.node.known_jobs.values() if one is not job]))
 
 
 class _Watch:

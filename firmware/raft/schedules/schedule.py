@@ -103,11 +103,11 @@ class Schedule:
         """Returns the record's value. The holds are read after it, since they are written first."""
         job, view = self.job, self.view
         value = await job.stored(PREFIX + job.key, not view.run)
-        record = self.record = Record(value)
-        await job.read_holds(record.paused_s)
+        self.record = Record(value)  # A variable would keep it in the heap once it is replaced.
+        await job.read_holds(self.record.paused_s)
         self._tell_time()
-        allowed_s = UNSTARTED_S + self.timing.late_s * (record.problem == "waiting")
-        self.is_late = -self.timing.due_in_ms(record, view) > 1000 * allowed_s
+        allowed_s = UNSTARTED_S + self.timing.late_s * (self.record.problem == "waiting")
+        self.is_late = -self.timing.due_in_ms(self.record, view) > 1000 * allowed_s
         return value
 
     def _tell_time(self) -> None:

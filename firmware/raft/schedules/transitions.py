@@ -3,6 +3,7 @@
 Each function takes the schedule.Schedule.
 """
 
+from raft.loader import keep, unload_idle
 from raft.locks.hold_format import SERIES_S
 from raft.requests import ClusterError
 
@@ -11,13 +12,17 @@ START_S = 7  # beside `late_s`, within which the record of a start is in time
 
 async def start_run(schedule, value, record) -> bool:
     """Store the record that starts or resumes a run. Returns False if another write came first."""
+    keep(__name__)  # Otherwise `announce` would load a second copy after the write.
+    unload_idle()  # The code for the decision makes room for that of the run.
     view, timing = schedule.view, schedule.timing
     run = schedule.run_type(schedule, record, (schedule.shared or schedule.job).taking)
     if run.done_s:
         from raft.schedules.replay import replay_of
 
         run.replay = await replay_of(run)
-    if not await schedule.store_record(value, record):
+    is_stored = await schedule.store_record(value, record)
+    keep(__name__, False)
+    if not is_stored:
         return False
     # The write may have waited for a leader, or the board may have stood still.
     if timing.age_s(record, view) - run.done_s > timing.late_s + START_S:

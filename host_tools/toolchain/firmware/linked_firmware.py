@@ -28,7 +28,7 @@ INTERPRETER = "raft.interpreter"
 DRIVER = "raft.remote.driver"  # a client board's NODE
 LIMITED, PROOF, TURNS = "board.app.limited", "board.app.proof", "raft.locks.turns"
 TIME_OF_DAY, DAILY, SNTP = "raft.daytime.clock", "raft.schedules.daily", "raft.daytime.sntp"
-SHARING, READINGS = "raft.schedules.sharing", "raft.daytime.readings"
+SHARING = "raft.schedules.sharing"
 RESUME, INTERVAL = "raft.schedules.resume", "raft.schedules.interval"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
@@ -166,7 +166,6 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         modules += ["raft.guarded"] * ("machine" in features.parts and CLIENT not in board)
         modules += [SHARING] * ("lock" in features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
-        modules += [READINGS] * (features.has_clock and "set_time" in features.attributes)
         modules += ["raft.catalog"] * ("page_catalog" in features.attributes)
         found[PROGRAM] = list(dict.fromkeys([PROGRAM, *modules, *["raft.client"] * features.asks]))
     return found
