@@ -215,7 +215,8 @@ class Node(Driver):
         utc: Unix seconds, or (year, month, day, hour, minute, second) in UTC. Raises ValueError
         for a tuple of another length.
         """
-        from raft.daytime.clock import clock_of, seconds_of
+        from raft.daytime.clock import clock_of
+        from raft.daytime.readings import seconds_of
 
         return clock_of(self).correct(1000 * seconds_of(utc) + 500, "app")
 

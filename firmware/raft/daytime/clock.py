@@ -43,19 +43,6 @@ def clock_of(node):
     return node.time_of_day
 
 
-def seconds_of(utc) -> int:
-    """Of Unix seconds, or (year, month, day, hour, minute, second). 0 if that is no date."""
-    if isinstance(utc, (int, float)):
-        return int(utc)
-    if len(utc) != 6:  # a longer one may have the weekday in fourth place, as `RTC.datetime` does
-        raise ValueError("give (year, month, day, hour, minute, second)")
-    year, month, day, hour, minute, second = utc
-    years, months = divmod((year - 1968) * 12 + month - 3, 12)  # since 1 March 1968
-    days = years * 1461 // 4 + (153 * months + 2) // 5 + day - 672
-    seconds = ((days * 24 + hour) * 60 + minute) * 60 + second
-    return seconds if local_time(None, seconds)[:6] == tuple(utc) else 0
-
-
 def packed(state: int, utc: int, set_at: int, source: str) -> bytes:
     text = json.dumps([state, utc, set_at, source])
     return (text + " " * (SIZE - len(text))).encode()

@@ -12,6 +12,7 @@ If its chip then repeats it, all boards get that time as STOPPED, and none uses 
 """
 
 from raft.daytime.timekeeper import CHIP, JUMP_S, STEP_MS, STOPPED
+from raft.daytime.timetable import local_time
 from raft.loader import keep
 
 REFRESH_S = 3600  # a time of that age is passed on again, even if it was right
@@ -21,6 +22,19 @@ MAX_OUTAGE_S = 400 * DAY_S  # a first reading that is later than that needs conf
 # After more than a short outage, a chip waits for the SNTP server, whose router may still start.
 SHORT_OUTAGE_S, ROUTER_MS = 6 * 3600, 240000
 EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
+
+
+def seconds_of(utc) -> int:
+    """Of Unix seconds, or (year, month, day, hour, minute, second). 0 if that is no date."""
+    if isinstance(utc, (int, float)):
+        return int(utc)
+    if len(utc) != 6:  # a longer one may have the weekday in fourth place, as `RTC.datetime` does
+        raise ValueError("give (year, month, day, hour, minute, second)")
+    year, month, day, hour, minute, second = utc
+    years, months = divmod((year - 1968) * 12 + month - 3, 12)  # since 1 March 1968
+    days = years * 1461 // 4 + (153 * months + 2) // 5 + day - 672
+    seconds = ((days * 24 + hour) * 60 + minute) * 60 + second
+    return seconds if local_time(None, seconds)[:6] == tuple(utc) else 0
 
 
 def take_reading(clock, utc_ms: int, source: str) -> bool:

@@ -20,7 +20,7 @@ STOP = 7  # 1 from a stop until nothing is running or due
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
 
 NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0
-FOR_EVER_S = 10**8  # of a pause without an end
+FOR_EVER_S = 100_000_000  # of a pause without an end
 
 
 def first_holds(paused_s: int) -> list:

@@ -15,7 +15,8 @@ PLACE_PREFIX, PLACE_SIZE = b"_step/", 64
 
 BLANK = 1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0
 NO_PLACE = 1, 0, 0, 0, 0, 0
-ALL_DONE_S = 10**8  # as `booked_s`: the run must not be resumed. Any version would skip all of it.
+# As `booked_s`: the run must not be resumed. Any version would skip all of it.
+ALL_DONE_S = 100_000_000
 FOREIGN = 1  # No cluster has this epoch.
 
 # The fields of the memory

@@ -35,7 +35,7 @@ class ResumableRun(Run):
     step = trail = sleepers = 0
     has_proof = False  # see board/app/proof.py
     _place = _stored = None
-    replay: "Any" = None  # its replay.Replay, if it was resumed
+    replay: "Any" = None  # its replay.Replay, while a resumed function runs
 
     def __init__(self, schedule, record, taking) -> None:
         super().__init__(schedule, record, taking)
@@ -43,6 +43,7 @@ class ResumableRun(Run):
 
     async def perform(self, function) -> None:
         await super().perform(function)
+        self.replay = None  # Its code makes room for the code that records the end.
         # If a run comes back to a board that has left it, the others have had their try.
         if isinstance(self.error, GiveWay) and self.job.leave_run(self.number):
             self.result = "running"

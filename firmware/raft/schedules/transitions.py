@@ -63,6 +63,7 @@ async def report(schedule, record) -> None:
     """Bring the history up to that record."""
     run, schedule.reported = schedule.view.run, record.outcome()
     try:
+        unload_idle()
         from raft.schedules.recorder import update
 
         await update(schedule, run if run and run.number == record.number else None)

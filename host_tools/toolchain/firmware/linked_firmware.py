@@ -32,7 +32,8 @@ SHARING = "raft.schedules.sharing"
 RESUME, INTERVAL = "raft.schedules.resume", "raft.schedules.interval"
 COUNTERS = "raft.values.counters"  # other nodes load it if their cluster uses a lock or a counter
 LINK = "board.radio.link"
-JOINING = ("board.radio.channels",)  # loaded and unloaded with the one module that imports it
+# Each is loaded and unloaded with the one module that imports it.
+JOINING = "board.radio.channels", "raft.schedules.leads"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
 
 # What main.py, node.py by its name, and raftctl ask for

@@ -4,7 +4,7 @@ import pytest
 
 from raft.daytime import clock
 from raft.daytime.clock import ASKED, CONFIRMED, OFFERED, packed
-from raft.daytime.readings import settle
+from raft.daytime.readings import seconds_of, settle
 from tests.firmware.daytime.bench import START, Bench
 
 
@@ -121,10 +121,10 @@ def test_the_first_time_of_a_cluster_holds_at_once(bench):
 
 
 def test_dates_and_stored_values_are_checked():
-    assert clock.seconds_of(START + 0.5) == clock.seconds_of((2027, 1, 15, 8, 0, 0)) == START
-    assert clock.seconds_of((2027, 2, 30, 8, 0, 0)) == 0
+    assert seconds_of(START + 0.5) == seconds_of((2027, 1, 15, 8, 0, 0)) == START
+    assert seconds_of((2027, 2, 30, 8, 0, 0)) == 0
     with pytest.raises(ValueError, match="give"):
-        clock.seconds_of((2027, 1, 15, 4, 8, 0, 0, 0))
+        seconds_of((2027, 1, 15, 4, 8, 0, 0, 0))
     for value in None, b"[1, 2, 3, 4]", packed(1, 2, 3, "") + b" ":
         assert clock.unpacked(value)[0] is None
 

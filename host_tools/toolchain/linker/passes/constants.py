@@ -6,7 +6,7 @@ A name of a module takes ten bytes of heap, beside the value.
 import ast
 import copy
 import operator
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 
 from host_tools.toolchain.linker.parser import constant
@@ -38,11 +38,12 @@ _OPERATORS: dict[type[ast.AST], Callable[..., object]] = {
 def inline(program: Program) -> None:
     """Put numbers, truth values and short texts in the place of names that are assigned once.
 
-    Longer texts, and tuples of all these, if one place alone asks for them: each has its own.
+    Longer texts if one place alone asks for them. Tuples of all these if one piece alone does,
+    because the compiler stores equal constants of a file once.
     """
     for module in program.modules.values():
         module.tree.body = [part for node in module.tree.body for part in one_by_one(node)]
-    uses = _uses(program)
+    uses, local = _uses(program), _read_in_one_piece(program)
     assigned = Counter(name for m in program.modules.values() for name in _stored(m.tree))
     values: dict[str, ast.expr] = {}
     is_new = True
@@ -52,10 +53,11 @@ def inline(program: Program) -> None:
         for module in program.modules.values():
             folder.visit(module.tree)
             for name, value in _constants(module.tree.body):
-                if name in values or assigned[name] > 1 or not _may_stand(value, uses[name]):
+                if name in values or assigned[name] > 1:
                     continue
-                values[name] = value
-                is_new = True
+                if _may_stand(value, uses[name], name in local):
+                    values[name] = value
+                    is_new = True
 
 
 def one_by_one(node: ast.stmt) -> list[ast.stmt]:
@@ -94,10 +96,19 @@ def _uses(program: Program) -> Counter[str]:
     return found
 
 
-def _may_stand(value: ast.expr, uses: int) -> bool:
+def _read_in_one_piece(program: Program) -> set[str]:
+    pieces = defaultdict(set)
+    for module in program.modules.values():
+        for node in walk(module.tree):
+            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and ":" in node.id:
+                pieces[program.symbol(node.id)].add(program.home[module.name])
+    return {name for name in pieces if len(pieces[name]) == 1}
+
+
+def _may_stand(value: ast.expr, uses: int, is_in_one_piece: bool) -> bool:
     """Whether it can take the place of its name, for which so many places ask."""
     if isinstance(value, ast.Tuple):
-        return uses == 1
+        return is_in_one_piece and uses < IDENTITY
     assert isinstance(value, ast.Constant)
     known = value.value
     if isinstance(known, str | bytes):
