@@ -78,7 +78,8 @@ async def pause(job, taking) -> None:
 
 def _leave_heap(job) -> None:
     """The job's start needs the room that this code takes, unless another job has a pause too."""
-    keep(__name__, any([one.pause_s for one in job.node.known_jobs.values() if one is not job]))
+    jobs = job.node.known_jobs or {}
+    keep(__name__, any([one.pause_s for one in jobs.values() if one is not job]))
 
 
 class _Watch:

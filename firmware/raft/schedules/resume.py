@@ -67,7 +67,7 @@ class ResumableRun(Run):
             self.state = RUNNING
 
     def defers(self, output) -> bool:
-        return self.replay and self.replay.holds_back(output)
+        return bool(self.replay) and self.replay.holds_back(output)
 
     def mask(self) -> int:
         """A bit for each pin that it wants on."""

@@ -11,8 +11,8 @@ from host_tools.toolchain.analysis import conflicts
 from host_tools.toolchain.analysis.expressions import Evaluator
 
 NODE_BYTES = 3_200  # mostly the names that code loaded on demand leaves behind
-SCHEDULING_BYTES = 1_200  # once: the table of jobs, and the names of their code
-SCHEDULE_BYTES = 2_400  # each: its two tasks, its lock, its record and its session
+SCHEDULING_BYTES = 2_300  # once: the table of jobs, and the classes and names of their code
+SCHEDULE_BYTES = 2_800  # each: its two tasks, its lock, its record, its view and its session
 CLOCK_BYTES = 2_600  # the tasks that share the time and query a server
 OUTPUT_BYTES = 200
 TASK_BYTES = 500  # Each reading has one, and all of them two more.

@@ -113,6 +113,7 @@ def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, h
     jobs = "@node.schedule('a', at='06:00')\nasync def run(run): pass\n" * schedules
     file.write_text(f"valves = [node.output(pin, lock='a') for pin in range({outputs})]\n{jobs}")
     parts = ["output"] + ["schedule"] * schedules
+    measured += 1_500 * bool(schedules)  # Schedules have grown by that since, on a virtual board.
 
     assert -500 < running.heap_bytes({"mine.py": file}, parts, has_clock) - measured < 1500
 
