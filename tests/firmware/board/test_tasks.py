@@ -152,7 +152,7 @@ def test_the_loading_of_a_task_of_the_library_is_not_blamed_on_the_app():
     reported, facts = [], {}
 
     class Job:
-        is_scheduled = True
+        schedule = True
 
         def __init__(self, key, run, worked_ms):
             self.key, self.run, self.worked_ms = key, run, worked_ms
