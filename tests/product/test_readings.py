@@ -85,6 +85,10 @@ def test_a_second_sensor_takes_over_soon_but_never_with_an_older_value(tmp_path)
         pump.simulation.run(4)
         assert values(pump) == [1, 1]
 
+        pump.cut_power(pump.boards[1], 5000)  # It forgets its report, so the other repeats that.
+        pump.simulation.run(65)
+        assert values(pump) == [1, 1]
+
 
 @pytest.mark.parametrize("bad", [-1, 10000, float("nan"), float("inf"), None, "5", [5]])
 def test_a_bad_value_is_not_shared(tmp_path, bad):

@@ -64,7 +64,7 @@ class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
     _stored = _number = _reported = None
-    _board = 0
+    _board = _age_s = _seen_ms = 0  # of the stored value; the last is when it arrived here
     # When the stored value was measured at the earliest, and when the copy was last known current
     _measured_ms = _current_ms = _written_ms = NEVER_MS
 
@@ -91,8 +91,9 @@ class Reading:
         if IS_CLIENT or node.compaction.restored:
             stored = requests.own_value(node, PREFIX + self.row[NAME].encode())
             if stored != self._stored:
-                self._number, self._board, age_s = sample_in(self.row, stored)
-                self._stored, self._measured_ms = stored, self._current_ms - 1000 * age_s
+                self._number, self._board, self._age_s = sample_in(self.row, stored)
+                self._stored, self._measured_ms = stored, self._current_ms - 1000 * self._age_s
+                self._seen_ms = node.events.uptime()
             self._current_ms = node.events.uptime() - node.stale_ms()
 
     async def share(self) -> None:
@@ -101,13 +102,21 @@ class Reading:
         while True:
             await sleep_ms(POLL_MS)
             is_due = self._age_ms(self._written_ms) >= interval_ms
-            # Another board's value is replaced only once it is overdue, and only by a newer one.
             if is_due and self._reported and self._board not in (0, self._node.id):
-                is_overdue = self._age_ms(self._measured_ms) >= 2 * interval_ms
-                is_due = is_overdue and self._reported[1] > self._measured_ms
+                is_due = self._take_over(self._reported[1], 2 * interval_ms)
             # Without a leader, the write could wait until its value is old.
             if self._reported and is_due and self._age_ms(self._current_ms) < 2 * interval_ms:
                 await self._write(*self._reported)
+
+    def _take_over(self, reported_ms: int, overdue_ms: int) -> bool:
+        """Whether to replace another board's value: by a newer report, or else by a repeat."""
+        if reported_ms > self._seen_ms - 1000 * self._age_s:
+            return self._age_ms(self._measured_ms) >= overdue_ms
+        if self._age_ms(self._seen_ms) < overdue_ms:
+            return False
+        if self.value is not None:
+            self._reported = self._number, self._measured_ms
+        return True
 
     async def _write(self, number, reported_ms: int) -> None:
         node, age_s = self._node, self._age_ms(reported_ms) // 1000

@@ -98,7 +98,7 @@ def _builds(
             notes += [*apps[member.id].warnings(), *timing.notes(described, member, apps)]
             notes += resuming.warnings(apps[member.id])
             has_turns = any(map(apps[member.id].names, ("output", "schedule", "exclusive")))
-            if member.is_client and "name" not in (member.app or {}) and has_turns:
+            if member.is_client and member.app is None and has_turns:
                 notes.append(_inherited_note(member, app))
         if is_small and not member.is_client:
             notes += _node_notes(member.board, built, described.app_of(member))
