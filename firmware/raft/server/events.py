@@ -10,7 +10,7 @@ A line matches `^\\[raft\\] n(\\d+) (\\d{7,}) ([a-z_]+)((?: [a-z_]+=\\S*)*)$`; w
 program prints doesn't.
 """
 
-from raft.interpreter import ticks_diff, ticks_ms
+from raft.interpreter import IS_CPYTHON, ticks_diff, ticks_ms
 
 
 class Events:
@@ -36,6 +36,17 @@ class Events:
         for name in sorted(facts):  # MicroPython's dictionaries have no order
             line += " %s=%s" % (name, str(facts[name]).replace(" ", "_"))
         try:
-            self.write(line)
+            if IS_CPYTHON:
+                _write_escaping(self.write, line)
+            else:
+                self.write(line)
         except OSError:  # a desk's full disk, say: a node goes on without a reader
             self.lost += 1
+
+
+def _write_escaping(write, line: str) -> None:
+    """The output's encoding may lack a letter of a path or a name, as in a pipe on Windows."""
+    try:
+        write(line)
+    except UnicodeError:
+        write(line.encode("ascii", "backslashreplace").decode())

@@ -29,5 +29,5 @@ def test_a_text_gets_its_type_from_the_schedule_that_reads_it(tmp_path):
 def test_declarations_of_both_versions_are_read_and_shown_as_texts(type_):
     row = "at", type_, "06:00, 18:00", None, 60, None, None
 
-    assert settings._page(json.dumps([1, row]).encode()) == (1, [row])
+    assert settings.page_in(json.dumps([1, row]).encode(), settings._row) == (1, [row])
     assert settings.Declaration(row, ()).fields["type"] == "text"
