@@ -20,7 +20,7 @@ async def main():
     node, other = [Node.from_addresses(1, {1: "127.0.0.1:711%d" % n}, "ab" * 32) for n in (1, 2)]
     serving = asyncio.create_task(node.serve())
     print("sum", await node.counter("n").add(wait=True))
-    print(await asyncio.gather(other.serve(), return_exceptions=True))
+    print(ascii(await asyncio.gather(other.serve(), return_exceptions=True)))
     node.stop()
     await serving
 
