@@ -54,7 +54,7 @@ ON_DEMAND = (
     "raft.server.admin raft.server.capacity raft.server.handover raft.server.incidents "
     "raft.server.job_fields raft.server.overfull raft.server.publisher raft.server.reaper "
     "raft.server.status raft.server.stuck raft.server.texts raft.server.vetoes "
-    "raft.server.machine_fields raft.server.task_fields raft.server.watchers "
+    "raft.server.io_fields raft.server.machine_fields raft.server.task_fields raft.server.watchers "
     "raft.settings.form raft.settings.publish raft.settings.reading_form "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "

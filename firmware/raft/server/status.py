@@ -8,6 +8,7 @@ from raft.interpreter import MAY_ADD_MACHINE, MAY_DECLARE
 from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
+from raft.server.io_fields import flash_fields, named_fields, udp_fields
 from raft.server.job_fields import job_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
@@ -44,7 +45,8 @@ def parts(node) -> list:
     """The same as a list of dicts."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep(__name__)  # whoever requests a status usually polls
-    found = [part(node) for part in (_raft, _process, _flash, _udp, _peers, _state, _trouble)]
+    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, _trouble
+    found = [make(node) for make in makers]
     if MAY_DECLARE and getattr(node, "declared", None):
         found.append(node.declared.status_fields())
     if MAY_ADD_MACHINE:
@@ -58,14 +60,9 @@ def parts(node) -> list:
     return found + [node.about, _jobs(node)] + node.facts
 
 
-def _named(names: str, *values) -> dict:
-    """One text of names takes less heap than one for each, and is freed with this module."""
-    return dict(zip(names.split(), values))
-
-
 def _raft(node) -> dict:
     core = node.core
-    return _named(
+    return named_fields(
         "node cluster role term leader commit applied last last_term doubt",
         node.id, node.cluster, core.role_name(), core.term, core.leader, core.commit, node.applied,
         core.log.last, core.log.last_term, core.doubt,
@@ -73,34 +70,11 @@ def _raft(node) -> dict:
 
 
 def _process(node) -> dict:
-    return _named(
+    return named_fields(
         "uptime_ms lines_lost heap_free interpreter version keys",
         node.events.uptime(), node.events.lost, interpreter.free_heap(), interpreter.NAME,
         node.VERSION, [key.number for key in node.seal.keys],
     )  # fmt: skip
-
-
-def _flash(node) -> dict:
-    store = node.store
-    flash = _named(
-        "sectors used left_out snapshot snapshot_bytes written "
-        "entries erases late_erases programs pages bytes",
-        store.sectors, store.used_sectors(), len(store.bad), store.snapshot.index,
-        store.snapshot.size, store.newest + 1,
-        node.appended, store.erases, store.late_erases, store.programs, store.pages, store.bytes,
-    )  # fmt: skip
-    return {"flash": flash}
-
-
-def _udp(node) -> dict:
-    peers, codec, gate, forged = node.endpoint, node.codec, node.gate, node.greeter.forged
-    udp = _named(
-        "received sent dropped errors forged repeated strangers limited",
-        peers.received, peers.sent, node.dropped + node.service.dropped + forged,
-        peers.errors + node.service.endpoint.errors, codec.forged + gate.forged + forged,
-        codec.repeated + gate.repeated, codec.strangers + gate.strangers, gate.limited,
-    )  # fmt: skip
-    return {"udp": udp}
 
 
 def _peers(node) -> dict:
