@@ -235,7 +235,8 @@ class Following(Voting):
             return self.term, self.peers[peer].match
         if peer == self._heard and self._told_commit < MAX_NUMBER:
             return self._told_term, self._told_commit
-        return self.term if peer == self.vote else 0, 0
+        # The vote of a node that has none now may stem from another founding.
+        return self.term if peer == self.vote and self._has_vote() else 0, 0
 
     def _tell_held(self, m, held: int) -> None:
         reply = self.new(self.after, SNAPSHOT_REPLY, m.src)
