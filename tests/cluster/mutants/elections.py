@@ -97,6 +97,6 @@ MUTANTS = [
     Mutant(PreVoteClearsTheVote),
     Mutant(LongerLogIsNewerLog, is_of_ten=True),
     Mutant(HalfIsAMajority),
-    Mutant(SilentToEarlierTerms, first=102),
+    Mutant(SilentToEarlierTerms, first=792),
     Mutant(LaggingTermsAreNotRaised, first=85),
 ]

@@ -18,7 +18,7 @@ check_untyped_defs = True
 warn_unused_ignores = True
 implicit_reexport = False
 disable_error_code = var-annotated
-[mypy-machine.*]
+[mypy-machine.*,onewire.*,ds18x20.*]
 ignore_missing_imports = True
 """
 # mypy reports each of these comments unless it finds that very mistake.
