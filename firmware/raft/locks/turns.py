@@ -8,6 +8,7 @@ from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
 from raft.locks.locking import LOOK_MS, READ_MS, holder_in
 
 SLOT_MS = 1000  # between two boards; a client board may notice a free lock READ_MS late
+FIRST_MS = 800  # in which a client board that has had no turn reads the lock and holds, and asks
 MAX_BOARDS = 12  # that are remembered
 UNWANTED_MS = 4000  # for all but the board that a request names
 FAULTY_MS = 5000  # in addition, for a board that sits out after a failure
@@ -43,5 +44,5 @@ def _delay_ms(job, is_released: bool) -> int:
         return UNWANTED_MS * (job.wanted() != board)
     delay_ms = FAULTY_MS + SLOT_MS * len(holders) if _sits_out(job) else 0
     if is_released and board in holders:
-        delay_ms += SLOT_MS * holders.index(board) + SLOT_MS // 2
+        delay_ms += SLOT_MS * holders.index(board) + FIRST_MS
     return delay_ms

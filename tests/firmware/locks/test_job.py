@@ -26,7 +26,7 @@ def test_a_function_that_returns_is_called_again_only_in_turns(node, rotates, nu
         await asyncio.sleep(1)
 
     node.start(hold(node, b"a", 4, work))
-    node.run(3.5)
+    node.run(4)
 
     assert calls == numbers and job.state == ("running" if rotates else "done")
 
