@@ -1,7 +1,6 @@
 """A cluster of two virtual boards and a computer, used through raftctl."""
 
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -59,7 +58,7 @@ class Mixed:
     def start_computer(self, project: Path = PROJECT, node: int = COMPUTER) -> None:
         """project: the folder of the version that it is to run."""
         self.stop_computer()
-        command = [sys.executable, "-m", "host_tools.cli", "node", "--id", str(node)]
+        command = [*release_command(project), "node", "--id", str(node)]
         with self.file.with_name("computer.log").open("ab") as log:
             self._computer = subprocess.Popen(
                 [*command, "--cluster", str(self.file)], cwd=project, stdout=log, stderr=log

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -17,7 +16,7 @@ from host_tools.ops.restore import Import
 from tests.processes.store import STATE_KB, Store, after_reading
 from tests.support.backups import values_in, values_of
 from tests.support.clusters import free_cluster
-from tests.support.release import checked_out
+from tests.support.release import checked_out, release_command
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -262,11 +261,6 @@ def test_in_format_1_only_a_generated_owner_makes_a_lock(desk: Store) -> None:
     desk.clear()
     desk.load(file, "--force")
     assert values_of(desk.client) == values_in(json.dumps(file).encode())
-
-
-def release_command(release: Path) -> list[str]:
-    start = f"import os; os.chdir({str(release)!r}); import host_tools.cli as c; c.main()"
-    return [sys.executable, "-c", start]
 
 
 @pytest.fixture(scope="module")

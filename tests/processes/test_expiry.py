@@ -1,7 +1,6 @@
 """Keys that expire, on real processes: with both clients, killed nodes, and the last release."""
 
 import asyncio
-import sys
 import time
 from contextlib import suppress
 
@@ -15,7 +14,7 @@ from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster
 from tests.support.founded import until_founded
 from tests.support.node_process import each_interpreter
-from tests.support.release import checked_out
+from tests.support.release import checked_out, release_command
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -39,8 +38,7 @@ class Nodes(Processes):
         command = super().command(node)
         if node not in self.old:
             return command
-        start = f"import os; os.chdir({str(self.release)!r}); import host_tools.cli as c; c.main()"
-        return [sys.executable, "-c", start, *command[3:]]
+        return release_command(self.release) + command[3:]
 
     def restart(self, node, is_old=False):
         self.kill(node)

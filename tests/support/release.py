@@ -30,6 +30,15 @@ def checked_out(folder, commit=RELEASE):
     return folder
 
 
+def release_command(release):
+    """The command of that checkout's raftctl. Its nodes must not find this version first."""
+    start = (
+        f"import os; os.chdir({str(release)!r}); os.environ['PYTHONPATH'] = os.getcwd(); "
+        "import host_tools.cli as c; c.main()"
+    )
+    return [sys.executable, "-c", start]
+
+
 def released_files():
     """The files that the release deploys. They never change, so they are built once and cached."""
     cached = PROJECT / ".tools" / "cache" / f"release-{RELEASE}.json"
