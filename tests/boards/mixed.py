@@ -18,6 +18,7 @@ from host_tools.config.secrets_file import Wifi
 from host_tools.local.supervisor import PROJECT
 from tests.boards.board import Board, several
 from tests.support.clusters import write
+from tests.support.release import release_command
 
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
