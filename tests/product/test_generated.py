@@ -112,6 +112,12 @@ def test_turns_stops_and_pauses_beside_the_release_overlap_nowhere(released, old
             garden.run(15)
             if command is orders.unpause and garden.run(25, garden.holder):
                 garden.cut_power(garden.holder(), 15_000)  # an old board never passes its turn
+        for _ in range(6):  # Which board wins an expired lock is chance.
+            if garden.run(45, garden.holder) and garden.holder() in new:
+                break
+            garden.cut_power(garden.holder(), 15_000)
+            garden.run(25)
+        garden.run(15)
         garden.judge()
 
         periods = sorted(garden.diary.periods[4])
