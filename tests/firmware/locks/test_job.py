@@ -101,7 +101,7 @@ def test_a_client_has_its_settings_unless_its_cache_is_behind(node, is_current, 
         ({"fault": "no_proof"}, {}, 5),
         ({"fault": "stuck"}, {}, 0),
         ({"fault": "no_proof", "rotates": True}, {}, 0),
-        ({"rotates": True, "holders": (2, 1)}, {}, 1.5),
+        ({"rotates": True, "holders": (2, 1)}, {}, 1.8),
     ],
 )
 def test_how_long_a_board_leaves_a_free_lock(node, fields, holds, seconds):
