@@ -1,4 +1,4 @@
-"""The JSON files of `raftctl export` and `import`. manual/backup.md describes their forms."""
+"""The JSON files of `raftctl export` and `import`. See manual/backup.md and storage.md."""
 
 import base64
 import json

@@ -1,6 +1,6 @@
 """Estimates the heap that a running node takes beside its linked files: tasks, objects, names.
 
-The figures fit what leaders with several apps had in use on emulated chips (manual/memory.md).
+The figures fit what leaders with several apps had in use on emulated chips (manual/firmware.md).
 """
 
 import ast
