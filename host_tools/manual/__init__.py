@@ -3,6 +3,7 @@
 import posixpath
 import re
 from dataclasses import dataclass
+from functools import cached_property
 
 from host_tools.folders import FIRMWARE
 
@@ -29,6 +30,8 @@ PARTS = {
     "Reference": REFERENCE,
     "Contributors": DESIGN + INTERNALS,
 }
+# These pages mention many subjects that other pages explain, so a search lists those first.
+OVERVIEWS = "readme", "install", "upgrading"
 READMES = {"readme": "README.md", "tests": "tests/README.md"}
 # Name -> path in the repository
 PAGES = {
@@ -40,6 +43,7 @@ PAGES = {
 LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)\s]+)\)")
 # A fenced block is matched too, so that a comment in it isn't taken for a heading.
 HEADING = re.compile(r"^```(?s:.*?)^```|^(#+) (.+)$", re.MULTILINE)
+INDEX_ROW = re.compile(r"^\| \[(.+?)\]\S+ \| (.+) \|$", re.MULTILINE)  # a page and its subjects
 EXCERPT_MARGIN = 30  # characters on each side of a match
 
 
@@ -55,6 +59,12 @@ class Section:
     @property
     def command(self) -> str:
         return _command(self.page, anchor(self.heading) if self.level > 1 else "")
+
+    @cached_property
+    def plain(self) -> str:
+        """The heading and the text in one line, without markup."""
+        body = LINK.sub(r"\2", self.source.partition("\n")[2])
+        return " ".join(re.sub(r"[`*]|\|(:?--+:?)?", "", f"{self.heading}: {body}").split())
 
 
 def anchor(heading: str) -> str:
@@ -88,21 +98,35 @@ def text(page: str, heading: str = "") -> str:
 
 
 def search(words: list[str]) -> list[tuple[Section, str]]:
-    """The sections that contain all words, each with an excerpt. Matching headings come first.
+    """The sections that contain all words, each with an excerpt, the most likely first.
 
     A word also matches longer words that start with it: "lock" finds "locks", but not "clock".
     The pages on internals count only if the others have nothing.
     """
     patterns = [re.compile(rf"(?<![a-z]){re.escape(word)}", re.IGNORECASE) for word in words]
+    phrase = re.compile(r"[a-z]*[\W_]+".join(p.pattern for p in patterns), re.IGNORECASE)
+    subjects = dict(INDEX_ROW.findall("".join(section.source for section in sections("index"))))
+
+    def absent(passage: str) -> int:
+        return sum(not pattern.search(passage) for pattern in patterns)
+
+    def rank(section: Section) -> tuple[int, ...]:
+        return (
+            section.page in (*DESIGN, "index"),
+            absent(section.heading) > 0,
+            absent(subjects.get(section.page, "")) > 0,
+            not phrase.search(section.plain),
+            absent(section.heading),
+            section.page in OVERVIEWS,
+        )
+
     hits = []
     for section in (section for page in PAGES for section in sections(page)):
-        body = LINK.sub(r"\2", section.source.partition("\n")[2])
-        plain = " ".join(re.sub(r"[`*]|\|(:?--+:?)?", "", f"{section.heading}: {body}").split())
-        matches = [match for pattern in patterns if (match := pattern.search(plain))]
+        matches = [match for pattern in patterns if (match := pattern.search(section.plain))]
         if matches and len(matches) == len(patterns):
-            hits.append((section, _excerpt(matches[0])))
+            hits.append((section, _excerpt(phrase.search(section.plain) or matches[0])))
     hits = [hit for hit in hits if hit[0].page not in INTERNALS] or hits
-    return sorted(hits, key=lambda hit: sum(not p.search(hit[0].heading) for p in patterns))
+    return sorted(hits, key=lambda hit: rank(hit[0]))
 
 
 def _excerpt(match: re.Match[str]) -> str:

@@ -47,6 +47,7 @@ def _index() -> str:
     for part, names in pages.PARTS.items():
         lines += [part, *(f"  {name:16} {pages.sections(name)[0].heading}" for name in names), ""]
     lines.append("`raftctl manual` shows a page by its name, and finds other words.")
+    lines.append("`raftctl manual index` says which questions each page answers.")
     return "\n".join(lines)
 
 

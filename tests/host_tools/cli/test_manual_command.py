@@ -83,6 +83,22 @@ def test_the_words_that_newcomers_bring_find_their_page(words, page):
     assert f"raftctl manual {page} " in shown(*words.split())
 
 
+@pytest.mark.parametrize(
+    ("words", "page"),
+    [
+        ("pull resistor", "wiring"),
+        ("power cut", "schedules"),
+        ("Wi-Fi password", "configuration"),
+        ("exit code", "raftctl"),
+        ("battery", "client-boards"),
+        ("thermostat", "readings"),
+        ("downgrade", "upgrading"),
+    ],
+)
+def test_the_page_on_a_subject_comes_before_those_that_mention_it(words, page):
+    assert shown(*words.split()).split()[2] == page
+
+
 @pytest.mark.parametrize("word", ["xyzzy", "(.*", "atchdog", "../LICENSE", "\x1b[2J"])
 def test_a_word_that_the_manual_lacks_gets_advice(word):
     text = shown(word, status=2)
