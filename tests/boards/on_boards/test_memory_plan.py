@@ -142,7 +142,7 @@ def limits_of(is_small):
     ],
 )
 def test_the_manual_has_the_limits_of_the_firmware(row, name):
-    page = (MANUAL_FOLDER / "limits.md").read_text("utf-8")
+    page = "".join((MANUAL_FOLDER / f"{n}.md").read_text("utf-8") for n in ("limits", "firmware"))
     (line,) = [line for line in page.splitlines() if line.startswith(f"| {row}")]
 
     assert line.split(" | ")[1:3] == [f"{limits_of(small)[name]:,}" for small in (False, True)]
