@@ -18,7 +18,11 @@ from tests.support.rolling import wait_until_level
 
 pytestmark = pytest.mark.slow
 
-CHUNK = 50  # datagrams sent before the nodes are asked whether they have taken them
+# The bytes to send before the nodes are asked whether they have taken them. At the peers' port,
+# MicroPython joins all waiting datagrams and cuts the one at the end of its buffer. That could be a
+# live heartbeat, which would count as dropped, so a chunk leaves most of the buffer free.
+PEER_CHUNK_BYTES = messages.BUFFER_BYTES // 4
+CLIENT_CHUNK_BYTES = 3000
 REQUESTS = set(range(messages.WRITE, messages.MEMBERS + 1)) - {messages.REPLY}
 
 
@@ -44,8 +48,9 @@ class Replayer:
         """Each of them to that node; afterwards, all that can't be answered is counted there."""
         member = self.cluster.nodes[node]
         port = member.client_port if is_client_port else member.port
-        for start in range(0, len(datagrams), CHUNK):
-            chunk = datagrams[start : start + CHUNK]
+        # A tag that resembles a header by chance is tried as a second frame, and counts twice.
+        datagrams = [data for data in datagrams if bytes([node]) + data[4:6] not in data[4:]]
+        for chunk in chunks(datagrams, CLIENT_CHUNK_BYTES if is_client_port else PEER_CHUNK_BYTES):
             for data in chunk:
                 self._own.sendto(data, (LOOPBACK, port))
             refused = [
@@ -60,7 +65,7 @@ class Replayer:
         end = time.monotonic() + PATIENCE_S
         while (dropped := self._count()[node]) != self._dropped[node]:
             assert dropped < self._dropped[node], "something else was dropped"
-            assert time.monotonic() < end, f"{self._dropped[node] - dropped} of {CHUNK} were taken"
+            assert time.monotonic() < end, f"{self._dropped[node] - dropped} were taken"
 
     def _read_answers(self) -> None:
         """A client's request, which shows an old challenge, may only be told the present one.
@@ -77,6 +82,17 @@ class Replayer:
             self.answers += 1
             assert answer[1] & ~messages.HIDDEN == messages.REPLY
             assert answer[messages.HEADER_BYTES + 4] == messages.STALE
+
+
+def chunks(datagrams, max_bytes):
+    """Lists of at most that many bytes. A longer datagram goes alone."""
+    chunk = []
+    for data in datagrams:
+        if chunk and sum(map(len, chunk)) + len(data) > max_bytes:
+            yield chunk
+            chunk = []
+        chunk.append(data)
+    yield chunk
 
 
 def may_be_answered(data: bytes, node: int) -> bool:
