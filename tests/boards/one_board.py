@@ -25,8 +25,8 @@ CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
 PORT = "ttyUSB0"
 PATIENCE_S = 60.0
-# A board may measure this much more or less free heap than its plan, which is for a leader of five
-# that has run for a while.
+# The plan is for a leader of five that has run for a while. A board that has just started may have
+# this much more free heap than that, but never less.
 PLAN_TOLERANCE = budget.RESERVE * 2 // 3
 CONFIG = {"board": KIND.config()}
 

@@ -310,13 +310,14 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
         estimated = build(program + MEASURING).budget
         with running.board(tmp_path / "apps") as board:
             measured = re.search(r"used (\d+)", running.until_printed(board, "used"))[1]
-        return budget.HEAP - estimated.free, int(measured)
+        return budget.HEAP - estimated.free + estimated.archive, int(measured)
 
-    # In some layouts a stale pointer keeps a KB of garbage, so three similar apps are tried.
+    small = used("")
     similar = [used(steps(count).rpartition("take_the")[0]) for count in (79, 80, 81)]
-    small, large = used(""), min(similar, key=lambda figures: figures[1])
 
     # The estimate is that of a leader of five, and this node is alone.
-    assert all(0 <= estimated - measured < 5000 for estimated, measured in (small, large))
+    assert all(0 <= estimated - measured < 4000 for estimated, measured in (small, *similar))
+    # In some layouts a stale pointer keeps a KB of garbage, which is no part of the app's size.
+    large = min(similar, key=lambda figures: figures[1])
     estimated, measured = large[0] - small[0], large[1] - small[1]
     assert abs(estimated - measured) < measured / 10 + 2 * LAYOUT_BYTES

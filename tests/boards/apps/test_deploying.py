@@ -66,7 +66,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     write(desk, keep(0))
     first = desk.done("deploy")
     free = first["heap_free"]
-    assert abs(free - desk.planned_free()) < PLAN_TOLERANCE and not first["warnings"]
+    assert 0 <= free - desk.planned_free() < PLAN_TOLERANCE and not first["warnings"]
 
     count = (free - budget.RESERVE // 2) // 500
     write(desk, keep(count))
