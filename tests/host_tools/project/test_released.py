@@ -29,7 +29,8 @@ from raft.server import status
 from tests.support.largest import largest
 from tests.support.release import checked_out
 
-# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0) and f0dcf43c (0.3.0)
+# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0), f0dcf43c (0.3.0)
+# and dbdb890e (0.4.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -38,7 +39,7 @@ COMMANDS = {
     "count": "--cluster --timeout",
     "credential": "--cluster --micropython --role",
     "delete": "--cluster --prefix --timeout",
-    "demo": "--habit --interpreter --nodes --seconds",
+    "demo": "--habit --interpreter --nodes --raw --seconds",
     "deploy": "--at-once --backup --check --cluster --force --json --port --yes",
     "doctor": "--cluster --json --port --report",
     "erase": "--backup --port --yes",
@@ -48,7 +49,7 @@ COMMANDS = {
     "get": "--cluster --json --node --prefix --raw --stale --timeout",
     "import": "--cluster --dry-run --force --lock --prune --timeout",
     "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid --starter",
-    "jobs": "--cluster --json --run --timeout --wait",
+    "jobs": "--cluster --for --json --on --pause --run --stop --timeout --unpause --wait",
     "key": "",
     "key finish": "--cluster --force --timeout",
     "key new": "--cluster",
@@ -70,6 +71,7 @@ COMMANDS = {
     "replace": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter",
     "salvage": "--output --port --unverified -o",
     "selftest": "--by-hand --cluster --port --rounds --yes",
+    "settings": "--cluster --json --timeout",
     "simulate": "--cluster --date --fixed-inputs --json --minutes --no-faults --pin --seed --seeds --set",
     "status": "--check --cluster --flash --json --timeout",
     "time": "--cluster --json --set --timeout",
@@ -78,11 +80,13 @@ COMMANDS = {
     "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
-TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots selftest setup soak test test-all test-home-assistant test-oldest test-power test-windows up view"
+TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots selftest setup soak test test-all test-home-assistant test-oldest test-power test-sample test-windows up view"
 CLIENT = {
-    "Client": "add add_member advice cas close cluster delete get keys leader local lock members promote put recover remove_member statuses timeout transfer ttls unlock watch",
-    "Watch": "advice after close cluster leader timeout",
+    "Client": "add add_member advice busy_nodes cas close cluster delete get job_history jobs keys leader local lock members pause_job promote put recover remove_member run_job short_statuses statuses stop_job timeout transfer ttls unlock unpause_job watch",
+    "Watch": "advice after busy_nodes close cluster leader short_statuses timeout",
     "Copy": "",
+    "Job": "",
+    "Run": "",
     "Member": "app board cache_kb is_client join mac priority role sleeps title voter",
     "Membership": "behind voters",
 }
@@ -100,7 +104,7 @@ FOR_APPS = {
     "raft.watch": "Watch",
 }
 METHODS_FOR_APPS = {
-    "raft.program.Node": "client counter deep_sleep dict exclusive from_config health in_thread is_stopped leader_only local local_time lock machine members on_role output run schedule serve set_time status task utc",
+    "raft.program.Node": "client counter deep_sleep dict exclusive from_addresses from_config health in_thread is_stopped job_control leader_only local local_time lock machine members on_role output run schedule serve set_time setting status stop task utc",
     "raft.lock.Lock": "disarm left_ms",
     "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
     "raft.shared.Counter": "add get value",
@@ -118,9 +122,9 @@ PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_refused clock_set clock_withheld crash damage failure flash_fault follower forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost members moved no_loan out overfull precandidate reclaimed recovered repaired replaced reset restarted restored retry run_ended run_missed run_started safe_mode schedule_stopped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost members moved no_loan out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
 STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
-JOB_KEYS = "boards cut done_s holder is_requested is_schedule last_board last_utc missed name next_in_s next_utc problem reason result runs"
+JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc missed name next_in_s next_utc paused_s problem reason result runs"
 DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
 
 
@@ -191,9 +195,10 @@ def public_names(body):
                 yield name, node
 
 
-def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path):
+@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e"])
+def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path, commit):
     lost = []
-    for file in (checked_out(tmp_path, "f0dcf43c") / "firmware" / "raft").glob("[a-z]*.py"):
+    for file in (checked_out(tmp_path, commit) / "firmware" / "raft").glob("[a-z]*.py"):
         module = importlib.import_module(f"raft.{file.stem}")
         for name, node in public_names(ast.parse(file.read_bytes()).body):
             if not hasattr(module, name):
