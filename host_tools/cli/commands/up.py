@@ -26,7 +26,7 @@ from host_tools.device.detect import Asked, Silent
 from host_tools.ops import page
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.rollout import Rollout
+from host_tools.ops.deploy.rollout import Rollout, precheck
 from host_tools.text import UNTOLD
 from host_tools.toolchain import building
 from host_tools.ui import tables
@@ -165,12 +165,8 @@ def _roll_out(
     places = [usb.pin(name) for name in named if not name.isdecimal()]
     _check(nodes, described)
     secrets = plan.secrets_of(described)
-    if sys.stderr.isatty():
-        click.echo("Building the firmware. That can take half a minute the first time.", err=True)
     building.forget()
     check.refuse_bad_schedules(described)
-    check.refuse_unequal_machines(described)
-    check.warn(described, is_flashing=firmwares is not None)
     try:
         # Boards whose nodes run need no port.
         usual = ports.found if firmwares is None else ports.candidates
@@ -183,9 +179,14 @@ def _roll_out(
     macs = [described.everyone[node].mac for node in nodes]
     found = prompts.settle(found, macs, yes, backup, cluster_file)
     console = tables.console()
-    with reporting(console, as_json) as report:
-        rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
-        jobs = rollout.run(nodes, found)
+    jobs = [] if firmwares is None else precheck(described, nodes, found, firmwares)
+    if not jobs or not all(job.problem for job in jobs):
+        _announce_build(jobs)
+        check.refuse_unequal_machines(described)
+        check.warn(described, is_flashing=firmwares is not None)
+        with reporting(console, as_json) as report:
+            rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
+            jobs = rollout.run(nodes, found)
     failed = [job for job in jobs if job.problem]
     changed = [job for job in jobs if job.written and job.address and not job.problem]
     check.tidy_settings(described, [job.member.id for job in changed])
@@ -212,6 +213,15 @@ def _roll_out(
             click.echo(line, err=True)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
+
+
+def _announce_build(checked: Sequence[Job]) -> None:
+    """On a terminal, name the boards that will be left out before the user has to wait."""
+    if sys.stderr.isatty():
+        for job in checked:
+            if job.problem:
+                click.echo(f"warning: {_told(job)}", err=True)
+        click.echo("Building the firmware. That can take half a minute the first time.", err=True)
 
 
 def _all_boards(

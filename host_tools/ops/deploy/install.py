@@ -117,10 +117,7 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     if is_complete:
         return
     if job.image is None:
-        raise NotUp(
-            f"{job.port} has no MicroPython that can keep a raft log: get it with `raftctl "
-            f"firmware {board.name}`, or give its file with --firmware"
-        )
+        raise no_image(job.port, board)
     if too_large:
         raise ProgramError(too_large)
     plan.check_imports(job.port, job.config, lacking, job.project)
@@ -132,6 +129,13 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
     job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
     report("waiting for its turn", None)
+
+
+def no_image(port: str, board: Board) -> NotUp:
+    return NotUp(
+        f"{port} has no MicroPython that can keep a raft log: get it with `raftctl "
+        f"firmware {board.name}`, or give its file with --firmware"
+    )
 
 
 def _lacking(job: Job, image: bytes) -> list[str]:

@@ -48,7 +48,7 @@ from host_tools.ops.deploy import (
 )
 from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
-from host_tools.ops.deploy.survey import survey
+from host_tools.ops.deploy.survey import check_board, survey
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.jobs import Jobs
 
@@ -57,6 +57,24 @@ Report = Callable[[str, str, float | None], None]
 
 TROUBLE = (PortError, ReplError, FlashError, DeployError, NotUp, FileError, capacity.TooSmall)
 HAND_BACK_ROUNDS = 3  # of transfers away from a leader whose app fails; one may time out
+
+
+def precheck(
+    described: Cluster,
+    nodes: Iterable[int],
+    found: Sequence[Asked | Silent],
+    firmwares: Sequence[Path],
+) -> list[Job]:
+    """A job for each board of `up`, with any problem that shows before the firmware is linked."""
+    asked = {board.mac: board for board in found if isinstance(board, Asked)}
+    members = [described.everyone[node] for node in dict.fromkeys(nodes)]
+    jobs = [Job(one, asked=asked.get(one.mac), project=described.folder) for one in members]
+    for job in jobs:
+        try:
+            check_board(job, described, firmwares)
+        except TROUBLE as e:
+            job.problem = str(e)
+    return jobs
 
 
 class Rollout:

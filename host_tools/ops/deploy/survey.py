@@ -5,10 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from host_tools.config import boards
+from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device import bluetooth_memory, downloads, flashing, heaps
-from host_tools.device.detect import Asked
+from host_tools.device.detect import NOTHING, Asked
 from host_tools.ops import board_setup
 from host_tools.ops.deploy import install, measure, plan
 from host_tools.ops.deploy.job import Job, NotUp
@@ -31,20 +32,33 @@ def survey(
         deployed = job.reached.deployed.partition(".")[0]
         job.was_up = not force and deployed == plan.mark(job.config, job.micropython, job.project)
         return
+    board = check_board(job, described, firmwares)
+    assert job.asked
+    job.config = plan.config_of(described, member, board, secrets)
+    job.was_up = not force and _is_up(job, job.asked, described.path.parent)
+
+
+def check_board(job: Job, described: Cluster, firmwares: Sequence[Path] | None) -> Board:
+    """Check a board on USB and choose its image, without linking. Returns its kind.
+
+    Raises NotUp, FlashError, FileError.
+    """
+    member = job.member
     asked, board = _checked(job, described), boards.load(member.board, project=described.folder)
     measure.note_memory(described, member, asked)
     if firmwares is not None:
         # A node keeps the variant of MicroPython that uses its PSRAM.
         kind = heaps.kind_of(described, member) if asked.node else board
         job.image = downloads.fitting(kind, firmwares)
+        if job.image is None and asked.runs == NOTHING:
+            raise install.no_image(asked.port, board)
     if job.image:
         is_wanted = board_setup.wants_release(described, member, board)
         application = flashing.application(job.image, board, is_wanted)
         job.firmware_mark = install.mark(application)
         job.releases = bluetooth_memory.is_released(application)
         board = replace(board, is_released=job.releases)
-    job.config = plan.config_of(described, member, board, secrets)
-    job.was_up = not force and _is_up(job, asked, described.path.parent)
+    return board
 
 
 def _checked(job: Job, described: Cluster) -> Asked:
