@@ -19,6 +19,8 @@ def main() -> int:
             desk = Path(name, "desk")
             desk.mkdir()
             trial.try_demo(raftctl, desk)
+            trial.try_manual(raftctl, desk)
+            trial.try_library(raftctl, desk)
             trial.try_cluster(raftctl, desk)
             trial.try_boards(raftctl, desk)
             print(f"{way}: installed, and it works", flush=True)

@@ -59,8 +59,8 @@ def running(command, folder):
         def until(pattern):
             said = []
             for line in process.stdout:
-                if re.search(pattern, line):
-                    return
+                if match := re.search(pattern, line):
+                    return match
                 said.append(without_warning(line))
             raise AssertionError(f"{command} ended without {pattern!r}: {said[-30:]}")
 

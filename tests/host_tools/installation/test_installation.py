@@ -20,7 +20,7 @@ def files(raftctl: Path) -> set[Path]:
 
 def test_a_wheel_follows_the_manual_from_the_demo_to_a_replaced_board(raftctl, tmp_path):
     before = files(raftctl)
-    assert "raftctl manual wiring" in ways.run(raftctl, "manual", "resistor")  # reads every page
+    trial.try_manual(raftctl, tmp_path)
     manual_path.install(raftctl, tmp_path)
     assert list(tmp_path.iterdir()) == []
     for step in trial.try_cluster, manual_path.first_app:
@@ -33,6 +33,10 @@ def test_a_wheel_follows_the_manual_from_the_demo_to_a_replaced_board(raftctl, t
 
 def test_a_wheel_follows_the_manual_to_the_starters_page(raftctl, tmp_path):
     manual_path.owners_page(raftctl, tmp_path)
+
+
+def test_a_wheel_follows_the_librarys_guide(raftctl, tmp_path):
+    trial.try_library(raftctl, tmp_path)
 
 
 def test_a_wheel_tests_and_simulates_the_starter_project(raftctl, tmp_path):

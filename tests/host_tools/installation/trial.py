@@ -1,6 +1,8 @@
 """What somebody tries who has just installed it, in an empty folder."""
 
 import re
+import shlex
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -10,10 +12,14 @@ from pathlib import Path
 from host_tools.config.cluster import on_free_ports
 from tests.boards.board import several
 from tests.boards.several_boards import CHIP, Desk, Monitor
+from tests.host_tools.installation.manual_path import block
 from tests.host_tools.installation.ways import run
+from tests.support.node_process import Process
 from tests.support.projects import NAIVE_PUMP
+from tests.support.waiting import until
 
 PATIENCE_S = 60.0
+LIBRARY_HOST = "127.72.0.1"  # no other test binds it, so the guide's ports are free
 
 
 def with_free_ports(text: str, path: Path, nodes: int) -> str:
@@ -35,6 +41,35 @@ def process(*command: str | Path, cwd: Path) -> Iterator[None]:
 def try_demo(raftctl: Path, folder: Path) -> None:
     said = run(raftctl, "demo", "--seconds", "10", cwd=folder)
     assert said.endswith("\nlost: 0\n"), said
+
+
+def try_manual(raftctl, folder):
+    found = run(raftctl, "manual", "pull", "resistor", cwd=folder)  # reads every page
+    assert "raftctl manual wiring" in found, found
+
+
+def try_library(raftctl, folder):
+    """The guide's script, as the installed manual prints it, outlives one of its three nodes."""
+    guide, python = run(raftctl, "manual", "library", cwd=folder), raftctl.with_name("python")
+    script = block(guide, "import asyncio")
+    (folder / "three_nodes.py").write_text(script.replace("127.0.0.1", LIBRARY_HOST), "utf-8")
+    make_key, *starts = map(shlex.split, re.findall(r"(?m)^    \$ python (.+)$", guide)[:4])
+    run(python, *make_key, cwd=folder)
+    lines = []
+
+    def visits():
+        return [line for line in lines if line.startswith("visit ")]
+
+    nodes = [Process([python, "-u", *start], folder, lines) for start in starts]
+    try:
+        until(lambda: len(visits()) >= 6, lambda: lines)
+        nodes.pop().end(signal.SIGKILL)
+        before = len(visits())
+        until(lambda: len(visits()) > before + 2, lambda: lines)
+    finally:
+        for node in nodes:
+            node.end(signal.SIGKILL)
+    assert len(set(visits())) == len(visits())
 
 
 def try_cluster(raftctl: Path, folder: Path) -> None:
