@@ -24,7 +24,7 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-sample test-home-assistant
 .PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
-.PHONY: selftest status raftctl test-core
+.PHONY: selftest status raftctl test-core test-app
 
 help:  ## list these commands
 	@awk -F ':.*## ' '/^## / {print substr($$0, 4)} \
@@ -37,10 +37,10 @@ micropython: $(BIN)/python  ## put a real MicroPython into .tools/ (i386 and amd
 	@$(BIN)/python -m host_tools.micropython
 
 demo: $(VENV)/runtime  ## run a cluster of five on this machine and kill its leader (ARGS="--nodes 3")
-	@$(BIN)/raftctl demo $(ARGS)
+	$(RAFTCTL) demo $(ARGS)
 
 view: $(VENV)/view  ## watch five nodes in a browser, or the cluster of cluster.toml (ARGS="--nodes 3")
-	@$(BIN)/raftctl view $(ARGS)
+	$(RAFTCTL) view $(ARGS)
 
 test: TIER := quick
 test: $(VENV)/dev  ## run the quick tests of every package, or the tests named (ARGS="-k election")
@@ -48,6 +48,10 @@ test: $(VENV)/dev  ## run the quick tests of every package, or the tests named (
 
 test-core: $(VENV)/dev micropython  ## test the Raft core alone, under CPython and MicroPython
 	@$(BIN)/python -m pytest -n auto --tier quick tests/firmware/consensus $(ARGS)
+
+test-app: $(VENV)/dev  ## run your own app's tests, the files test_*.py in this folder
+	$(if $(wildcard test_*.py),,$(error there is no test_*.py here: `make init ARGS=--starter` writes one))
+	@$(BIN)/python -m pytest test_*.py $(ARGS)
 
 test-sample: TIER := slow --sample
 test-sample: $(VENV)/dev  ## run the slow tests that CI runs (tests/support/sample.toml)
@@ -107,14 +111,15 @@ clean:  ## remove all that make has made
 	find firmware host_tools tests -name __pycache__ -type d -prune -exec rm -rf {} +
 
 # What follows has one command of raftctl in each; ARGS goes to that as it is.
-RAFTCTL = @$(BIN)/raftctl
+# The variable lets raftctl spell its advice for make (host_tools/cli/make_advice.py).
+RAFTCTL = @env RAFTCTL_MAKE_TARGET=$@ $(BIN)/raftctl
 PORTS   = $(PORT:%=--port '%')
 FILES   = $(FIRMWARE:%=--firmware '%')
 
 ## For boards: PORT="/dev/ttyUSB0 ..." (else all on USB), NODE="1 ..." (else all)
 
-init: $(VENV)/runtime  ## write cluster.toml for the boards that are plugged in
-	$(RAFTCTL) init $(PORTS) $(ARGS)
+init: $(VENV)/runtime  ## write cluster.toml for the boards that are plugged in (BOARD=, ARGS=--starter)
+	$(RAFTCTL) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
 
 boards: $(VENV)/runtime  ## list the boards that are plugged in
 	$(RAFTCTL) boards $(PORTS) $(ARGS)

@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from host_tools import compat
+from host_tools.cli import make_advice
 from host_tools.cli.examples import epilog
 from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE, UNKNOWN, Failure
 from host_tools.client import NotCommitted, Refused, Unknown
@@ -107,6 +108,10 @@ class Commands(click.Group):
                 formatter.write_dl(rows)
 
     def invoke(self, ctx: click.Context) -> object:
+        with make_advice.spelling(ctx.args):
+            return self._invoke(ctx)
+
+    def _invoke(self, ctx: click.Context) -> object:
         try:
             return super().invoke(ctx)
         except Refused as e:

@@ -88,7 +88,7 @@ def _page(board: Board) -> str:
 
 
 def _by_hand(board: Board) -> str:
-    return f"get the .bin by hand from {PAGE}{_page(board)} and give it with --firmware"
+    return f"get the .bin by hand from {PAGE}{_page(board)} and use `raftctl up --firmware FILE`"
 
 
 def _run_mpflash(folder: str, wanted: Sequence[Board], version: str) -> str:

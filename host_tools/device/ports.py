@@ -57,7 +57,8 @@ def candidates() -> list[str]:
     if not names:
         raise PortError(
             "no serial port was found: plug a board in, with a cable that carries data, or name "
-            "its port (/dev/ttyUSB0, COM3, socket://host:port, rfc2217://host:port)"
+            "its port (/dev/ttyUSB0, COM3, socket://host:port, rfc2217://host:port), as in "
+            "`raftctl boards --port /dev/ttyUSB0`"
         )
     return names
 

@@ -263,7 +263,7 @@ def _board(board: Probed) -> Iterator[Finding]:
     name, version = _name(board), board.asked.micropython
     if version and _number(version) < OLDEST:
         oldest = ".".join(map(str, OLDEST))
-        remedy = "`raftctl up` with a newer one (--firmware)"
+        remedy = "`raftctl up --firmware FILE` with a newer one"
         yield Finding(ERROR, name, f"MicroPython {version} is older than {oldest}", remedy)
     if board.has_raft is False:
         what = "its flash has no partition for the raft log"

@@ -72,11 +72,15 @@ class Desk:
     def init(self, *options: str) -> str:
         """As a person would, but for UDP ports that nobody else uses, on this machine alone."""
         said = self.told("init", *self.ports, "--ssid", "home", *options)
+        self.keep_to_loopback()
+        return said
+
+    def keep_to_loopback(self):
+        """Give the nodes of cluster.toml free UDP ports, and let them broadcast on loopback."""
         nodes = free_cluster(self.file.with_name("free.toml"), len(self.boards)).nodes.values()
         free = iter([port for member in nodes for port in (member.port, member.client_port)])
         text = re.sub(r"port = \d+", lambda match: f"port = {next(free)}", self.file.read_text())
         self.file.write_text(text.replace("[cluster]\n", f'[cluster]\nbroadcast = "{LOOPBACK}"\n'))
-        return said
 
     def up(self) -> list[dict[str, Any]]:
         said = self.told("up", *self.ports, "--firmware", self.firmware, "--json")

@@ -37,7 +37,7 @@ Wrote the app {} and its test {}; .gitignore keeps the secrets out of git.
 Try it without boards:
   raftctl view --desk    shows the boards in a browser, where you can pull their plugs
   raftctl simulate       runs the app through an hour of faults
-  pytest                 runs the test, after `pip install pytest`"""
+  pytest                 runs the test; it needs the package pytest"""
 
 
 @click.command()
@@ -261,7 +261,9 @@ def _for_boards(
         click.echo('With link = "both" in the file, the cluster goes on when its router fails.')
     click.echo(f"{wrote}. Then")
     if any(board.runs == NOTHING for board in answered):
-        click.echo("  raftctl firmware    downloads MicroPython; or give `up` --firmware FILE")
+        click.echo(
+            "  raftctl firmware    downloads MicroPython; or use `raftctl up --firmware FILE`"
+        )
     click.echo("  raftctl up")
 
 

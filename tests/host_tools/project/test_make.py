@@ -1,14 +1,18 @@
 """What `make` starts for boards."""
 
 import os
+import re
+import shlex
 import subprocess
 
 import pytest
+from click.testing import CliRunner
 
+from host_tools.cli import main, make_advice
+from host_tools.cli.examples import epilog
+from host_tools.cli.group import COMMANDS
 from host_tools.raftlib import FIRMWARE
-
-# What a `make` that has started these tests hands on, and names that mean something to ours
-KEPT_OUT = ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "PORT", "NODE", "BOARD", "FIRMWARE", "ARGS")
+from tests.support.make import KEPT_OUT
 
 
 def made(*arguments: str) -> str:
@@ -48,7 +52,10 @@ def made(*arguments: str) -> str:
 def test_make_starts_raftctl_with_what_it_was_given(arguments: list[str], command: str) -> None:
     last = made("-n", *arguments).splitlines()[-1]
 
-    assert " ".join(last.split()) == f".venv/bin/raftctl {command}"
+    assert (
+        " ".join(last.split())
+        == f"env RAFTCTL_MAKE_TARGET={arguments[0]} .venv/bin/raftctl {command}"
+    )
 
 
 def test_make_lists_its_commands_on_lines_that_fit_a_terminal() -> None:
@@ -56,3 +63,50 @@ def test_make_lists_its_commands_on_lines_that_fit_a_terminal() -> None:
 
     assert {"test", "up", "erase"} <= {line.split()[1] for line in lines}
     assert max(map(len, lines)) <= 100
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_advice_under_make_runs_the_command_that_was_meant(name):
+    options = "".join(f" --{option} x" for option in make_advice.TARGETS.get(name, ()))
+    examples = re.findall(r"(?m)^ +(raftctl [^|>$#`\n]+)$", epilog(name))
+    for command in [f"raftctl {name}{options}", *examples]:
+        program, *arguments = shlex.split(make_advice.spelled(f"`{command}`", "up").strip("`"))
+
+        started = shlex.split(made("-n", *arguments).splitlines()[-1])
+
+        assert program == "make" and sorted(started[3:]) == sorted(shlex.split(command)[1:])
+
+
+@pytest.mark.parametrize(
+    ("target", "message", "expected"),
+    [
+        ("flash", "choose one with --port: a, b", "choose one with PORT=: a, b"),
+        ("init", "pass --board esp32_psram", "pass BOARD=esp32_psram"),
+        ("up", "pass --backup FOLDER", "pass --backup FOLDER (in ARGS)"),
+        ("up", "`raftctl erase --port COM3`", "`make erase PORT=COM3`"),
+        ("up", "`esptool --port COM3 read-flash`", "`esptool --port COM3 read-flash`"),
+        ("init", "Then\n  raftctl up    starts them", "Then\n  make up    starts them"),
+        ("raftctl", "a board with --port", "a board with --port"),
+    ],
+)
+def test_options_are_spelled_as_the_target_takes_them(target, message, expected):
+    assert make_advice.spelled(message, target) == expected
+
+
+@pytest.mark.parametrize(("target", "program"), [("", "raftctl"), ("status", "make")])
+def test_only_the_makefile_changes_an_errors_advice(tmp_path, target, program):
+    environment = {make_advice.TARGET_VARIABLE: target, "MAKELEVEL": "1"}
+
+    result = CliRunner().invoke(main, ["status", f"--cluster={tmp_path}/no.toml"], env=environment)
+
+    assert f"`{program} init`" in result.stderr
+
+
+@pytest.mark.parametrize(("target", "arguments"), [("raftctl", []), ("status", ["--json"])])
+def test_values_and_json_stay_as_they_are(monkeypatch, capsys, target, arguments):
+    monkeypatch.setenv(make_advice.TARGET_VARIABLE, target)
+
+    with make_advice.spelling(arguments):
+        print("`raftctl up` --port")
+
+    assert capsys.readouterr().out == "`raftctl up` --port\n"
