@@ -48,9 +48,8 @@ def test_a_job_that_fails_on_all_boards_pauses_ever_longer(tmp_path, nodes, has_
 
         pauses_s = [int(line.split("retry_s=")[1]) for line in said(pump, " gave_way ")]
         assert pauses_s == [6] * count + [12] * count + [24]
-        # Within the second round, the rests depend on the order: a board restarts a pause once.
-        rests, expected = rests_s(pump), [0] * (count - 1) + [6, 12]
-        assert rests[:count] + rests[-1:] == pytest.approx([s + 1 for s in expected], abs=1.1)
+        expected = [0] * (count - 1) + [6] * count + [12]
+        assert rests_s(pump) == pytest.approx([s + 1 for s in expected], abs=1.1)
         assert summary(pump).count("no display") == count
 
 

@@ -5,7 +5,8 @@ first, and when the job fails on all boards, nobody runs it for the shortest of 
 needs no replicated state, and so works in a full store and beside boards of earlier versions.
 
 Each other board restarts the pause only once, unless it keeps the lock for long. Otherwise one
-that gives way every minute would hold back for ever all that have a longer pause.
+that gives way every minute would hold back for ever all that have a longer pause. Even then the
+lock has to be free for the pause or for REST_S, so the load rests before each further try.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
@@ -15,6 +16,7 @@ from raft.locks.locking import holder_in
 FIRST_S = 60  # at most; the first pause is twice as long as the job has run
 MAX_S = 600
 MAX_DECLINED_S = 60
+REST_S = 50  # less than MAX_DECLINED_S, so that it fits between the tries of a board that gives way
 # A failure starts a new series after a run of WELL_S, or of RESTED_S with all outputs off.
 WELL_S, RESTED_S = 3600, 300
 MAX_BENCHED = 64  # turns of other boards
@@ -66,9 +68,7 @@ async def pause(job, taking) -> None:
         if job.rotates and job.node.events.uptime() - job.failed_ms >= 1000 * job.pause_s:
             break
         # A lock that has an owner is free once it wasn't renewed for its time.
-        expiry_ms = 1000 * taking.ttl_s * (holder[2] > 0)
-        is_free = ticks_diff(now, watch.changed_at) >= expiry_ms
-        if is_free and ticks_diff(now, watch.restarted_at) >= 1000 * job.pause_s + expiry_ms:
+        if watch.has_rested(now, job.pause_s, taking.ttl_s * (holder[2] > 0)):
             break
         if ticks_diff(now, watch.taken_at) >= 1000 * WELL_S:
             job.start_over()
@@ -90,6 +90,13 @@ class _Watch:
         self.changed_at = self.taken_at = self.restarted_at = ticks_ms()
         self._boards: list = []  # that have restarted the pause
         self._restarts = False  # whether the present holder does
+
+    def has_rested(self, now, pause_s: int, expiry_s: int) -> bool:
+        waited_s = ticks_diff(now, self.restarted_at) // 1000 - expiry_s
+        # Healthy boards that take the lock often would otherwise shut this one out for good.
+        rest_s = min(pause_s, REST_S) if waited_s < pause_s + MAX_S else 0
+        free_s = ticks_diff(now, self.changed_at) // 1000 - expiry_s
+        return waited_s >= pause_s and free_s >= rest_s
 
     def note(self, holder: tuple, now) -> None:
         if holder[0] != self._holder[0]:

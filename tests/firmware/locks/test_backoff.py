@@ -55,11 +55,11 @@ def held(number, start_s, end_s):
 @pytest.mark.parametrize(
     "rotates, values, seconds",
     [
-        (False, {0: b"1 2-0 4", 1: b"1", 3: b"2"}, 6),
+        (False, {0: b"1 2-0 4", 1: b"1", 3: b"2"}, 8),
         (False, {2: b"2 2-0 6"}, 11),
         (False, held(2, 1, 3), 8),
-        (False, held(2, 1, 3) | held(3, 4, 6), 8),
-        (False, held(2, 1, 3) | held(3, 4, 20), 20),
+        (False, held(2, 1, 3) | held(3, 4, 6), 11),
+        (False, held(2, 1, 3) | held(3, 4, 20), 25),
         (False, held(2, 1, 3) | held(3, 4, 70), 75),
         (False, held(2, 1, 99), 81.5),
         (True, held(2, 1, 20), 5),
@@ -71,3 +71,12 @@ def test_how_other_holders_lengthen_a_pause(node, monkeypatch, rotates, values, 
     node.put_later(b"a", values)
 
     assert node.seconds_for(backoff.pause(job, job.new_taking(4))) == seconds
+
+
+@pytest.mark.parametrize("every_s, seconds", [(62, 115), (20, 703)])
+def test_a_board_that_keeps_taking_the_lock_holds_no_other_back_for_good(node, every_s, seconds):
+    job = having(Job(node, b"a"), pause_s=100)
+    for start_s in range(1, 800, every_s):
+        node.put_later(b"a", held(start_s, start_s, start_s + 2))
+
+    assert node.seconds_for(backoff.pause(job, job.new_taking(4)), 900) == seconds
