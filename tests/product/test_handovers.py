@@ -208,6 +208,13 @@ def test_boards_that_die_in_their_turns_are_a_problem(tmp_path):
 
         assert troubles(pump) == {"unstable"}
 
+        for board in pump.boards:
+            pump.cut_power(board, 500)
+        pump.simulation.run(10)
+        assert all(board.node.status().get("troubles") for board in pump.boards)
+        pump.simulation.run(340)
+        assert not troubles(pump) and call(pump, "get", "_hold/pump").strip().endswith(b",0]")
+
 
 def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):
     program = """

@@ -18,9 +18,14 @@ SERIES_S = 5  # in which another overrun doubles the rest
 LAST_REST_S = 6
 STOP = 7  # 1 from a stop until nothing is running or due
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
+UNSTABLE_S = 9  # for which the job still counts as unstable; this holds nothing back
 
-NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0
+NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0
 FOR_EVER_S = 100_000_000  # of a pause without an end
+
+# Each change of holders counts for two minutes, and all of them for at most thirteen. A job is
+# unstable while more than four changes count.
+CHANGE_MS, UNSTABLE_MS, MAX_UNSTABLE_MS = 120000, 480000, 780000
 
 
 def first_holds(paused_s: int) -> list:

@@ -5,11 +5,14 @@ from raft.locks.hold_format import (
     APP_SERIAL,
     FOR_EVER_S,
     LAST_REST_S,
+    MAX_UNSTABLE_MS,
     NO_HOLDS,
     OWNER_S,
     OWNER_SERIAL,
     REST_S,
     SERIES_S,
+    UNSTABLE_MS,
+    UNSTABLE_S,
     encoded_holds,
     first_holds,
     hold_key,
@@ -18,6 +21,7 @@ from raft.requests import ClusterError
 from raft.values.padded import fields_in
 
 CHECKPOINT_S = 60
+UNSTABLE_REVIEW_S = 16
 MAX_REST_S = 600
 SERIES_LENGTH_S = 3600
 ATTEMPTS = 5
@@ -26,12 +30,34 @@ ATTEMPTS = 5
 async def review(job, value, paused_s: int) -> None:
     """Note that value in the job, and count its times down. paused_s: see `first_holds`."""
     is_new_holder = job.state == "running" and not job.review_at_s
+    known_s = job.holds[UNSTABLE_S]
     _note(job, value)
+    unstable_s = _share_instability(job, known_s)
     if is_new_holder and (value is None or paused_s and not job.paused_s):
         # This reserves the key before the store is full, and adopts a pause of an earlier version.
         await _store(job, first_holds(paused_s))
     elif job.clock_ms() // 1000 >= job.review_at_s:
         await _store(job, _counted_down(job))
+    elif unstable_s != job.holds[UNSTABLE_S]:
+        await _store(job, list(job.holds[:UNSTABLE_S]) + [unstable_s])
+
+
+def _share_instability(job, known_s: int) -> int:
+    """Adopt the stored time if it isn't `known_s`, so that a restart doesn't end the report.
+
+    Returns the time to store. That changes only by over a checkpoint, or to 0, because the boards'
+    counts differ by up to that much.
+    """
+    now_ms, stored_s = job.node.events.uptime(), job.holds[UNSTABLE_S]
+    left_ms = job.unstable_until - now_ms
+    if stored_s and stored_s != known_s:
+        left_ms = max(left_ms, UNSTABLE_MS + 1000 * stored_s)
+    left_ms = min(left_ms, UNSTABLE_MS if job.paused_s else MAX_UNSTABLE_MS)
+    job.unstable_until = now_ms + left_ms
+    own_s = max(0, left_ms - UNSTABLE_MS) // 1000
+    if stored_s:
+        job.review_at_s = min(job.review_at_s, job.clock_ms() // 1000 + UNSTABLE_REVIEW_S)
+    return own_s if not own_s or abs(own_s - stored_s) > CHECKPOINT_S else stored_s
 
 
 def _note(job, value) -> None:

@@ -5,7 +5,7 @@ import asyncio
 from raft import requests
 from raft.consensus.rpc import MAX_NUMBER
 from raft.interpreter import IS_CLIENT, sleep_ms
-from raft.locks.hold_format import NO_HOLDS, REST_S, hold_key
+from raft.locks.hold_format import CHANGE_MS, NO_HOLDS, REST_S, UNSTABLE_MS, hold_key
 from raft.locks.locking import HELD, LOST, LockLost, Taking, holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 POLL_MS = 1000
 TRY_S = 5  # A board that leaves a run to the others pauses for at least twice as long.
 REASON_CHARACTERS = 60  # in the status
-# Each change of holders counts for two minutes, and all of them for at most thirteen.
-CHANGE_MS, MAX_UNSTABLE_MS = 120000, 780000
 
 
 class GiveWay(Exception):
@@ -104,8 +102,12 @@ class Job:
     def note_change(self) -> None:
         """The lock has changed hands, and not by a turn."""
         now = self.node.events.uptime()
-        until = max(self.unstable_until, now) + CHANGE_MS
-        self.unstable_until = min(until, now + MAX_UNSTABLE_MS)
+        self.unstable_until = max(self.unstable_until, now) + CHANGE_MS
+        if self.is_unstable(now):
+            self.review_at_s = 1  # holds.py limits the count, and stores it.
+
+    def is_unstable(self, now_ms: int) -> bool:
+        return self.unstable_until > now_ms + UNSTABLE_MS
 
     def owned(self) -> list:
         """The outputs that it has switched on, whichever lock guards them."""
@@ -239,7 +241,7 @@ class Job:
             if self._number and self.ttl_s and (has_expired or not (self.rotates or self.wanted())):
                 self.note_change()
             elif not self._number and board == self.node.id:
-                self.unstable_until = 2 * CHANGE_MS  # it has died as the holder, and lost its count
+                self.unstable_until += 2 * CHANGE_MS  # it has died as the holder
             self._note_taking(number, board)
         self._expiry = expiry if board else 0
 

@@ -1,7 +1,6 @@
 """What a board's status says of its jobs (locks/job.py). A node loads this with its status."""
 
 FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
-UNSTABLE_MS = 480000  # four changes of holders: see `Job.note_change`
 MAX_TROUBLES = 2
 
 
@@ -34,6 +33,5 @@ def _entry(job, now_ms: int) -> list:
 
 def _trouble(job, now_ms: int) -> str:
     """What this board sees to be wrong with the job, as a type of raft/verdict.py; or ""."""
-    is_unstable = job.unstable_until - now_ms > UNSTABLE_MS
     is_late = bool(job.schedule) and job.schedule.is_late and not job.schedule.record.paused_s
-    return job.fault or "late" * is_late or "unstable" * is_unstable
+    return job.fault or "late" * is_late or "unstable" * job.is_unstable(now_ms)
