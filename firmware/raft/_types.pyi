@@ -162,6 +162,8 @@ class Run:
         repeat: whether this is a lead time, which a board that resumes the run does again.
         Raises ValueError for a bad time, and LockLost if the run was cut.
         """
+    def expect(self, seconds: float) -> None:
+        """Declare the length beyond which this run is overdue."""
     def skip(self, reason: object) -> Never:
         """End the run as skipped. A resumed run counts as cut."""
 

@@ -47,6 +47,7 @@ class Run:
 
     shortfall = ""  # why it can't count as done any more
     planned_s = 0  # the sum of its long sleeps
+    _expected_s = 0  # see `expect`
     _sleeps: tuple = ()  # the latest of them, each as a checksum of its length and its outputs
     result = ""  # to record, once its function has ended
     is_overdue = False
@@ -96,7 +97,13 @@ class Run:
     async def book(self, longest_s: int) -> None:
         """Call each second. longest_s: of the schedule's runs that were done; 0 if none was."""
         allowed_s = 2 * longest_s + UNPLANNED_S if longest_s else FIRST_UNPLANNED_S
-        self.is_overdue = self.seconds() - self.done_s - self.planned_s > allowed_s
+        self.is_overdue = self.seconds() > (
+            self._expected_s or self.done_s + self.planned_s + allowed_s
+        )
+
+    def expect(self, seconds: float) -> None:
+        """Declare the length beyond which this run is overdue. Raises ValueError."""
+        self._expected_s = milliseconds(seconds) // 1000 + 1
 
     def follow(self, record) -> None:
         """Call each second with the stored record."""

@@ -44,7 +44,7 @@ PARTS = {
     "lock": Part("raft.lock", "number left_ms disarm", "", ""),
     "exclusive": Part("raft.locks.job", "", "", ""),
     "schedule": Part(
-        "raft.schedules.schedule", "sleep skip number done_s", "", "seconds repeat reason"
+        "raft.schedules.schedule", "sleep skip expect number done_s", "", "seconds repeat reason"
     ),
     "job_control": Part(
         "raft.schedules.controller", "", "state history run stop pause unpause", "on seconds"

@@ -118,3 +118,13 @@ def test_a_sleep_beside_a_resting_output_is_short(node, is_active, needs_rest, s
 def test_a_sleep_takes_only_seconds(node, seconds):
     with pytest.raises(ValueError, match="takes seconds"):
         node.finish(run_of(leading(node)).sleep(seconds))
+
+
+@pytest.mark.parametrize("seconds", [30, 5000])
+def test_a_declared_length_replaces_the_estimate(node, seconds):
+    run = run_of(leading(node))
+    run.expect(seconds)
+
+    for node.loop.now_s in seconds, seconds + 2:
+        node.finish(run.book(5))
+        assert run.is_overdue == (node.time > seconds)
