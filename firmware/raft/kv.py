@@ -68,7 +68,8 @@ MAX_BUCKETS = 2040
 # Every node holds this much more than its capacity: commands are admitted while others are under
 # way, and counters and locks grow in a full store.
 SLACK_BYTES = 3072
-LOCKS_BYTES = 256  # the end of that, in which no free lock is taken
+SETTINGS_BYTES = 512  # the start of that, which keys under `settings/` may take
+LOCKS_BYTES = 256  # its end, in which no free lock is taken
 
 _NOTHING = b""
 _NO = b"\0"
@@ -128,10 +129,12 @@ class KeyValue:
         free = self.free()
         if KEY_RAM_BYTES + len(payload) + NUMBERS_BYTES <= free:
             return True  # without the garbage of a look-up
-        old = self.record(bytes(payload[1:end]))
+        head = bytes(payload[1:end])
+        old = self.record(head)
         if kind > CAS and old and size_of(old) >= end:
             is_at_limit = SLACK_BYTES - LOCKS_BYTES < -free <= SLACK_BYTES
             return kind == ADD or b" " in old[end - 1 :] or not is_at_limit
+        free += SETTINGS_BYTES * head.startswith(b"settings/", 1)
         return self._needed(payload, old) <= max(0, free)
 
     def _needed(self, payload, old) -> int:
