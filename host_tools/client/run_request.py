@@ -64,6 +64,10 @@ def _require_able(client: Client, name: str, board: int) -> None:
     jobs.require_new(client, name, seen, "the choice of a board")
 
 
+def _is_paused(record: Record | None) -> bool:
+    return record is not None and (record.asked < 0 or record.problem == schedules.LOCK_PAUSED)
+
+
 class _Request:
     def __init__(self, client: Client, name: str, board: int) -> None:
         self._client = client
@@ -76,12 +80,14 @@ class _Request:
         self.number: int | None = None  # of runs before it; None while it certainly isn't stored
 
     def send(self) -> None:
+        if jobs.record_of(self._client, self._name)[1].problem == schedules.LOCK_PAUSED:
+            self._client._sleep(control.UNPAUSE_S)
         for _ in range(CAS_ATTEMPTS):
             value, before = jobs.record_of(self._client, self._name)
             try:
                 wanted = schedules.requesting(value, board=self._board)
             except ValueError as e:
-                remedy = "end the pause first" if before.asked < 0 else "wait for its end"
+                remedy = "end the pause first" if _is_paused(before) else "wait for its end"
                 raise Refused(f"{self._name} can't start now, since {e}: {remedy}") from e
             self.number = before.number
             try:
@@ -99,7 +105,7 @@ class _Request:
         deadline = now() + seconds
         while now() < deadline:
             value, found = self._read(), self._latest
-            if self._started() or found and found.asked < 0:
+            if self._started() or _is_paused(found):
                 break
             if found and found.asked and found.problem == schedules.WAITING:
                 self._waited_under = self._fencing_number()
@@ -132,7 +138,7 @@ class _Request:
     def failure(self) -> NotCommitted:
         """Why no run has started, once the request is withdrawn."""
         found, name = self._latest, self._name
-        if found and found.asked < 0:
+        if _is_paused(found):
             return Refused(f"{name} was paused before its run could start")
         if self._is_stopped:
             return Refused(f"{name} was stopped before its run could start")

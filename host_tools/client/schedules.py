@@ -17,12 +17,16 @@ NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
 MAX_NUMBER = 1 << 32  # in a record; also keeps its times within what `datetime` takes
 REPORT_SIZE = 5  # of a schedule's entry in a status, since version 0.4.0
 WAITING = "waiting"  # in the place of a problem, though it is none
+LOCK_PAUSED = "paused"  # likewise
 PROBLEMS = {
     "time": "the time of day is unknown",
     "setting": "a setting is invalid",
     "overdue": "a run has lasted beyond its plan, or into the time of the next",
 }
-REMARKS = PROBLEMS | {WAITING: "a run waits for its shared lock, or for min_off_s"}
+REMARKS = PROBLEMS | {
+    WAITING: "a run waits for its shared lock, or for min_off_s",
+    LOCK_PAUSED: "its shared lock is paused",
+}
 
 
 class Record(NamedTuple):

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from host_tools.client import NotCommitted
+from host_tools.client import NotCommitted, Refused, jobs
 from host_tools.folders import FIRMWARE
 from tests.product import orders
 from tests.product.generated.apps import App, Program, Step
@@ -88,7 +88,7 @@ def test_an_app_ends_its_own_pause_and_never_the_owners(tmp_path, program):
         until(pump, pump.holder, 12)
 
 
-def test_a_pause_holds_on_all_boards_in_a_full_store_and_through_an_outage(tmp_path):
+def test_a_full_store_takes_settings_and_a_pause_that_holds_through_an_outage(tmp_path):
     with running(tmp_path, STEADY, 1, True) as pump:
         until(pump, pump.holder)
         pump.simulation.run(2)
@@ -96,6 +96,11 @@ def test_a_pause_holds_on_all_boards_in_a_full_store_and_through_an_outage(tmp_p
             with pytest.raises(NotCommitted), pump.computer.client() as client:
                 for number in range(100):
                     client.put(f"{size}.{number}", bytes(size))
+        for value in "9", "1000":  # A setting gets its key, and grows.
+            call(pump, "put", "settings/run_s", value)
+        with pytest.raises(NotCommitted), pump.computer.client() as client:
+            for number in range(10):
+                client.put(f"settings/other{number}", "1")
         call(pump, "pause_job", "pump")
         until(pump, lambda: not pump.holder(), 2)
         blackout(pump)
@@ -135,6 +140,22 @@ def test_requests_for_one_lock_keep_their_order_and_its_pause_stops_them(tmp_pat
             client.run_job("drain")
             client.pause_job("pump", 5)
         until(pump, lambda: said(pump, "result=stopped"), 5)
+
+
+def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX - 8) as pump:
+        until(pump, pump.holder)
+        with pump.computer.client() as client:
+            client.pause_job("pump")
+            pump.simulation.run(10)
+            for name, result in ("drain", "stopped"), ("dose", "skipped"):
+                (run,) = jobs.runs(client, name)
+                assert (run.result, run.reason) == (result, "its lock was paused")
+            with pytest.raises(Refused, match="shared lock is paused"):
+                client.run_job("dose")
+
+            client.unpause_job("pump")
+            assert client.run_job("dose")
 
 
 def test_a_schedule_that_keeps_failing_holds_up_no_other_on_its_lock(tmp_path):

@@ -1,5 +1,6 @@
 """Stores the commands of control.py for an app. Each function takes its controller.Control."""
 
+from raft.interpreter import sleep_ms
 from raft.locks.hold_format import APP_S, NO_HOLDS, OWNER_S, encoded_holds, first_holds, hold_key
 from raft.requests import NotCommitted, cas
 from raft.schedules.ledger import PREFIX, Record, is_old_holder
@@ -22,8 +23,10 @@ async def current_record(handle) -> Record:
 
 
 async def send_request(handle, board: int) -> None:
-    from raft.schedules.control import request_run
+    from raft.schedules.control import UNPAUSE_S, request_run
 
+    if (await current_record(handle)).problem == "paused":
+        await sleep_ms(1000 * UNPAUSE_S)
     await _change_record(handle, await _begin(handle), request_run, board)
 
 

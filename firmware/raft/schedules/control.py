@@ -14,6 +14,7 @@ from raft.schedules.ledger import ALL_DONE_S
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
+UNPAUSE_S = 3  # within which a record shows that the pause of its shared lock has ended
 USUAL_REASONS = {
     "cut": "its board failed, gave way or was cut off",
     "missed": "no board could start it in time",
@@ -30,6 +31,8 @@ def request_run(record, board: int = 0) -> None:
         raise ValueError("run %d hasn't ended" % record.number)
     if record.paused_s:
         raise ValueError("the schedule is paused")
+    if record.problem == "paused":
+        raise ValueError("its shared lock is paused")
     record.is_requested, record.wanted = True, board
 
 

@@ -16,9 +16,10 @@ def decide(record, view, timing) -> int:
     interval.Interval or a daily.Daily. The latter also changes `record.memory`.
     """
     # The result of all that is due now, if none of it may run
-    refusal = "skipped" if record.paused_s or view.paused_s else "stopped" * view.is_stopped
+    is_paused = record.paused_s or view.paused_s or view.lock_problem
+    refusal = "skipped" if is_paused else "stopped" * view.is_stopped
     _update_orders(record, view)
-    record.problem = ""
+    record.problem = view.lock_problem
     wait_ms = timing.plan(record, view)
     # `raftctl recover` may have lost the start of a run, so then none is resumed or made up.
     is_trusted = record.epoch in (0, view.epoch)

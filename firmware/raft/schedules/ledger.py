@@ -44,7 +44,8 @@ class Record:
         booked_s   of a run that can be resumed: no board has gone further than this
         next_due   of a schedule by the time of day
         wait_s     until the next run of an interval, at most; every_s: that interval
-        problem    "", "time" (unknown), "setting" (bad), "overdue" (a long run) or "waiting"
+        problem    "", "time" (unknown), "setting" (bad), "overdue" (a long run), "waiting",
+                   or "paused" (its shared lock)
 
     The owner's commands (control.py) set these, and the holder uses them up:
 

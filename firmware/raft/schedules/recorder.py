@@ -22,7 +22,7 @@ from raft.schedules.history import (
 )
 from raft.schedules.ledger import ALL_DONE_S
 
-_MISSED, _DONE = 1, 3  # in RESULTS
+_MISSED, _RUNNING, _DONE = 1, 2, 3  # in RESULTS
 # To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
 # Only the first ten of a burst may be for a run that hasn't ended.
 HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
@@ -83,6 +83,8 @@ def _note_run(entries: memoryview, record, run, times: tuple) -> None:
         seconds, reason = (
             (run.seconds(), _reason(run, record)) if run else (0, record.remark.encode())
         )
+    if run or is_new or code == _RUNNING:
+        reason = _lock_pause(record) or reason
     if is_new:
         is_known = bool(run) and seconds < ALL_DONE_S or not record.board
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
@@ -96,6 +98,11 @@ def _put_first(entries: memoryview, is_new: bool, *fields) -> None:
     if is_new:
         entries[ENTRY_BYTES:] = entries[:-ENTRY_BYTES]
     entries[:ENTRY_BYTES] = struct.pack(ENTRY, *fields)
+
+
+def _lock_pause(record) -> bytes:
+    is_cause = record.problem == "paused" and record.result in ("stopped", "skipped")
+    return b"its lock was paused" if is_cause else b""
 
 
 def _reason(run, record) -> bytes:

@@ -179,7 +179,9 @@ class Schedule:
             record.memory = self._memory[:]
             view.stamp = self._stamp_offset_s + job.clock_ms() // 1000
         view.paused_s = job.paused_s
-        view.is_stopped = bool(job.holds[STOP] or self.shared and self.shared.job.paused_s)
+        view.is_stopped = job.holds[STOP]
+        if self.shared:
+            self.shared.note_pause(view)
         is_resting = any([output.is_resting() for output in job.outputs])
         view.is_ready = not (view.run or is_resting or self.shared and self.shared.must_wait(self))
         reason = job.reason

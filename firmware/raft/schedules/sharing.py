@@ -71,6 +71,11 @@ class Sharing:
             self.job.forget_pause()  # A failed schedule has its own pause, and delays no other.
         await sleep_ms(YIELD_MS)
 
+    def note_pause(self, view) -> None:
+        """The record names a pause of the lock, so that commands can refuse a request."""
+        view.lock_problem = "paused" if self.job.paused_s else ""
+        view.is_stopped |= self.job.paused_s > 0
+
     def must_wait(self, schedule) -> bool:
         """Whether no run can start now."""
         if not (self.is_wanted and self.taking and self.taking.left_ms() > 0):

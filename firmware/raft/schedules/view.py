@@ -14,7 +14,8 @@ class View:
     epoch = 0  # of the cluster
     stamp = 0  # the cluster's time
     paused_s = 0  # by the job's holds
-    is_stopped = False  # whether the holds have a stop, or its shared lock is paused
+    is_stopped = 0  # whether the holds have a stop, or its shared lock is paused
+    lock_problem = ""  # "paused" in the latter case
     is_new_holder = False  # until this board's first decision under the lock is stored
     is_ready = False  # whether this board could start a run now
     run: "Any" = None  # this board's run.Run, until its end is recorded

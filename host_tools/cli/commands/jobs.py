@@ -245,6 +245,8 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
         yield f"no board reports holding it{why}: see `raftctl status`"
     elif job.problem == schedules.WAITING:
         yield f"{schedules.REMARKS[job.problem]}{why}: it starts when the output is free"
+    elif job.problem == schedules.LOCK_PAUSED:
+        yield f"{schedules.REMARKS[job.problem]}: its runs are skipped meanwhile"
     elif job.reason and not job.problem:
         yield reason(job.reason)
     if job.paused_s != 0:

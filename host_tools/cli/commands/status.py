@@ -115,7 +115,7 @@ def _lines(found: Survey, flash: bool) -> Iterator[str]:
             yield one.line
     yield from (one.line for one in health.job_summaries(found) if not one.remedy)
     for job in found.jobs:
-        if job.problem == schedules.WAITING:
+        if job.problem in (schedules.WAITING, schedules.LOCK_PAUSED):
             yield f"job {job.name}: {schedules.REMARKS[job.problem]}"
     if found.readings:
         yield "readings: " + "; ".join(f"{one.name}: {one.shown}" for one in found.readings)

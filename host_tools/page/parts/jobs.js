@@ -16,6 +16,7 @@ const PROBLEMS = {
   setting: "It is stopped by a setting that isn't allowed.",
   overdue: "Its run takes longer than planned.",
   waiting: "A run waits for its output.",
+  paused: "Its runs are skipped, because the lock that it shares is paused.",
 };
 
 export class JobCard {
