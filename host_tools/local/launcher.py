@@ -15,7 +15,7 @@ from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
 from host_tools.raftlib import sync, sync_folder
 from host_tools.toolchain import building
-from host_tools.toolchain.analysis import conflicts, outputs, timing
+from host_tools.toolchain.analysis import conflicts, inner_locks, outputs, timing
 from host_tools.toolchain.apps import app_folder, sharing
 from host_tools.toolchain.apps.app_folder import (
     CODE,
@@ -92,6 +92,7 @@ def become_node(
         config["desk"]["computer"] = True
         if any(board.mac for board in cluster.everyone.values()):
             config["desk"]["spectator"] = True
+            config["desk"]["boards_jobs"] = inner_locks.jobs(declared)
     elif app:
         config["desk"]["chip"] = _chip(member, (hardware or cluster.path).parent)
     # A client imitates a board's pins, so it must not take a real cluster's jobs.

@@ -39,7 +39,7 @@ def main() -> None:
     if settings["desk"].get("spectator"):
         from host_tools.virtual.spectator import Spectator
 
-        Node.deployed_on = Spectator(Node.deployed_on)
+        Node.deployed_on = Spectator(Node.deployed_on, settings["desk"]["boards_jobs"])
     desk.begin(hardware)
     with open(path, "rb") as file:
         source = file.read().lstrip(b"\xef\xbb\xbf")

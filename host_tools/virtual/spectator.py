@@ -2,22 +2,27 @@
 
 import asyncio
 
-from raft.locks.job import GiveWay
+from raft.locks.job import GiveWay, job_of
 from raft.locks.locking import Taking
 
 REASON = "this computer has no real pins"
 
 
 class Spectator:
-    """Stands between the app's node and its board.start.Board. Jobs with outputs never start."""
+    """Stands between the app's node and its board.start.Board. Jobs with outputs never start.
 
-    def __init__(self, board) -> None:
+    boards_jobs: the names of the jobs that take an output's lock inside their functions.
+    """
+
+    def __init__(self, board, boards_jobs: "list | tuple" = ()) -> None:
         self.config, self.run_node, self.host = board.config, board.run_node, board.host
-        self._board = board
+        self._board, self._boards_jobs = board, boards_jobs
 
     def make_output(self, *arguments):
         output = self._board.make_output(*arguments)
         self.decline(output.job)
+        for name in self._boards_jobs:
+            self.decline(job_of(output.job.node, name.encode()))
         return output
 
     def decline(self, job) -> None:

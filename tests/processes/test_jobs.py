@@ -303,6 +303,9 @@ node.output(27, lock="valve")
 async def beds(number):
     async with node.lock("valve"):
         pass
+
+node.schedule("lawn", every_s=60)(beds)
+node.exclusive("".join(reversed("degdeh")))(beds)  # Its name is computed.
 """
     source = APP.replace("node.run()", more + "node.run()")
     board = on_free_ports(tmp_path / "unused.toml", 1).nodes[1]
@@ -318,4 +321,5 @@ async def beds(number):
         client.put("_jobs/pump", RECORD)
         with pytest.raises(Refused, match="without real pins"):
             client.run_job("pump", on=1)
-        until(lambda: client.statuses([1])[1]["jobs"]["beds"][0] == "declined")
+        until(lambda: client.statuses([1])[1]["jobs"]["hedged"][0] == "declined")
+        assert client.get("beds") is client.get("lawn") is None

@@ -1,0 +1,36 @@
+"""Which jobs a computer leaves to the boards, although their own locks have no outputs."""
+
+import pytest
+
+from host_tools.toolchain.analysis import inner_locks
+from host_tools.toolchain.analysis.outputs import Declared
+
+APP = """
+from raft import Node
+node = Node.from_config()
+pump = node.output(26, lock="pump")
+kept = node.lock("pump")
+
+async def water():
+    async with kept:
+        pump.on()
+
+@node.schedule("lawn", every_s=60)
+async def lawn(run):
+    %s
+"""
+
+
+@pytest.mark.parametrize(
+    "body, names",
+    [
+        ("async with node.lock('pump'): pass", ["lawn"]),
+        ("async with node.lock(input()): pass", ["lawn"]),
+        ("await water()", ["lawn"]),
+        ("async with node.lock('report'): pass", []),
+    ],
+)
+def test_a_job_counts_if_it_may_reach_the_lock(tmp_path, body, names):
+    (main := tmp_path / "garden.py").write_text(APP % body)
+
+    assert inner_locks.jobs(Declared(main, {"name": "garden"}, 1)) == names
