@@ -2,12 +2,13 @@
 
 import time
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from host_tools.client import Client, NotCommitted, Refused, busy
 from host_tools.client.membership import Membership
 from host_tools.config import cluster
-from host_tools.config.cluster import AUTO, CLIENT_PORT, LOOPBACK, PORT, Member
+from host_tools.config.cluster import AUTO, CLIENT_PORT, LOOPBACK, PORT, Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import capacity, quorum
 
@@ -48,6 +49,17 @@ def add(client: Client, member: Member) -> bool:
             raise Refused(str(e)) from e
     client.add_member(member)
     return member.id in told.nodes
+
+
+def apply_priorities(described: Cluster, told: Membership) -> None:
+    """Give the members the priorities that cluster.toml has for them. Raises ClusterError."""
+    for node, known in told.nodes.items() if told.index else ():  # see `quorum.Inferred`
+        listed = described.nodes.get(node)
+        if listed and known.host and listed.priority != known.priority:
+            with Client(described.path) as client:
+                client.add_member(
+                    replace(listed, host=known.host, port=known.port, client_port=known.client_port)
+                )
 
 
 def await_caught_up(client: Client, member: Member) -> None:

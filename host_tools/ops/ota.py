@@ -110,12 +110,14 @@ class Reached:
 
     places: the same, with those where it may be when it has started anew.
     is_foreign: its log is of another founding, which only the others' statuses show.
+    is_busy: the status is a short one (client/busy.py).
     """
 
     status: Mapping[str, Any]
     described: Cluster
     places: tuple[Cluster, ...]
     is_foreign: bool = False
+    is_busy: bool = False
 
     @property
     def deployed(self) -> str:

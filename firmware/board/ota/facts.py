@@ -11,11 +11,6 @@ from raft.interpreter import NAME, free_heap
 LAYOUT = 3  # of the files (manual/storage.md)
 
 
-def runs_from_romfs() -> bool:
-    """Files can't replace such code, so the board doesn't have the code for an update."""
-    return "/rom" in sys.path
-
-
 def as_json(with_room: bool = False) -> bytes:
     """with_room: add `free`, the free bytes of the file system.
 
@@ -29,7 +24,7 @@ def as_json(with_room: bool = False) -> bytes:
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,
         "state": versions.now()[1],
-        "rom": runs_from_romfs(),
+        "rom": "/rom" in sys.path,
     }
     if with_room:
         size, _, _, free = os.statvfs("/")[:4]

@@ -2,16 +2,15 @@
 
 Writing files can stall a board for seconds. So a leader first transfers its leadership, and the
 board restarts without its app, which gives its locks back and frees the heap for the update.
+It loads as little as possible until then, because that app may have filled the heap.
 """
 
 import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
+import sys
 
 import machine
 
-from board import versions
-from board.ota.facts import as_json, runs_from_romfs
-from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
-from board.supervision.safe_mode import UPDATING
+from board.supervision.safe_mode import END, UPDATING
 from raft.loader import keep
 
 BEGIN, WHY, FACTS = b"\0", b"\x08", b"\x0c"
@@ -21,8 +20,19 @@ REASON_BYTES = 512
 def answer(tasks, order) -> "bytes | None":
     """The reply to an order. With None the board doesn't reply, and the host repeats the order."""
     what, is_updating = order[5:6], tasks.lives.is_updating
-    if what == FACTS or what == BEGIN and runs_from_romfs():
+    # Files can't replace code in ROMFS, so such a board doesn't have the code for an update.
+    if what == FACTS or what == BEGIN and "/rom" in sys.path:
+        from board.ota.facts import as_json
+
         return _reply_of(lambda: as_json(what == BEGIN))  # raftctl 0.4.0 expects the room
+    try:
+        from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
+    except MemoryError:
+        if what == BEGIN:  # Its locks then have to expire, as after any other reset.
+            tasks.lives.record[END] = UPDATING
+            tasks.lives.note_running(b"")
+            machine.reset()
+        return None
     if what != WHY and (is_updating or what == BEGIN):
         if transfers_leadership(tasks.node):
             return None
@@ -38,6 +48,8 @@ def answer(tasks, order) -> "bytes | None":
 
 
 def _failure() -> bytes:
+    from board import versions
+
     with io.open(versions.ROOT + versions.now()[2] + versions.FAILURE, "rb") as file:
         file.seek(max(0, file.seek(0, 2) - REASON_BYTES))
         return file.read()

@@ -5,6 +5,7 @@
 import json
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -79,7 +80,7 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
     force: accept an app that seems too large.
     """
     node = config["id"]
-    if not reached.deployed:
+    if not (reached.deployed or reached.is_busy):
         raise DeployError(
             f"node {node} has a firmware that can't be replaced over the network yet: plug its "
             "board in this time, and deploy again"
@@ -96,10 +97,28 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
         )
     if not force and (why := plan.too_large(config, folder)):
         raise ProgramError(why)
+    if reached.is_busy:  # Its files depend on its MicroPython, which a short status doesn't name.
+        return
     # Firmware before layout 3 refuses this order. `deploy` checks the same once more.
     with suppress(UpdateError), Updater(reached.described) as asks:
         facts = json.loads(asks.order(node, FACTS))
         _check_facts(node, facts, _contents(reached, config, folder)[1])
+
+
+def without_app(reached: Reached, node: int) -> Reached:
+    """Begin a busy board's update, which frees its app's heap for a whole status.
+
+    Unless an update follows, the board runs its app again after a minute. Raises DeployError.
+    """
+    try:
+        with Updater(reached.described) as asks:
+            asks.order(node, BEGIN)
+            status = asks.statuses([node]).get(node)
+    except UpdateError as e:
+        raise DeployError(busy.explained([node], f"it may need a cable ({e})")) from e
+    if not status:
+        raise DeployError(busy.explained([node], "it needs a cable"))
+    return replace(reached, status=status, is_busy=False)
 
 
 def _check_facts(node: int, facts: Mapping[str, Any], files: Mapping[str, bytes]) -> None:

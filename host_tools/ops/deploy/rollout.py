@@ -4,7 +4,7 @@
    (survey.py). Refuse one that would have too little room.
 2. Bring up the boards on which no node runs, all at the same time.
 3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
-   Each restarts between two runs of its schedules (runs.py).
+   Each restarts between two runs of its schedules (runs.py). Then apply changed priorities.
 4. Bring up the client boards, and watch the app's jobs (job_check.py).
 
 A board on USB is deployed to by cable, any other over the network.
@@ -20,7 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from host_tools.client import address_book, busy
+from host_tools.client import ClusterError, address_book, busy
 from host_tools.client.membership import Membership
 from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of
@@ -49,6 +49,7 @@ from host_tools.ops.deploy import (
 from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.deploy.survey import check_board, survey
+from host_tools.ops.members import apply_priorities
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.jobs import Jobs
 
@@ -135,10 +136,10 @@ class Rollout:
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
-        self._name_busy(jobs, short)
+        foreign = _mark_foreign(jobs, statuses)
+        self._plan_busy(jobs, short)
         if members or short:
             self._check_rooms(jobs, statuses, short)
-        foreign = _mark_foreign(jobs, statuses)
 
         running = [] if self._at_once else order.one_by_one(jobs, members)
         others = [job for job in jobs if job not in running]
@@ -166,6 +167,11 @@ class Rollout:
             if members := quorum.members(self._cluster.path):
                 for job in jobs:
                     job.is_stranger = job.member.id not in members.nodes
+        if members and not any(job.problem for job in jobs):
+            try:
+                apply_priorities(self._cluster, members)
+            except ClusterError as e:
+                jobs[0].notes += (f"the priorities weren't changed ({e}): deploy again",)
         return jobs
 
     def _run_clients(self, clients: list[int], asked: Mapping[str, Asked]) -> list[Job]:
@@ -245,12 +251,20 @@ class Rollout:
             nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
         return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
 
-    def _name_busy(self, jobs: list[Job], short: Statuses) -> None:
-        """An update needs a whole status: for the board's MicroPython, outputs and trial."""
+    def _plan_busy(self, jobs: list[Job], short: Statuses) -> None:
+        """A busy board is planned by what this folder knows of it, and surveyed in its turn."""
+
+        def make_plan(job: Job) -> None:
+            node = job.member.id
+            if node not in busy.detailed(short) or self._firmwares is not None:
+                raise NotUp(busy.explained([node], "it was left as it is: plug it in"))
+            job.reached = ota.Reached(short[node], self._cluster, (self._cluster,), is_busy=True)
+            job.config = self._config(job.member)
+
         for job in jobs:
             if job.member.id in short and job.member.mac and not (job.asked or job.reached):
-                only_cable = "it can't be updated over the network: plug it in, or try again"
-                job.problem = busy.explained([job.member.id], only_cable)
+                job.problem = ""  # The survey hasn't found it.
+                self._each([job], make_plan)
 
     def _check_rooms(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """Leave members as they are that would get too little room for the cluster's state."""
@@ -312,6 +326,12 @@ class Rollout:
             job.config = self._config(job.member)
             return job.config
 
+        if job.reached and job.reached.is_busy:
+            report("restarting without its app", None)
+            job.reached, planned = network.without_app(job.reached, job.member.id), job.config
+            survey(job, self._cluster, self._secrets, None, force=True)
+            if job.config != planned:
+                raise DeployError("its memory differs from what was planned for: deploy again")
         if job.reached:
             await_gap = partial(self._await_gap, job)
             done = network.deploy(job.reached, job.config, report, folder, await_gap)

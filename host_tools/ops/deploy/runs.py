@@ -63,6 +63,8 @@ def _running(jobs: list[Job]) -> set[tuple[str, int]]:
 
 def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
     statuses = asks.statuses([board])
+    if board in asks.busy_nodes:  # Then only the store shows what it runs.
+        return [job for job in client.jobs() if job.holder == board and job.is_schedule]
     held = [job for job in schedules.jobs(statuses, {}) if job.holder and job.is_schedule]
     keys = [schedules.key_of(job.name) for job in held]
     return schedules.jobs(statuses, {key: client.get(key) or b"" for key in keys})

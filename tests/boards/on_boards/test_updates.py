@@ -14,7 +14,7 @@ from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
-from host_tools.ops import key_rotation
+from host_tools.ops import key_rotation, quorum
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
@@ -81,6 +81,51 @@ def test_five_boards_get_another_app_and_setting_while_clients_write(built: Buil
     assert SECRETS.wifi and not any(SECRETS.wifi.password.encode() in data for data in sent)
     # and a second time there is nothing to do
     assert all(job.was_up and not job.written for job in house.deploy())
+
+
+HOARDER = """
+# "app": {"name": "hoarder"}
+import asyncio, gc
+from raft import Node
+from raft.interpreter import free_heap
+node = Node.from_config()
+
+@node.task
+async def hoard():
+    await asyncio.sleep(40)
+    kept = None
+    while free_heap() > 6000:
+        kept = kept, bytes(10)
+        gc.collect()
+    await asyncio.sleep(3600)
+
+node.run()
+"""
+
+
+def test_a_board_without_heap_for_its_status_gets_a_smaller_app(built, tmp_path):
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "hoarder.py").write_text(HOARDER)
+    house = built(1, app="hoarder", heap=SCARCE_HEAP)
+    house.world.timeline.run_until(house.world.timeline.now + 45_000)
+    assert not house.statuses()
+    house.change(app=deployed.settings_of("leader_led"))
+
+    (job,) = house.deploy()
+
+    assert job.problem == "" and "apps/leader_led.mpy" in job.written, house.said()
+    assert " crash " not in house.boards[0].log.read_text()
+
+
+def test_a_deployment_applies_a_changed_priority(built):
+    house = built(1)
+    house.change(nodes={1: replace(house.described.nodes[1], priority=7)})
+
+    house.deploy()
+
+    told = []
+    house.do(lambda: told.append(quorum.members(house.described.path)))
+    assert told[0].nodes[1].priority == 7
 
 
 def seconds_of_update(house, session_s):

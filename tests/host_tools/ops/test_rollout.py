@@ -171,14 +171,15 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     assert all(job.was_tried for job in jobs) and len(boards.restarted) == 3
 
 
-def test_a_busy_board_is_named_and_counts_towards_the_majority(roll_out) -> None:  # type: ignore[no-untyped-def]
+def test_a_busy_board_waits_its_turn_and_counts_towards_the_majority(roll_out, monkeypatch):
+    monkeypatch.setattr(capacity, "compact", lambda described, node: None)
     boards = Boards({1: "follower"})
     boards.short = {2: {"role": "leader", "applied": 9, "used": 20_000, "outside": 19_000}}
 
     jobs = roll_out(boards, nodes=3)
 
     assert not boards.restarted and "without it 1 of 3 voters run" in jobs[0].problem
-    assert "node 2 is busy" in jobs[1].problem and "not found" in jobs[2].problem
+    assert "without it 1 of 3" in jobs[1].problem and "not found" in jobs[2].problem
 
 
 @pytest.mark.parametrize(
