@@ -66,9 +66,6 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     is_absent = cluster_file == Path(DEFAULT_FILE) and not cluster_file.exists()
     listed = None if is_absent else cluster.load(cluster_file)
     described = listed if listed and listed.has_boards else None
-    if listed and not described:
-        note = "is a cluster of this machine: checking the boards without it."
-        click.echo(f"{cluster_file} {note}", err=True)
     console = tables.console()
     try:
         with _reporting(console, as_json or is_report) as report:
@@ -77,6 +74,9 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
             if surveyed and (described or surveyed.nodes):
                 found, examined = [], _remote(surveyed, [])
             else:
+                if listed and not described:
+                    note = "is a cluster of this machine: checking the boards without it."
+                    click.echo(f"{cluster_file} {note}", err=True)
                 found = detect.ask_all(names or ports.candidates())
                 examined = examine([b for b in found if isinstance(b, Asked)], report)
                 examined = [_read(board, cluster_file.parent) for board in examined]
