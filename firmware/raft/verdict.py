@@ -7,7 +7,7 @@ from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import LAST_INDEX
 from raft.values.summaries import UNREACHABLE, schedule_names, summary  # noqa: F401 - released here
 
-# The types of problems (manual/health.md), and what each says of its subject
+# The types of problems (manual/troubleshooting.md), and what each says of its subject
 PHRASES = {
     "no_majority": "has no majority",
     "no_leader": "has no leader",

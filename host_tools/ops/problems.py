@@ -11,7 +11,7 @@ LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
 MACHINE_MANUAL = "(`raftctl manual state-machines`)"
 TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of cluster.toml"
 
-# By subject and type. The table in manual/health.md is generated from this one.
+# By subject and type. The table in manual/troubleshooting.md is generated from this one.
 TABLE = {
     "cluster": {
         "no_majority": "start the missing voters; `raftctl status` says what to do if they're lost",
@@ -40,7 +40,7 @@ TABLE = {
         "time": TIME_REMEDY,
         "setting": "nothing runs until it is corrected; see `raftctl settings`",
         "blocked": "if the store is full, delete some keys",
-        "overdue": "`raftctl jobs --stop NAME` ends it; let the function end sooner",
+        "overdue": "`raftctl jobs --stop NAME` ends it; if it may take so long, use `run.expect`",
         "late": "`raftctl jobs` names its holder; read that board's `raftctl logs`, or restart it",
         "unstable": "a task may block for seconds, or a link may be poor: see `raftctl logs BOARD`",
         "no_proof": "check that board's relay, the load and the sensor; then try the board with "

@@ -63,6 +63,8 @@ class Nodes:
         (folder / "three_nodes.py").write_text(SCRIPT.replace("127.0.0.1", HOST), "utf-8")
         (folder / "raft.key").write_text(SECRET + "\n", encoding="utf-8")
         described = re.search(r"```toml\n(.*?)```", GUIDE, re.S)[1]
+        first = described[described.index("[[node]]") :]
+        described += "".join(first.replace("1\n", f"{id}\n") for id in (2, 3))
         (folder / "cluster.toml").write_text(described.replace("127.0.0.1", HOST), "utf-8")
         give_key(folder)
 

@@ -22,7 +22,7 @@ from tests.host_tools.cli.running import answers_status, run
 from tests.host_tools.ops.test_verdict import HOLDS, record
 from tests.support.clusters import free_cluster
 
-PAGE = MANUAL_FOLDER / "health.md"
+PAGE = MANUAL_FOLDER / "troubleshooting.md"
 HEAD = "| Subject | Type | Sentence | Remedy |\n|---|---|---|---|\n"
 PUMP = {"jobs": {"pump": HOLDS}}
 # By type: the fields of each node that isn't sound, or None if it sends no status
@@ -114,6 +114,16 @@ def test_all_tools_agree(tmp_path, monkeypatch, type_):
     assert remedy and (remedy in status.output or type_ in ("unreachable", "no_leader"))
     if not subject.startswith(("node", "cluster")):
         assert remedy in run(file, "jobs").stdout
+
+
+def test_doctor_mentions_no_boards_when_it_checks_only_local_nodes(tmp_path, monkeypatch):
+    file = free_cluster(tmp_path / "cluster.toml", 3).path
+    stage(monkeypatch, "unstable")
+    monkeypatch.setattr("host_tools.device.ports.found", list)
+
+    examined = run(file, "doctor")
+
+    assert examined.exit_code == 1 and "without it" not in examined.output
 
 
 def current_page():
