@@ -106,5 +106,5 @@ def spelling(arguments: Sequence[str]) -> Iterator[None]:
             yield
         except click.ClickException as e:  # click prints it later
             if target:
-                e.message = spelled(e.message, target)
+                e.message = spelled(e.message, target)  # type: ignore[misc]
             raise
