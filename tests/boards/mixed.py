@@ -23,6 +23,7 @@ from tests.support.release import release_command
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
 COMPUTER = 3
+ROOM_KB = 8
 PATIENCE_S = 60.0
 
 
@@ -42,6 +43,8 @@ class Mixed:
             "election_ms": KIND.election_ms,
         }
         write(replace(described, nodes=nodes, **timing), Wifi("home", ""))
+        text = self.file.read_text().replace("[cluster]\n", f"[cluster]\nroom_kb = {ROOM_KB}\n")
+        self.file.write_text(text)
 
     @property
     def ports(self) -> list[str]:

@@ -169,10 +169,11 @@ async def serve():
 """
 
 
-def test_microdot_beside_a_lock_is_refused_without_psram_and_serves_with_it(desk):
+def test_microdot_beside_large_texts_is_refused_without_psram_and_serves_with_it(desk):
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    apps = write(desk, 'relay = node.output(4, lock="light")' + WEB % port)
+    texts = "".join(f"text{i} = '{i:.>500}'\n" for i in range(40))  # too much for this C3
+    apps = write(desk, texts + 'relay = node.output(4, lock="light")' + WEB % port)
     shutil.copytree(Path(microdot.__file__).parent, apps / "lib" / "microdot")
     before = desk.told("fs", "ls", "apps")
 

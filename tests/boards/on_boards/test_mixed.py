@@ -8,16 +8,15 @@ import pytest
 
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.client import Client, ClusterError
-from host_tools.config import cluster
+from host_tools.config import boards, cluster
 from host_tools.config.cluster import on_free_ports
-from host_tools.toolchain import budget
-from tests.boards.mixed import COMPUTER, PATIENCE_S, Mixed, running
+from tests.boards.mixed import CHIP, COMPUTER, PATIENCE_S, ROOM_KB, Mixed, running
 from tests.support.release import checked_out
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
 
-ROOM = 8 * 1024
+ROOM = ROOM_KB * 1024
 WRITERS = 24
 
 
@@ -45,7 +44,7 @@ def fill(file: Path, name: int) -> None:
 
 def have_kept_their_radios(mixed: Mixed) -> bool:
     return all(
-        board.memory.heap < budget.HEAP + 1000 and not board.events("reset")
+        board.memory.heap < boards.CHIP_HEAP_BYTES[CHIP] + 1000 and not board.events("reset")
         for board in mixed.boards
     )
 
@@ -106,6 +105,7 @@ def test_a_computer_keeps_to_the_limits_of_boards_and_raftctl_knows_both(mixed: 
 
 def test_boards_that_an_old_leader_overfills_stay_up_and_recover(mixed: Mixed, release) -> None:
     # given a leader of the last release, which takes five times what the boards have room for
+    mixed.file.write_text(mixed.file.read_text().replace("room_kb", "# unknown to it: room_kb"))
     mixed.start_computer(release)
     mixed.lead(COMPUTER)
     values = {f"reading/{count:03}": b"%03d" % count * 20 for count in range(360)}
