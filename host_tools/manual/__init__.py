@@ -144,6 +144,8 @@ def _spelled_out(page: str, is_picture: str, words: str, target: str) -> str:
     path, _, section = target.partition("#")
     path = posixpath.normpath(posixpath.join(PAGES[page], "..", path)) if path else PAGES[page]
     other = next((name for name in PAGES if PAGES[name] == path), None)
+    if other == words:
+        return f"`{_command(other, section)}`"
     if other:
         return f"{words} (`{_command(other, section)}`)"
     return f"{words} (`{path}` in the repository)"
