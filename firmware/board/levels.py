@@ -1,7 +1,7 @@
 """Keeps the safe levels of guarded outputs in NVS, and puts them out after a reset.
 
 An ESP32 keeps its outputs through a software reset and a reset by the watchdog, and the app may
-never run again. The record's format is in manual/storage.md. Loaded for the start only.
+never run again. The record's format is in manual/storage.md. Loaded for starts and updates.
 """
 
 from esp32 import NVS
@@ -17,7 +17,7 @@ HIGH = 0x80  # beside a pin's number: its safe level is 1
 
 def restore() -> None:
     """Drive each recorded pin to its safe level."""
-    for entry in _read()[0]:
+    for entry in recorded_levels()[0]:
         try:
             Pin(entry & ~HIGH, Pin.OUT, value=entry >= HIGH)
         except ValueError:
@@ -26,7 +26,7 @@ def restore() -> None:
 
 def expire(deployed: str) -> None:
     """Forget the pins of any other deployment: this one may use them for something else."""
-    entries, mark = _read()
+    entries, mark = recorded_levels()
     if entries and mark != deployed.encode()[:MARK_BYTES]:
         _write(b"", deployed)
 
@@ -61,7 +61,7 @@ def former_lock(pin: int, name: bytes, deployed: str) -> bytes:
 
 def remember(pin: int, safe: int, deployed: str) -> None:
     """Raises ValueError if there are too many, and OSError if NVS is full."""
-    before = _read()[0]
+    before = recorded_levels()[0]
     entry = pin | HIGH * safe
     if entry not in list(before):
         others = [other for other in before if other & ~HIGH != pin]
@@ -70,7 +70,7 @@ def remember(pin: int, safe: int, deployed: str) -> None:
         _write(bytes(others + [entry]), deployed)
 
 
-def _read() -> tuple:
+def recorded_levels() -> tuple:
     """(a byte for each pin, the mark of the deployment)"""
     record = bytearray(1 + MAX_OUTPUTS + MARK_BYTES)
     try:

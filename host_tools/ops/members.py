@@ -53,7 +53,9 @@ def add(client: Client, member: Member) -> bool:
 
 def apply_priorities(described: Cluster, told: Membership) -> None:
     """Give the members the priorities that cluster.toml has for them. Raises ClusterError."""
-    for node, known in told.nodes.items() if told.index else ():  # see `quorum.Inferred`
+    if not told.index:  # see `quorum.Inferred`
+        raise busy.TooBusy(told.nodes, "the present ones are unknown")
+    for node, known in told.nodes.items():
         listed = described.nodes.get(node)
         if listed and known.host and listed.priority != known.priority:
             with Client(described.path) as client:

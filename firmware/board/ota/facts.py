@@ -12,9 +12,9 @@ LAYOUT = 3  # of the files (manual/storage.md)
 
 
 def as_json(with_room: bool = False) -> bytes:
-    """with_room: add `free`, the free bytes of the file system.
+    """with_room: add `free`, the free bytes of the file system, and `levels` (board/levels.py).
 
-    littlefs can take seconds to count those, so a board must have handed its duties over first.
+    littlefs can take seconds to count the bytes, so a board must hand its duties over first.
     """
     gc.collect()
     facts = {
@@ -27,6 +27,9 @@ def as_json(with_room: bool = False) -> bytes:
         "rom": "/rom" in sys.path,
     }
     if with_room:
+        from board.levels import recorded_levels
+
+        facts["levels"] = list(recorded_levels()[0])
         size, _, _, free = os.statvfs("/")[:4]
         facts["free"] = size * free
     return json.dumps(facts).encode()

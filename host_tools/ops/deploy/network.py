@@ -145,11 +145,13 @@ def deploy(
     report: Report,
     folder: Path,
     await_gap: Callable[[Report], object],
+    check_levels: Callable[[list[int] | None], None],
 ) -> Deployed:
     """Let the node run with that `raft-node.json` and its files; whole, or as it was.
 
     folder: where cluster.toml is, for the board's symbols. await_gap: returns when the board may
-    restart (runs.py). Call `check` first. Raises DeployError.
+    restart (runs.py). check_levels: gets the safe levels in the board's NVS, or None from an
+    earlier version, before any file changes. Call `check` first. Raises DeployError.
     """
     node = config["id"]
     mark, files = _contents(reached, config, folder)
@@ -163,7 +165,10 @@ def deploy(
                 transfer.keep_open()
 
             try:
-                sent = _bring(transfer, node, files, report)
+                report("making room", None)
+                facts = transfer.facts()
+                check_levels(facts.get("levels"))
+                sent = _bring(transfer, node, facts, files, report)
                 await_gap(report_wait)  # firmware before layout 3 keeps its jobs until the switch
             except BaseException:  # also Ctrl-C
                 transfer.abandon()
@@ -183,11 +188,13 @@ def deploy(
 
 
 def _bring(
-    transfer: Transfer, node: int, files: Mapping[str, bytes], report: Report
+    transfer: Transfer,
+    node: int,
+    facts: Mapping[str, Any],
+    files: Mapping[str, bytes],
+    report: Report,
 ) -> tuple[str, ...]:
     """Give the node these files; the paths of those that travelled."""
-    report("making room", None)
-    facts = transfer.facts()
     if "reuses" not in facts or facts["free"] < room_for(files):
         transfer.clear()
         facts = transfer.facts()

@@ -26,7 +26,7 @@ try:
     esp32.NVS("raft").get_blob("outputs", record)
 except OSError:
     pass
-print([(entry & 127, None, entry >> 7) for entry in record[1 : 1 + record[0]]])
+print(list(record[1 : 1 + record[0]]))
 """
 
 
@@ -51,7 +51,17 @@ def survey(described: Cluster, targets: Collection[int], asked: Mapping[str, Ask
 
 def recorded(repl: Repl) -> list[Output]:
     """The pins and safe levels in a stopped board's NVS. Raises ReplError."""
-    return [Output(*row) for row in repl.value(LEVELS)]
+    return decoded(repl.value(LEVELS))
+
+
+def decoded(levels: list[int]) -> list[Output]:
+    """The same from the entries of that record."""
+    return [Output(entry & 127, None, entry >> 7) for entry in levels]
+
+
+def reported(described: Cluster, member: Member, reached: ota.Reached) -> frozenset[Output] | None:
+    """Those of the very deployment that the board names; None if they are unknown."""
+    return _running(described, member, None, reached.status) if reached.deployed else None
 
 
 def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
@@ -68,7 +78,10 @@ def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
 def _running(
     described: Cluster, member: Member, asked: Asked | None, status: Mapping[str, Any]
 ) -> frozenset[Output] | None:
-    """By its status, or else by what was deployed from this folder; None if neither says."""
+    """By its status, or else by what was deployed from this folder; None if neither says.
+
+    Without the board's mark the record may be stale, so the rollout checks again in its turn.
+    """
     if asked and asked.node is None and (asked.micropython or asked.runs == NOTHING):
         return frozenset()
     mark = asked.deployed if asked else status.get("deployed", "")

@@ -52,6 +52,7 @@ from host_tools.ops.deploy.survey import check_board, survey
 from host_tools.ops.members import apply_priorities
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.jobs import Jobs
+from host_tools.toolchain.analysis.outputs import Output
 
 # Called with whose job it is, what is being done, and its share that is done (None: unknown)
 Report = Callable[[str, str, float | None], None]
@@ -125,7 +126,7 @@ class Rollout:
         warnings = {board.id: tuple(output_changes.warnings(board)) for board in outputs}
         for job in jobs:
             if job.written:
-                job.notes += warnings.get(job.member.id, ())
+                job.notes += tuple(w for w in warnings.get(job.member.id, ()) if w not in job.notes)
         if not any(job.problem for job in jobs):
             self._watch_jobs([job for job in jobs if not (job.is_stranger or job.member.sleeps)])
         return jobs
@@ -169,7 +170,7 @@ class Rollout:
                     job.is_stranger = job.member.id not in members.nodes
         if members and not any(job.problem for job in jobs):
             try:
-                apply_priorities(self._cluster, members)
+                apply_priorities(self._cluster, quorum.members(self._cluster.path) or members)
             except ClusterError as e:
                 jobs[0].notes += (f"the priorities weren't changed ({e}): deploy again",)
         return jobs
@@ -321,7 +322,8 @@ class Rollout:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
-            self._check_levels(job, repl)
+            if self._outputs(job) and not self._force:
+                self._check_levels(job, output_survey.recorded(repl))
             measure.measure(repl, facts, self._cluster, job.member, self._force)
             job.config = self._config(job.member)
             return job.config
@@ -334,7 +336,8 @@ class Rollout:
                 raise DeployError("its memory differs from what was planned for: deploy again")
         if job.reached:
             await_gap = partial(self._await_gap, job)
-            done = network.deploy(job.reached, job.config, report, folder, await_gap)
+            check = partial(self._check_remote_levels, job, job.reached)
+            done = network.deploy(job.reached, job.config, report, folder, await_gap, check)
         else:
             done = cable.deploy(
                 job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,
@@ -350,12 +353,30 @@ class Rollout:
         if done.failure:
             raise job.fail(done.failure)
 
-    def _check_levels(self, job: Job, repl: Repl) -> None:
+    def _outputs(self, job: Job) -> frozenset[Output]:
+        return plan.outputs(self._cluster.app_of(job.member), job.member.id, job.project)
+
+    def _check_levels(self, job: Job, olds: Iterable[Output]) -> None:
         """NVS has the safe levels even if the board's status doesn't. Raises DeployError."""
-        outputs = plan.outputs(self._cluster.app_of(job.member), job.member.id, job.project)
-        for old in output_survey.recorded(repl) if outputs and not self._force else ():
+        outputs = self._outputs(job)
+        for old in olds:
             if danger := output_changes.level_change(old, outputs):
                 raise DeployError(f"it was left as it is: {danger}")
+
+    def _check_remote_levels(
+        self, job: Job, reached: ota.Reached, levels: list[int] | None
+    ) -> None:
+        """levels: see `network.deploy`. Raises DeployError."""
+        if self._force or not (outputs := self._outputs(job)):
+            return
+        olds = output_survey.reported(self._cluster, job.member, reached)
+        if olds is None and levels is None and reached.status.get("left_out") == "app":
+            raise DeployError(f"it was left as it is: {output_changes.UNKNOWN_LEVELS}")
+        self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels or [])])
+        if olds is None:  # The survey may have relied on a stale record for the locks.
+            job.notes += tuple(
+                output_changes.warnings(output_changes.Board(job.member.id, None, outputs))
+            )
 
     # The app's jobs
 

@@ -117,6 +117,36 @@ def test_a_board_without_heap_for_its_status_gets_a_smaller_app(built, tmp_path)
     assert " crash " not in house.boards[0].log.read_text()
 
 
+def test_a_busy_board_keeps_its_safe_level_and_gets_its_priority(built, tmp_path):
+    job = """
+pump = node.output(26, lock="pump", safe=node.settings["safe"])
+
+@node.exclusive("pump")
+async def work(number):
+    pump.on()
+    await asyncio.sleep(9000)
+
+node.run()
+"""
+    source = HOARDER.replace('"hoarder"', '"hoarder", "safe": 0').replace("node.run()", job)
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "hoarder.py").write_text(source)
+    house = built(1, app="hoarder")
+    house.change(nodes={1: replace(house.described.nodes[1], priority=7)})
+
+    def problem_with(safe):
+        house.world.timeline.run_until(house.world.timeline.now + 50_000)
+        assert not house.statuses()
+        house.change(app={**house.described.app, "safe": safe})
+        return house.deploy()[0].problem
+
+    assert "safe level of pin 26 changes" in problem_with(1)
+    assert problem_with(0) == ""
+    told = []
+    house.do(lambda: told.append(quorum.members(house.described.path)))
+    assert told[0].nodes[1].priority == 7
+
+
 def test_a_deployment_applies_a_changed_priority(built):
     house = built(1)
     house.change(nodes={1: replace(house.described.nodes[1], priority=7)})

@@ -5,8 +5,9 @@ import pytest
 from host_tools.client import Client
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.ops import quorum
+from host_tools.ops import ota, quorum
 from host_tools.ops.deploy import output_survey
+from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.deploy.output_changes import Board, dangers, warnings
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.toolchain import symbols
@@ -82,3 +83,31 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
         assert not started
         Rollout(described, secrets, None, True, False, print).run(nodes, [])
         assert started
+
+
+@pytest.mark.parametrize(
+    "mark, levels, words",
+    [
+        ("stale", None, "unknown"),
+        ("stale", [26 | 128], "from 1 to 0"),
+        ("stale", [26], ""),
+        ("stale", [], ""),
+        ("now", None, ""),
+    ],
+)
+def test_a_board_without_its_app_needs_known_levels(tmp_path, mark, levels, words):
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps" / "pump.py").write_text("node.output(26, 'pump')\n")
+    symbols.save(tmp_path, 1, mark, symbols.Symbols({}, []), outputs=[PUMP])
+    nodes = {1: Member(1, "auto", 1, 2, "02:00:00:00:00:01", "esp32_generic")}
+    described = Cluster(tmp_path / "cluster.toml", "home", nodes, app={"name": "pump"})
+    reached = ota.Reached({"deployed": "now", "left_out": "app"}, described, ())
+
+    def check(force):
+        rollout = Rollout(described, Secrets(KEYS, None), None, force, False, print)
+        rollout._check_remote_levels(rollout._job(1, {}), reached, levels)
+
+    if words:
+        with pytest.raises(DeployError, match=words):
+            check(force=False)
+    check(force=bool(words))
