@@ -1,32 +1,84 @@
-"""Finds the jobs that take an output's lock inside their functions, which a computer can't run.
+"""Finds the jobs that always take an output's lock in their functions, which a computer can't run.
 
-Definitions are followed by their names alone, so a job may be listed for another's namesake.
+A job that is listed wrongly may run nowhere, so any doubt leaves it out. The computer then gives
+it up when it comes to the lock (virtual/spectator.py).
 """
 
 import ast
+from collections import Counter
+from collections.abc import Iterator
 
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
+
+STRAIGHT = ast.Expr, ast.Assign, ast.AugAssign, ast.AnnAssign, ast.Global, ast.Pass
 
 
 def jobs(declared: Declared) -> list[str]:
     """Their names, unless the app computes those."""
-    guarded = {output.lock for output in declared.outputs}
-    takings: set[ast.AST] = {
-        call.tree
-        for call in declared.node_calls("lock")
-        if guarded and (None in guarded or _name(call) in {None, *guarded})
-    }
-    parts = [part for tree in declared.trees.values() for part in ast.walk(tree)]
-    names: set[str] = set()  # of the functions and variables that lead to such a taking
+    guarded = {output.lock for output in declared.outputs if output.lock}
+    locks = declared.node_calls("lock")
+    takings = {call.tree for call in locks} - {c.tree for c in locks if _name(c) not in guarded}
 
-    def takes_lock(part: ast.AST) -> bool:
-        return any(one in takings or _identifier(one) in names for one in ast.walk(part))
+    def takes_lock(call: NodeCall) -> bool:
+        source = _Source(declared.trees[call.path])
+        for context in source.entered(source.decorated_by(call.tree)):
+            if context is None or context in takings:
+                return context is not None
+        return False
 
-    while more := {name for part in parts for name in _defined(part) - names if takes_lock(part)}:
-        names |= more
-    decorators = {one for part in parts for one in _decorators(part) if takes_lock(part)}
     calls = declared.node_calls("schedule", "exclusive")
-    return sorted({name for call in calls if call.tree in decorators and (name := _name(call))})
+    doubtful = {_name(call) for call in calls if not takes_lock(call)}
+    return sorted({name for call in calls if (name := _name(call)) and name not in doubtful})
+
+
+class _Source:
+    """One file. A name is followed only if the file binds it exactly once."""
+
+    def __init__(self, tree: ast.AST) -> None:
+        self._parts = list(ast.walk(tree))
+        bindings = Counter(map(_bound_name, self._parts))
+        meanings: dict[str, ast.AST] = {}
+        for part in self._parts:
+            match part:
+                case ast.AsyncFunctionDef(name=name):
+                    meanings[name] = part
+                case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                    meanings[name] = value
+        self._meanings = {name: one for name, one in meanings.items() if bindings[name] == 1}
+
+    def decorated_by(self, call: ast.Call) -> ast.AST | None:
+        """Also the function in `node.schedule(...)(function)`."""
+        for part in self._parts:
+            if call in getattr(part, "decorator_list", [])[-1:]:
+                return part
+            if isinstance(part, ast.Call) and part.func is call and part.args:
+                return self._meaning(part.args[0])
+        return None
+
+    def entered(self, part: ast.AST | None, *outer: ast.AST) -> Iterator[ast.AST | None]:
+        """What each `async with` enters, in order. Whatever follows a None is uncertain."""
+        if part is None or part in outer:
+            yield None
+            return
+        match part:
+            case ast.Expr(value=ast.Await(value=ast.Call(func=ast.Name() as function))):
+                yield from self.entered(self._meaning(function), part, *outer)
+            case ast.AsyncWith(items=items):
+                yield from (self._meaning(item.context_expr) for item in items)
+            case ast.Try() | ast.While(test=ast.Constant(value=True)):
+                pass
+            case ast.AsyncFunctionDef() if not outer or isinstance(outer[0], ast.Expr):
+                pass  # It is called here, and not just defined.
+            case _ if not isinstance(part, STRAIGHT):
+                yield None
+                return
+        for statement in getattr(part, "body", ()):
+            yield from self.entered(statement, part, *outer)
+        if isinstance(part, ast.Try | ast.While):
+            yield None
+
+    def _meaning(self, part: ast.expr) -> ast.AST | None:
+        return self._meanings.get(part.id) if isinstance(part, ast.Name) else part
 
 
 def _name(call: NodeCall) -> str | None:
@@ -34,16 +86,9 @@ def _name(call: NodeCall) -> str | None:
     return name if isinstance(name, str) else None
 
 
-def _identifier(part: ast.AST) -> str:
-    return str(getattr(part, "id", "") or getattr(part, "attr", ""))
-
-
-def _defined(part: ast.AST) -> set[str]:
-    if isinstance(part, ast.FunctionDef | ast.AsyncFunctionDef):
-        return {part.name}
-    return set(map(_identifier, part.targets)) - {""} if isinstance(part, ast.Assign) else set()
-
-
-def _decorators(part: ast.AST) -> list[ast.expr]:
-    """Also the one in `node.schedule(...)(function)`."""
-    return [part.func] if isinstance(part, ast.Call) else getattr(part, "decorator_list", [])
+def _bound_name(part: ast.AST) -> str | None:
+    if isinstance(part, ast.Name):
+        return None if isinstance(part.ctx, ast.Load) else part.id
+    if isinstance(part, ast.arg):
+        return part.arg
+    return getattr(part, "asname", None) or getattr(part, "name", None)

@@ -25,12 +25,20 @@ async def lawn(run):
     "body, names",
     [
         ("async with node.lock('pump'): pass", ["lawn"]),
-        ("async with node.lock(input()): pass", ["lawn"]),
+        ("async with node.lock(input()): pass", []),
+        ("water = 12; print(water)", []),
+        ("water = print; await water()", []),
+        ("await run.water()", []),
+        ("if node.id > 1: await water()", []),
+        ("if node.id == 1: return\n    await water()", []),
+        ("async def unused(): await water()", []),
+        ("await lawn(run)", []),
+        ("while True: print(); await water()", ["lawn"]),
         ("await water()", ["lawn"]),
         ("async with node.lock('report'): pass", []),
     ],
 )
-def test_a_job_counts_if_it_may_reach_the_lock(tmp_path, body, names):
+def test_a_job_counts_if_it_certainly_takes_the_lock(tmp_path, body, names):
     (main := tmp_path / "garden.py").write_text(APP % body)
 
     assert inner_locks.jobs(Declared(main, {"name": "garden"}, 1)) == names
