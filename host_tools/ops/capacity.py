@@ -20,7 +20,7 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_setup
-from host_tools.raftlib import admin, capacity, draw, messages
+from host_tools.raftlib import admin, capacity, draw, kv, messages
 from host_tools.text import size
 from host_tools.toolchain import building
 from host_tools.toolchain.budget import FLASH_KB, USUAL_ROOM_KB
@@ -149,7 +149,7 @@ def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") ->
         unknown = f"it is unknown whether {subject} has room for the keys and values"
         raise TooSmall(busy.explained(short, unknown) + remedy)
     used = newest["used"] - min(newest["outside"], room.flash)
-    if used > room.bytes:
+    if used > room.bytes + kv.SETTINGS_BYTES:
         raise TooSmall(
             f"{subject} would have room for {size(room.bytes)} of keys and values, and the busy "
             f"nodes hold {size(used)}: delete some (`raftctl keys`){remedy}"
@@ -184,7 +184,9 @@ def shrinks(told: Statuses, short: Statuses, node: int, room: Room) -> bool:
     keeps_ram = room.bytes >= told.get(node, {}).get("room", usage.ram)
     if keeps_ram and room.bytes + room.flash >= usage.ram + usage.flash:
         return False
-    if room.bytes < (used := usage.in_ram(room.flash)):
+    # A full store may be a little beyond its limit, which any node with that room holds.
+    excess = max(0, usage.in_ram(usage.flash) - usage.ram) if room.bytes >= usage.ram else 0
+    if room.bytes + min(excess, kv.SLACK_BYTES) < (used := usage.in_ram(room.flash)):
         raise TooSmall(
             f"it would have room for {size(room.bytes)} of keys and values, and the cluster holds "
             f"{size(used)}: delete some (`raftctl keys`), let the app import less, or go "

@@ -71,6 +71,12 @@ class Step:
             return _size(self.key, self.new) + expiry.SECONDS_BYTES + 1
         return max(0, self.growth + (self.old is None))
 
+    @property
+    def allowance(self) -> int:
+        """The bytes beyond the cluster's room that the leader grants it (the same functions)."""
+        gets_deadline = _expires(self.new) and not _expires(self.old)
+        return kv.SETTINGS_BYTES if settings.is_setting(self.key) and not gets_deadline else 0
+
 
 class Import:
     """Reads the cluster and plans; only `apply` writes. Raises Refused, NotCommitted.
@@ -250,8 +256,9 @@ class Import:
             gain = 0 if gets_deadline else usage.ram + min(outside, usage.flash) - room
             more = step.needs + max(0, code) if step.needs else step.growth
             wanted = used + more
-            if more > gain and wanted - room - gain > needed - limit:
-                needed, limit = wanted, room + gain
+            granted = room + gain + step.allowance
+            if more > gain and wanted - granted > needed - limit:
+                needed, limit = wanted, granted
             used += step.growth + code
         if needed > limit:
             raise _too_much(needed, limit)
@@ -296,9 +303,9 @@ def _outside(entry: Entry | None) -> int:
     return int(kv.outside_of(len(entry.value))) if entry else 0
 
 
-def _order(step: Step) -> tuple[bool, int, bytes]:
-    """First what needs no room; then what needs the most beyond what it keeps."""
-    return step.needs > 0, step.growth - step.needs if step.needs else 0, step.key
+def _order(step: Step) -> tuple[bool, int, int, bytes]:
+    """First what needs no room; then what needs the most beyond what it keeps; settings last."""
+    return step.needs > 0, step.allowance, step.growth - step.needs if step.needs else 0, step.key
 
 
 def shown(key: bytes) -> str:

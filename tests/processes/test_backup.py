@@ -269,6 +269,17 @@ def test_room_is_checked_first_and_exactly_and_is_freed_before_it_is_needed(desk
     desk.load(expiring_key(0))
 
 
+def test_the_export_of_a_store_that_settings_have_overfilled_fits(desk: Store) -> None:
+    used, limit = desk.client.statuses()[desk.client.leader]["state"]
+    count, rest = divmod(limit - used - 1, 1000)
+    sizes = [1000] * count + [rest]
+    values = {f"z{i:02}": "x" * (n - kv.KEY_RAM_BYTES - 4) for i, n in enumerate(sizes)}
+    most = "x" * (kv.SETTINGS_BYTES - kv.KEY_RAM_BYTES - 1 - len("settings/a"))
+
+    assert "nothing was changed" in desk.load(values | {"settings/a": most + "x"}, status=2).stderr
+    desk.load(values | {"settings/a": most})
+
+
 def ttls_in(export: bytes) -> dict[bytes, int | None]:
     return {key: entry.ttl_s for key, entry in export_file.loads("-", export).entries.items()}
 

@@ -168,3 +168,10 @@ def test_the_empty_store_of_a_wiped_node_does_not_hide_that_of_a_busy_one():
 
     with pytest.raises(capacity.TooSmall):
         capacity.shrinks({1: wiped}, {2: full}, 2, capacity.Room(2048, True))
+
+
+def test_a_store_that_settings_have_overfilled_fits_the_room_that_it_has():
+    room = capacity.Room(8192, True)
+
+    assert capacity.shrinks({}, {2: follower(2, used=8600, outside=0)}, 2, room)
+    assert capacity.shrinks({2: follower(2, state=[8600, 8192], room=16384)}, {}, 2, room)
