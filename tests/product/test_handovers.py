@@ -213,7 +213,33 @@ def test_boards_that_die_in_their_turns_are_a_problem(tmp_path):
         pump.simulation.run(10)
         assert all(board.node.status().get("troubles") for board in pump.boards)
         pump.simulation.run(340)
-        assert not troubles(pump) and call(pump, "get", "_hold/pump").strip().endswith(b",0]")
+        assert not troubles(pump)
+
+
+@pytest.mark.parametrize("is_blackout", [False, True])
+def test_power_cuts_add_up_across_restarts_and_one_is_forgotten(tmp_path, is_blackout):
+    program = """
+    @node.exclusive("pump")
+    async def duty(number):
+        relay.on()
+        await asyncio.sleep(9999)
+    """
+    with running(tmp_path, program) as pump:
+
+        def cut():
+            holder = until(pump, pump.holder)
+            for board in pump.boards if is_blackout else [holder]:
+                pump.cut_power(board, 500 if is_blackout else 18_000)
+            pump.simulation.run(25)
+
+        cut()
+        assert not troubles(pump) and call(pump, "get", "_hold/pump").strip().endswith(b",120]")
+        pump.simulation.run(140)
+        assert call(pump, "get", "_hold/pump").strip().endswith(b",0]")
+
+        for _ in range(6):
+            cut()
+        assert troubles(pump) == {"unstable"}
 
 
 def test_the_length_of_a_parallel_run_that_was_cut_is_unknown(tmp_path):

@@ -50,7 +50,7 @@ def _begin_pause(job, pause_s: int, has_declined: bool) -> None:
 
 async def await_release(job) -> None:
     """Wait until the job's holds allow it to run. A board that hasn't failed then comes first."""
-    while await job.is_held_back():
+    while await job.is_held_back(False):
         keep(__name__)
         await sleep_ms(POLL_MS)
     await sleep_ms(3 * POLL_MS if job.pause_s else 0)

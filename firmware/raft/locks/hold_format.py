@@ -18,7 +18,7 @@ SERIES_S = 5  # in which another overrun doubles the rest
 LAST_REST_S = 6
 STOP = 7  # 1 from a stop until nothing is running or due
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
-UNSTABLE_S = 9  # for which the job still counts as unstable; this holds nothing back
+UNSTABLE_S = 9  # for which changes of holders still count; this holds nothing back
 
 NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0
 FOR_EVER_S = 100_000_000  # of a pause without an end

@@ -3,6 +3,7 @@
 from raft.locks.hold_format import (
     APP_S,
     APP_SERIAL,
+    CHANGE_MS,
     FOR_EVER_S,
     LAST_REST_S,
     MAX_UNSTABLE_MS,
@@ -35,29 +36,38 @@ async def review(job, value, paused_s: int) -> None:
     unstable_s = _share_instability(job, known_s)
     if is_new_holder and (value is None or paused_s and not job.paused_s):
         # This reserves the key before the store is full, and adopts a pause of an earlier version.
-        await _store(job, first_holds(paused_s))
+        holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:
-        await _store(job, _counted_down(job))
+        holds = _counted_down(job)
     elif unstable_s != job.holds[UNSTABLE_S]:
-        await _store(job, list(job.holds[:UNSTABLE_S]) + [unstable_s])
+        holds = list(job.holds)
+    else:
+        return
+    holds[UNSTABLE_S] = unstable_s
+    await _store(job, holds)
 
 
 def _share_instability(job, known_s: int) -> int:
-    """Adopt the stored time if it isn't `known_s`, so that a restart doesn't end the report.
+    """Adopt the stored time if it isn't `known_s`, so that restarts don't clear the count.
 
-    Returns the time to store. That changes only by over a checkpoint, or to 0, because the boards'
-    counts differ by up to that much.
+    Returns the time to store. Until the job is unstable, only the board that takes an expired lock
+    adds to it, so a failure counts once and a deployment doesn't count. Smaller differences than a
+    checkpoint aren't stored, because the boards' counts differ by up to that much.
     """
     now_ms, stored_s = job.node.events.uptime(), job.holds[UNSTABLE_S]
-    left_ms = job.unstable_until - now_ms
-    if stored_s and stored_s != known_s:
-        left_ms = max(left_ms, UNSTABLE_MS + 1000 * stored_s)
-    left_ms = min(left_ms, UNSTABLE_MS if job.paused_s else MAX_UNSTABLE_MS)
+    most_ms = 0 if job.paused_s else MAX_UNSTABLE_MS
+    adopted_ms = 1000 * stored_s if stored_s != known_s else 0
+    left_ms = min(max(job.unstable_until - now_ms, adopted_ms), most_ms)
     job.unstable_until = now_ms + left_ms
-    own_s = max(0, left_ms - UNSTABLE_MS) // 1000
     if stored_s:
         job.review_at_s = min(job.review_at_s, job.clock_ms() // 1000 + UNSTABLE_REVIEW_S)
-    return own_s if not own_s or abs(own_s - stored_s) > CHECKPOINT_S else stored_s
+    shared_ms = min(left_ms, 1000 * stored_s)
+    if job.took_expired and job.ttl_s:
+        job.took_expired = 0
+        return min(shared_ms + CHANGE_MS, most_ms) // 1000
+    own_s = (left_ms if left_ms > UNSTABLE_MS else shared_ms) // 1000
+    has_ended = not own_s or left_ms <= UNSTABLE_MS < 1000 * stored_s
+    return own_s if has_ended or abs(own_s - stored_s) > CHECKPOINT_S else stored_s
 
 
 def _note(job, value) -> None:

@@ -85,6 +85,7 @@ class Job:
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
+    took_expired = 0  # 1 from taking a lock that wasn't released until holds.py counts that
 
     def __init__(self, node, key: bytes) -> None:
         self.node = node
@@ -214,8 +215,10 @@ class Job:
 
     # What a taking calls
 
-    async def is_held_back(self) -> int:
+    async def is_held_back(self, is_granted: bool = True) -> int:
         """Rules 6 and 7. A paused schedule keeps a holder, which records the runs that it skips."""
+        if is_granted and self._expiry:  # Count it now, because the load may reset this board too.
+            self.took_expired = self.review_at_s = 1
         await self.read_holds(0, True)
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
 
@@ -224,7 +227,7 @@ class Job:
             from raft.locks.backoff import pause
 
             await pause(self, taking)
-        if await self.is_held_back():
+        if await self.is_held_back(False):
             from raft.locks.backoff import await_release
 
             await await_release(self)
@@ -240,8 +243,6 @@ class Job:
             has_expired = 0 < self._expiry <= expiry - self.ttl_s
             if self._number and self.ttl_s and (has_expired or not (self.rotates or self.wanted())):
                 self.note_change()
-            elif not self._number and board == self.node.id:
-                self.unstable_until += 2 * CHANGE_MS  # it has died as the holder
             self._note_taking(number, board)
         self._expiry = expiry if board else 0
 

@@ -115,7 +115,7 @@ def test_how_long_a_board_leaves_a_free_lock(node, fields, holds, seconds):
     "fields, values, changes",
     [
         ({}, b"1 2-0 10,1 2-0 12,2", 0),
-        ({}, b"1 1-0 10", 2),
+        ({}, b"1 1-0 10", 0),
         ({}, b"1 2-0 10,2 3-0 12", 1),
         ({"ttl_s": 0}, b"1 2-0 10,2 1-0 12", 0),
         ({"rotates": True}, b"1 2-0 10,2 3-0 12", 0),
