@@ -75,7 +75,9 @@ class Job:
 
     @property
     def skips_next(self) -> bool:
-        """Whether its next run falls into a pause."""
+        """Whether its next run falls into a pause. That of a shared lock has no known end."""
+        if self.problem == LOCK_PAUSED:
+            return True
         return self.paused_s is None or self.paused_s > max(0, self.next_in_s or 0)
 
 

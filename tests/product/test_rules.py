@@ -151,6 +151,7 @@ def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path
             for name, result in ("drain", "stopped"), ("dose", "skipped"):
                 (run,) = jobs.runs(client, name)
                 assert (run.result, run.reason) == (result, "its lock was paused")
+            assert all(job.skips_next for job in client.jobs() if job.name == "dose")
             with pytest.raises(Refused, match="shared lock is paused"):
                 client.run_job("dose")
 

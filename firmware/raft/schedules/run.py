@@ -97,13 +97,13 @@ class Run:
     async def book(self, longest_s: int) -> None:
         """Call each second. longest_s: of the schedule's runs that were done; 0 if none was."""
         allowed_s = 2 * longest_s + UNPLANNED_S if longest_s else FIRST_UNPLANNED_S
-        self.is_overdue = self.seconds() > (
-            self._expected_s or self.done_s + self.planned_s + allowed_s
-        )
+        # Only this board's time counts, since a resumed run may repeat its lead times.
+        own_s = self.seconds() - self.done_s
+        self.is_overdue = own_s > (self._expected_s or self.planned_s + allowed_s)
 
     def expect(self, seconds: float) -> None:
         """Declare the length beyond which this run is overdue. Raises ValueError."""
-        self._expected_s = milliseconds(seconds) // 1000 + 1
+        self._expected_s = milliseconds(seconds, "expect", 0) // 1000 + 1
 
     def follow(self, record) -> None:
         """Call each second with the stored record."""
@@ -186,9 +186,9 @@ class Run:
             raise LockLost(self.shortfall)
 
 
-def milliseconds(seconds: float) -> int:
-    """Of the argument of `Run.sleep`."""
+def milliseconds(seconds: float, method: str = "sleep", least_s: int = -MAX_SLEEP_S) -> int:
+    """Of the argument of that method of `Run`."""
     # A text would be repeated 1,000 times, and then be read as a number.
-    if not (isinstance(seconds, (int, float)) and abs(seconds) <= MAX_SLEEP_S):
-        raise ValueError("run.sleep() takes seconds, up to a year: %.20r" % (seconds,))
+    if not (isinstance(seconds, (int, float)) and least_s <= seconds <= MAX_SLEEP_S):
+        raise ValueError("run.%s() takes seconds, up to a year: %.20r" % (method, seconds))
     return max(0, int(seconds * 1000))

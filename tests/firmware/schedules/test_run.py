@@ -121,10 +121,18 @@ def test_a_sleep_takes_only_seconds(node, seconds):
 
 
 @pytest.mark.parametrize("seconds", [30, 5000])
-def test_a_declared_length_replaces_the_estimate(node, seconds):
+@pytest.mark.parametrize("done_s", [0, 20])
+def test_a_declared_length_replaces_the_estimate(node, seconds, done_s):
     run = run_of(leading(node))
+    run.done_s = done_s
     run.expect(seconds)
 
     for node.loop.now_s in seconds, seconds + 2:
         node.finish(run.book(5))
         assert run.is_overdue == (node.time > seconds)
+
+
+@pytest.mark.parametrize("seconds", ["20", -1])
+def test_a_declared_length_is_in_seconds(node, seconds):
+    with pytest.raises(ValueError, match=r"run.expect\(\) takes seconds"):
+        run_of(leading(node)).expect(seconds)
