@@ -114,15 +114,17 @@ clean:  ## remove all that make has made
 # The variable lets raftctl spell its advice for make (host_tools/cli/make_advice.py).
 RAFTCTL = @env RAFTCTL_MAKE_TARGET=$@ $(BIN)/raftctl
 PORTS   = $(PORT:%=--port '%')
-FILES   = $(FIRMWARE:%=--firmware '%')
+# A name with spaces is one image if that file exists.
+FILES   = $(if $(shell test -f '$(FIRMWARE)' && echo y),--firmware '$(FIRMWARE)',$(FIRMWARE:%=--firmware '%'))
+ignores = $(foreach name,$1,$(if $(filter command,$(origin $(name))),$(warning $@ ignores $(name)=)))
 
 ## For boards: PORT="/dev/ttyUSB0 ..." (else all on USB), NODE="1 ..." (else all)
 
 init: $(VENV)/runtime  ## write cluster.toml for the boards that are plugged in (BOARD=, ARGS=--starter)
-	$(RAFTCTL) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
+	$(RAFTCTL)$(call ignores,NODE) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
 
 boards: $(VENV)/runtime  ## list the boards that are plugged in
-	$(RAFTCTL) boards $(PORTS) $(ARGS)
+	$(RAFTCTL)$(call ignores,NODE) boards $(PORTS) $(ARGS)
 
 firmware: $(VENV)/firmware  ## get MicroPython (BOARD="esp32_generic ...", else those of cluster.toml)
 	$(RAFTCTL) firmware $(BOARD) $(ARGS)
@@ -134,7 +136,7 @@ deploy: $(VENV)/runtime  ## the same for boards that have MicroPython
 	$(RAFTCTL) deploy $(NODE) $(PORTS) $(ARGS)
 
 status: $(VENV)/runtime  ## say whether the cluster is healthy
-	$(RAFTCTL) status $(ARGS)
+	$(RAFTCTL)$(call ignores,NODE PORT) status $(ARGS)
 
 monitor: $(VENV)/runtime  ## watch boards
 	$(RAFTCTL) monitor $(NODE) $(PORT:%='%') $(ARGS)
@@ -143,10 +145,10 @@ doctor: $(VENV)/runtime  ## find what is wrong with them, and what to do
 	$(RAFTCTL) doctor $(NODE) $(PORTS) $(ARGS)
 
 selftest: $(VENV)/runtime  ## reset them under writes, and check that none is lost
-	$(RAFTCTL) selftest $(PORTS) $(ARGS)
+	$(RAFTCTL)$(call ignores,NODE) selftest $(PORTS) $(ARGS)
 
 raftctl: $(VENV)/runtime  ## run any other command (ARGS="put settings/run_s 5")
-	$(RAFTCTL) $(ARGS)
+	$(RAFTCTL)$(call ignores,NODE PORT) $(ARGS)
 
 ## For one board: PORT=/dev/ttyUSB0 or NODE=2 (else the only one there is)
 
@@ -154,7 +156,7 @@ flash: $(VENV)/runtime  ## put MicroPython onto it, and nothing else (FIRMWARE=f
 	$(RAFTCTL) flash $(NODE) $(PORTS) $(BOARD:%=--board %) $(FILES) $(ARGS)
 
 repl: $(VENV)/runtime  ## talk to it
-	$(RAFTCTL) repl $(or $(NODE),$(PORT:%='%')) $(ARGS)
+	$(RAFTCTL) repl $(or $(NODE),$(PORTS)) $(ARGS)
 
 erase: $(VENV)/runtime  ## erase all of its flash
 	$(RAFTCTL) erase $(NODE) $(PORTS) $(ARGS)

@@ -2,6 +2,7 @@
 
 import errno
 import keyword
+import sys
 from importlib import import_module
 from typing import Any
 
@@ -91,7 +92,8 @@ class Commands(click.Group):
         compat.prepare_streams()
         # On Windows, click would expand *, ~ and %NAME% in keys and values, even quoted ones.
         options.setdefault("windows_expand_args", False)
-        return super().main(*args, **options)
+        with make_advice.spelling(sys.argv[1:]):
+            return super().main(*args, **options)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(COMMANDS)
@@ -108,10 +110,6 @@ class Commands(click.Group):
                 formatter.write_dl(rows)
 
     def invoke(self, ctx: click.Context) -> object:
-        with make_advice.spelling(ctx.args):
-            return self._invoke(ctx)
-
-    def _invoke(self, ctx: click.Context) -> object:
         try:
             return super().invoke(ctx)
         except Refused as e:

@@ -6,12 +6,11 @@ out: `raftctl erase --port COM3` becomes `make erase PORT=COM3`.
 
 import os
 import re
+import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
 from typing import Any, TextIO, cast
-
-import click
 
 TARGET_VARIABLE = "RAFTCTL_MAKE_TARGET"  # the Makefile exports it
 # The commands that have a target of their own, and the options that it takes as variables
@@ -25,18 +24,24 @@ TARGETS = {
     "flash": ("port", "board", "firmware"),
     "init": ("port", "board"),
     "monitor": (),
-    "repl": (),
+    "repl": ("port",),
     "selftest": ("port",),
     "status": (),
     "up": ("port", "firmware"),
     "view": (),
 }
-# The standard output of these targets has stored values or a board's own lines, and stays as it is.
-VERBATIM = "demo", "monitor", "raftctl", "repl"
+# These commands give advice on their standard output. That of the others stays as it is, because
+# it may have stored values or a board's own lines.
+ADVISING = TARGETS.keys() - {"demo", "monitor", "repl"} | {
+    "add", "credential", "import", "jobs", "key", "members", "promote", "recover", "remove",
+    "replace", "simulate", "time", "transfer",
+}  # fmt: skip
+COLUMN = 28  # the width of a listed command that has an explanation beside it
 
 ADVICE = re.compile(
     r"`(?P<quoted>[^`\n]+)`"
-    r"|^  (?P<listed>(?:raftctl|pytest)(?: \S+)*)"
+    r"|(?:(?<=^  )|(?<=Try ')|(?<=Replay: ))"
+    r"(?P<listed>(?:raftctl|pytest)(?: [^\s']+)*)(?P<gap>  +)?"
     r"|(?<![^ (])--(?P<option>[a-z][a-z-]+)(?: (?P<value>[A-Z]+\b|\w+_\w+))?",
     re.MULTILINE,
 )
@@ -49,7 +54,8 @@ def spelled(text: str, target: str) -> str:
         if match["quoted"]:
             return f"`{_command(match['quoted'])}`"
         if match["listed"]:
-            return f"  {_command(match['listed'])}"
+            command = _command(match["listed"])
+            return f"{command:{COLUMN}}  " if match["gap"] else command
         if match["option"] in TARGETS.get(target, ()):
             return f"{match['option'].upper()}={match['value'] or ''}"
         # Under `make raftctl`, the user has typed the whole command into ARGS already.
@@ -61,6 +67,8 @@ def spelled(text: str, target: str) -> str:
 def _command(line: str) -> str:
     if line == "pytest":
         return "make test-app"
+    if line.startswith("pip "):
+        return f".venv/bin/{line}"
     program, _, arguments = line.partition(" ")
     if program != "raftctl" or not arguments:
         return line
@@ -68,9 +76,10 @@ def _command(line: str) -> str:
     words = ["make", target if target in TARGETS else "raftctl"]
     arguments = arguments.removeprefix(words[1])
     for option in TARGETS.get(target, ()):
-        if match := re.search(rf" --{option} (\S+)", arguments):
-            words.append(f"{option.upper()}={match[1]}")
-            arguments = arguments.replace(match[0], "", 1)
+        pattern = rf" --{option} (\S+)"
+        if values := re.findall(pattern, arguments):
+            words.append(f"{option.upper()}={shlex.quote(' '.join(values))}")
+            arguments = re.sub(pattern, "", arguments)
     if arguments:
         # The text passes the user's shell, in double quotes, and then make.
         escaped = re.sub(r'["\\$]', r"\\\g<0>", arguments.strip().replace("$", "$$"))
@@ -100,11 +109,6 @@ def spelling(arguments: Sequence[str]) -> Iterator[None]:
     with ExitStack() as stack:
         if target:
             stack.enter_context(redirect_stderr(cast(TextIO, _Spelling(sys.stderr, target))))
-            if target not in VERBATIM and not {"--json", "--help", "-h"} & {*arguments}:
+            if ADVISING & {*arguments[:1]} and not {"--json", "--help", "-h"} & {*arguments}:
                 stack.enter_context(redirect_stdout(cast(TextIO, _Spelling(sys.stdout, target))))
-        try:
-            yield
-        except click.ClickException as e:  # click prints it later
-            if target:
-                e.message = spelled(e.message, target)  # type: ignore[misc]
-            raise
+        yield

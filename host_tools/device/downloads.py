@@ -39,8 +39,8 @@ def fitting(board: Board, given: Sequence[Path]) -> Path | None:
             return files[0]
         which = " and ".join(map(str, files)) or f"none of {', '.join(map(str, given))}"
         raise FlashError(
-            f"{which} {'are' if files else 'is'} for an {board.chip}: give one --firmware for "
-            "each kind of board"
+            f"{which} {'are' if files else 'is'} for an {board.chip}: give one image for "
+            "each kind of board, as in `raftctl up --firmware a.bin --firmware b.bin`"
         )
     downloaded = sorted(FOLDER.glob(_pattern(board)), key=lambda f: f.stat().st_mtime)
     if not downloaded:

@@ -21,12 +21,14 @@ LOOK_S = 0.02  # between two looks at the keyboard
 @click.argument(
     "target", required=False, metavar="[NODE|PORT]", shell_complete=completion.nodes_and_ports
 )
-def repl(target: str | None) -> None:
+@click.option("--port", metavar="PORT", help="The board's port, as in the other commands.")
+def repl(target: str | None, port: str | None) -> None:
     """Open a board's MicroPython REPL.
 
     Name the board by node id or port. A running node continues until Ctrl-C, and Ctrl-D restarts
     it. Ctrl-] quits.
     """
+    target = target or port
     try:
         found = ports_of([target] if target else [], may_reset=False)
         _talk(chosen_port(found[0] if found else None))

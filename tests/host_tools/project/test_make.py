@@ -20,7 +20,12 @@ def made(*arguments: str) -> str:
     environment = {key: value for key, value in os.environ.items() if key not in KEPT_OUT}
     command = ["make", "--no-print-directory", "-C", str(FIRMWARE.parent), *arguments]
     return subprocess.run(
-        command, env=environment, check=True, capture_output=True, text=True
+        command,
+        env=environment,
+        check=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
     ).stdout
 
 
@@ -43,7 +48,7 @@ def made(*arguments: str) -> str:
         ),
         (["monitor", "PORT=COM3 COM4"], "monitor 'COM3' 'COM4'"),
         (["doctor", "PORT=COM3 COM4", "ARGS=--json"], "doctor --port 'COM3' --port 'COM4' --json"),
-        (["repl", "PORT=COM3"], "repl 'COM3'"),
+        (["repl", "PORT=COM3"], "repl --port 'COM3'"),
         (["repl", "NODE=2"], "repl 2"),
         (["erase", "PORT=COM3"], "erase --port 'COM3'"),
         (["firmware", "BOARD=esp32_generic mine"], "firmware esp32_generic mine"),
@@ -85,7 +90,10 @@ def test_advice_under_make_runs_the_command_that_was_meant(name):
         ("up", "pass --backup FOLDER", "pass --backup FOLDER (in ARGS)"),
         ("up", "`raftctl erase --port COM3`", "`make erase PORT=COM3`"),
         ("up", "`esptool --port COM3 read-flash`", "`esptool --port COM3 read-flash`"),
-        ("init", "Then\n  raftctl up    starts them", "Then\n  make up    starts them"),
+        ("init", "Then\n  raftctl up", "Then\n  make up"),
+        ("up", "Try 'raftctl up --help' for", "Try 'make up ARGS=\"--help\"' for"),
+        ("up", "`raftctl up --firmware a --firmware b`", "`make up FIRMWARE='a b'`"),
+        ("raftctl", "`pip install websockets`", "`.venv/bin/pip install websockets`"),
         ("raftctl", "a board with --port", "a board with --port"),
     ],
 )
@@ -102,7 +110,9 @@ def test_only_the_makefile_changes_an_errors_advice(tmp_path, target, program):
     assert f"`{program} init`" in result.stderr
 
 
-@pytest.mark.parametrize(("target", "arguments"), [("raftctl", []), ("status", ["--json"])])
+@pytest.mark.parametrize(
+    ("target", "arguments"), [("raftctl", ["get", "status"]), ("status", ["status", "--json"])]
+)
 def test_values_and_json_stay_as_they_are(monkeypatch, capsys, target, arguments):
     monkeypatch.setenv(make_advice.TARGET_VARIABLE, target)
 
@@ -110,3 +120,14 @@ def test_values_and_json_stay_as_they_are(monkeypatch, capsys, target, arguments
         print("`raftctl up` --port")
 
     assert capsys.readouterr().out == "`raftctl up` --port\n"
+
+
+def test_a_variable_that_a_target_cannot_use_gets_a_warning():
+    assert "selftest ignores NODE=" in made("-n", "selftest", "NODE=2")
+
+
+def test_an_image_may_have_spaces_in_its_name(tmp_path):
+    image = tmp_path / "firmware (1).bin"
+    image.touch()
+
+    assert f"--firmware '{image}'" in made("-n", "up", f"FIRMWARE={image}")
