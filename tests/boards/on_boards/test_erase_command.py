@@ -82,7 +82,7 @@ def test_in_a_script_nothing_is_erased_unless_told_so(board: Board) -> None:
 def test_whoever_is_there_is_told_what_will_be_lost_and_asked(board: Board) -> None:
     command = [sys.executable, "-m", "host_tools.cli", "erase", "--port", str(board.port)]
     with on_terminal(command) as (shown, process):
-        shown.until(f"{CHIP} {MAC}, 4 MB", "raft log", "new id", "[y/N]: ")
+        shown.until(f"{CHIP} {MAC}, 4 MB", "raft log", "one voter at a time", "[y/N]: ")
         shown.type(b"n\r")
 
         assert process.wait(PATIENCE_S) == NEGATIVE
