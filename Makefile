@@ -114,8 +114,9 @@ clean:  ## remove all that make has made
 # The variable lets raftctl spell its advice for make (host_tools/cli/make_advice.py).
 RAFTCTL = @env RAFTCTL_MAKE_TARGET=$@ $(BIN)/raftctl
 PORTS   = $(PORT:%=--port '%')
-# A name with spaces is one image if that file exists.
-FILES   = $(if $(shell test -f '$(FIRMWARE)' && echo y),--firmware '$(FIRMWARE)',$(FIRMWARE:%=--firmware '%'))
+# Some shells leave the ~ in FIRMWARE=~/a.bin. A name with spaces is one image if that file exists.
+IMAGES  = $(FIRMWARE:~/%=$(HOME)/%)
+FILES   = $(if $(shell test -f '$(IMAGES)' && echo y),--firmware '$(IMAGES)',$(IMAGES:%=--firmware '%'))
 ignores = $(foreach name,$1,$(if $(filter command,$(origin $(name))),$(warning $@ ignores $(name)=)))
 
 ## For boards: PORT="/dev/ttyUSB0 ..." (else all on USB), NODE="1 ..." (else all)

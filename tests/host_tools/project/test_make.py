@@ -33,6 +33,7 @@ def made(*arguments: str) -> str:
     ("arguments", "command"),
     [
         (["up"], "up"),
+        (["up", "HOME=/home/a", "FIRMWARE=~/a.bin"], "up --firmware '/home/a/a.bin'"),
         (["status", "ARGS=--json"], "status --json"),
         (["raftctl", "ARGS=get settings/run_s"], "get settings/run_s"),
         (
