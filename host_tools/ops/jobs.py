@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from host_tools import text
 from host_tools.client import schedules
+from host_tools.client.run_request import NO_PINS
 from host_tools.client.settings import Statuses
 from host_tools.ops.problems import Trouble
 from host_tools.raftlib import CLIENT, hold_format
@@ -86,6 +87,8 @@ def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:
 
 
 def _why(job: _Job) -> str:
+    if job.reason == NO_PINS:
+        return f"{job.board} is a computer without real pins"
     reason = f" ({job.reason})" if job.reason else ""
     if job.state in ("failed", "declined"):
         verb = "failed" if job.state == "failed" else "gave way"
@@ -96,6 +99,9 @@ def _why(job: _Job) -> str:
 
 
 def _remedy(jobs: list[_Job]) -> str:
+    jobs = [job for job in jobs if job.reason != NO_PINS]
+    if not jobs:
+        return "start a board that has this job"
     if failed := [job.node for job in jobs if job.state == "failed"]:
         return f"`raftctl logs {failed[0]}` shows the traceback"
     if any(job.state == "declined" for job in jobs):

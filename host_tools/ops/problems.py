@@ -40,9 +40,11 @@ TABLE = {
         "time": TIME_REMEDY,
         "setting": "nothing runs until it is corrected; see `raftctl settings`",
         "blocked": "if the store is full, delete some keys",
-        "overdue": "`raftctl jobs --stop NAME` ends it; if it may take so long, use `run.expect`",
+        "overdue": "`raftctl jobs --stop NAME` ends it; if it may take so long, use `run.expect`, "
+        "and schedule the runs further apart than they last",
         "late": "`raftctl jobs` names its holder; read that board's `raftctl logs`, or restart it",
-        "unstable": "a task may block for seconds, or a link may be poor: see `raftctl logs BOARD`",
+        "unstable": "a task may block for seconds, a link may be poor, or an output may keep "
+        "exceeding `max_on_s`, as with a stuck sensor: see `raftctl logs BOARD`",
         "no_proof": "check that board's relay, the load and the sensor; then try the board with "
         "`raftctl jobs --run NAME --on BOARD`, or restart it",
         "stuck": "a relay's contact may have welded: cut the load's power, and check every relay "
