@@ -57,7 +57,14 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses
 def read(client: Client, seen: Statuses | None = None) -> list[Job]:
     values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
     seen = seen or statuses(client)
-    return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
+    found = [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
+    # No record names its shared lock, so only the shortest pause of all locks is certain.
+    pauses = [job.paused_s for job in found if not job.is_schedule and job.paused_s != 0]
+    least_s = min(filter(None, pauses), default=None) if pauses else 0
+    return [
+        replace(job, lock_paused_s=least_s) if job.problem == schedules.LOCK_PAUSED else job
+        for job in found
+    ]
 
 
 def holder_of(lock: bytes | None) -> int:
@@ -174,7 +181,7 @@ def order(client: Client, name: str, pause_s: int | None, has_record: bool = Tru
     def with_order(value: bytes | None) -> bytes:
         holds[:] = schedules.holds(value) or hold_format.first_holds(before.paused_s)
         before.paused_s = max(before.paused_s, holds[hold_format.OWNER_S], holds[hold_format.APP_S])
-        control.order_holds(holds, pause_s, True)
+        control.order_holds(holds, pause_s, True, before.is_stored)
         return padded.padded(holds, hold_format.SIZE)
 
     def in_record(value: bytes | None) -> bytes:

@@ -72,13 +72,13 @@ class Job:
     last_age_s: int | None = None
     paused_s: int | None = 0  # that are left of a pause, to a minute; None if it has no end
     is_free: bool = False  # its lock is free, and a board is ready to take it
+    lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock, as far as that is known
 
     @property
     def skips_next(self) -> bool:
-        """Whether its next run falls into a pause. That of a shared lock has no known end."""
-        if self.problem == LOCK_PAUSED:
-            return True
-        return self.paused_s is None or self.paused_s > max(0, self.next_in_s or 0)
+        """Whether its next run is known to fall into a pause, its own or its shared lock's."""
+        pauses = self.paused_s, self.lock_paused_s
+        return any(left_s is None or left_s > max(0, self.next_in_s or 0) for left_s in pauses)
 
 
 @dataclass(frozen=True)

@@ -159,6 +159,41 @@ def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path
             assert client.run_job("dose")
 
 
+@pytest.mark.parametrize("has_holder", [True, False])
+def test_a_pause_of_a_shared_lock_stops_a_run_even_if_no_holder_sees_it(tmp_path, has_holder):
+    program = """
+    @node.schedule("lawn", at="6:00", lock="pump", resume=True)
+    async def lawn(run):
+        relay.on()
+        await run.sleep(100)
+    """
+    with running(tmp_path, program, 1, date=SIX - 8) as pump:
+        until(pump, pump.holder)
+        if not has_holder:
+            blackout(pump)
+            pump.simulation.run(4)
+        with pump.computer.client() as client:
+            client.pause_job("pump")
+            client.unpause_job("pump")
+            pump.simulation.run(25)
+
+            assert not pump.holder() and jobs.runs(client, "lawn")[0].result == "stopped"
+            assert client.run_job("lawn")
+        pump.simulation.run(3)
+        assert pump.holder()
+
+
+def test_a_paused_lock_skips_the_next_run_only_if_it_lasts_until_then(tmp_path):
+    with running(tmp_path, QUEUE, 1, date=SIX - 600) as pump:
+        pump.simulation.run(8)
+        with pump.computer.client() as client:
+            for seconds in 30, 900:
+                client.pause_job("pump", seconds)
+                pump.simulation.run(3)
+                (job,) = [job for job in client.jobs() if job.name == "dose"]
+                assert (job.problem, job.skips_next) == ("paused", seconds > 600)
+
+
 def test_a_schedule_that_keeps_failing_holds_up_no_other_on_its_lock(tmp_path):
     program = """
     async def water(run):

@@ -16,7 +16,7 @@ APP_S = 3  # the app's pause
 REST_S = 4  # the rest after an overrun
 SERIES_S = 5  # in which another overrun doubles the rest
 LAST_REST_S = 6
-STOP = 7  # 1 from a stop until nothing is running or due
+STOP = 7  # 1 from a stop until nothing is running or due; 2 from a pause of a lock (holds.py)
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
 UNSTABLE_S = 9  # for which changes of holders still count; this holds nothing back
 

@@ -12,6 +12,7 @@ from raft.locks.hold_format import (
     OWNER_SERIAL,
     REST_S,
     SERIES_S,
+    STOP,
     UNSTABLE_MS,
     UNSTABLE_S,
     encoded_holds,
@@ -34,7 +35,14 @@ async def review(job, value, paused_s: int) -> None:
     known_s = job.holds[UNSTABLE_S]
     _note(job, value)
     unstable_s = _share_instability(job, known_s)
-    if is_new_holder and (value is None or paused_s and not job.paused_s):
+    if job.holds[STOP] > 1 and (job.schedule or job.sharers and not job.paused_s):
+        # No holder may have seen the lock's pause, so its mark stays until the runs are stopped.
+        job.review_at_s, holds = 1, list(job.holds)
+        holds[STOP] = 0
+        for one in job.sharers:
+            if not await one.shared.stop_run(one.job) or value != job.hold_value:
+                return
+    elif is_new_holder and (value is None or paused_s and not job.paused_s):
         # This reserves the key before the store is full, and adopts a pause of an earlier version.
         holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:

@@ -40,7 +40,7 @@ async def send_order(handle, pause_s) -> None:
         value = await handle.read_key(key, began)
         _require_started(handle, record.is_stored or pause_s is not None and _is_job(handle, value))
         holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
-        order_holds(holds, pause_s, handle.is_owner)
+        order_holds(holds, pause_s, handle.is_owner, record.is_stored)
         if await _swap_holds(handle, began, value, holds, record.is_stored):
             if record.is_stored:
                 await _change_record(handle, began, order_record, holds, pause_s)

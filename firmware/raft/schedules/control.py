@@ -43,11 +43,13 @@ def pause_length(seconds) -> int:
     return int(seconds or FOR_EVER_S)
 
 
-def order_holds(holds: list, pause_s, is_owner: bool) -> None:
+def order_holds(holds: list, pause_s, is_owner: bool, has_record: bool = True) -> None:
     """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's."""
     if pause_s is None:
         holds[STOP] = 1
         return
+    if pause_s and not has_record:  # Only the boards know which schedules share this lock.
+        holds[STOP] = 2
     field, serial = (OWNER_S, OWNER_SERIAL) if is_owner else (APP_S, APP_SERIAL)
     holds[APP_S] = 0
     holds[field] = pause_s
