@@ -19,8 +19,9 @@ class TwoVotesInATerm(Core):
     """A node votes for whoever asks, and may do so twice in a term."""
 
     def _handle_vote(self, m: Message) -> None:
-        self.vote = NOBODY
+        first, self.vote = self.vote, NOBODY
         super()._handle_vote(m)
+        self.vote = self.vote or first  # Forgetting a vote is another mutant's mistake.
 
 
 class PreVotesCounted(Core):
