@@ -69,6 +69,8 @@ class Following(Voting):
                 # A founder may have lost a log. Only a later commit shows that this leader hasn't
                 # been replaced with the help of that log.
                 self.doubt = max(self.doubt, m.index + 1, m.commit + 1)
+            # A doubt that is durable already, as after a wipe, brings no save that would end this.
+            self._is_new = self.doubt > self._saved_doubt
             return False
         return True
 

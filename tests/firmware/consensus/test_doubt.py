@@ -674,3 +674,13 @@ def test_a_vote_that_was_lost_is_not_given_a_second_time() -> None:
     (refusal,) = voter.hear(VOTE, 2, 1)
 
     assert refusal.index == 0
+
+
+def test_a_wiped_node_that_joins_a_founding_catches_up_without_another_election():
+    node = doubter(ALL)
+    node.core.withhold_vote(True)
+
+    node.hear(APPEND, 2, 2)  # Its term and its doubt are durable already, so nothing is saved.
+
+    assert [m.kind for m in node.hear(APPEND, 2, 2)] == [DOUBT_REPLY]
+    assert node.core.role_name() == "learner"
