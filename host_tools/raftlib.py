@@ -15,6 +15,7 @@ from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
 from raft.locks import hold_format, locking
+from raft.locks import holds as hold_review
 from raft.schedules import control, history, interval, leads, ledger
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
@@ -55,6 +56,7 @@ __all__ = [
     "handshake",
     "history",
     "hold_format",
+    "hold_review",
     "interpreter",
     "interval",
     "kv",

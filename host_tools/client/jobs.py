@@ -23,6 +23,7 @@ from host_tools.raftlib import (
     counters,
     history,
     hold_format,
+    hold_review,
     kv,
     ledger,
     locking,
@@ -57,14 +58,7 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses
 def read(client: Client, seen: Statuses | None = None) -> list[Job]:
     values = {key: client.get(key) or b"" for key in client.keys(schedules.PREFIX)}
     seen = seen or statuses(client)
-    found = [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
-    # No record names its shared lock, so only the shortest pause of all locks is certain.
-    pauses = [job.paused_s for job in found if not job.is_schedule and job.paused_s != 0]
-    least_s = min(filter(None, pauses), default=None) if pauses else 0
-    return [
-        replace(job, lock_paused_s=least_s) if job.problem == schedules.LOCK_PAUSED else job
-        for job in found
-    ]
+    return [_completed(client, job, seen) for job in schedules.jobs(seen, values)]
 
 
 def holder_of(lock: bytes | None) -> int:
@@ -76,10 +70,20 @@ def holds_of(client: Client, name: str) -> list[int] | None:
     return schedules.holds(client.get(hold_format.hold_key(name.encode())))
 
 
+def lock_paused_s(client: Client, holds: list[int] | None) -> int:
+    """What is left of the pause of the shared lock that a schedule's holds name."""
+    if holds and (shared_id := holds[hold_format.LOCK_ID]):
+        for key in client.keys(hold_format.PREFIX):
+            if hold_review.lock_id(key) == shared_id:
+                return schedules.held_s(schedules.holds(client.get(key)))
+    return 0
+
+
 def _completed(client: Client, job: Job, seen: Statuses) -> Job:
     """With what its holds, its lock and its history say."""
     if holds := holds_of(client, job.name):
-        paused_s = max(holds[hold_format.OWNER_S], holds[hold_format.APP_S])
+        job = replace(job, lock_paused_s=schedules.pause_left_s(lock_paused_s(client, holds)))
+        paused_s = schedules.held_s(holds)
         if job.paused_s is not None and paused_s > job.paused_s:
             job = replace(job, paused_s=schedules.pause_left_s(paused_s))
     if job.name and not job.holder:
@@ -180,8 +184,8 @@ def order(client: Client, name: str, pause_s: int | None, has_record: bool = Tru
 
     def with_order(value: bytes | None) -> bytes:
         holds[:] = schedules.holds(value) or hold_format.first_holds(before.paused_s)
-        before.paused_s = max(before.paused_s, holds[hold_format.OWNER_S], holds[hold_format.APP_S])
-        control.order_holds(holds, pause_s, True, before.is_stored)
+        before.paused_s = max(before.paused_s, schedules.held_s(holds))
+        control.order_holds(holds, pause_s, True)
         return padded.padded(holds, hold_format.SIZE)
 
     def in_record(value: bytes | None) -> bytes:
@@ -195,7 +199,17 @@ def order(client: Client, name: str, pause_s: int | None, has_record: bool = Tru
             raise
     if before.is_stored:
         change(client, key, in_record)
+    if pause_s:
+        stop_sharers(client, hold_key)
     return before
+
+
+def stop_sharers(client: Client, hold_key: bytes) -> None:
+    """Stop each schedule on the lock with those holds, since no holder may see the lock's pause."""
+    for key in client.keys(hold_format.PREFIX):
+        holds = schedules.holds(client.get(key))
+        if holds and holds[hold_format.LOCK_ID] == hold_review.lock_id(hold_key):
+            order(client, key.removeprefix(hold_format.PREFIX).decode(), None)
 
 
 def change(client: Client, key: bytes, changed: Callable[[bytes | None], bytes]) -> bytes:

@@ -64,10 +64,6 @@ def _require_able(client: Client, name: str, board: int) -> None:
     jobs.require_new(client, name, seen, "the choice of a board")
 
 
-def _is_paused(record: Record | None) -> bool:
-    return record is not None and (record.asked < 0 or record.problem == schedules.LOCK_PAUSED)
-
-
 class _Request:
     def __init__(self, client: Client, name: str, board: int) -> None:
         self._client = client
@@ -76,18 +72,16 @@ class _Request:
         self._key = schedules.key_of(name)
         self._latest: Record | None = None
         self._waited_under: int | None = None  # the fencing number of a holder that has queued it
-        self._is_stopped = False
+        self._is_stopped = self._was_paused = False
         self.number: int | None = None  # of runs before it; None while it certainly isn't stored
 
     def send(self) -> None:
-        if jobs.record_of(self._client, self._name)[1].problem == schedules.LOCK_PAUSED:
-            self._client._sleep(control.UNPAUSE_S)
         for _ in range(CAS_ATTEMPTS):
             value, before = jobs.record_of(self._client, self._name)
             try:
-                wanted = schedules.requesting(value, board=self._board)
+                wanted = schedules.requesting(value, True, self._board, self._lock_paused_s())
             except ValueError as e:
-                remedy = "end the pause first" if _is_paused(before) else "wait for its end"
+                remedy = "end the pause first" if self._is_paused(before) else "wait for its end"
                 raise Refused(f"{self._name} can't start now, since {e}: {remedy}") from e
             self.number = before.number
             try:
@@ -105,7 +99,8 @@ class _Request:
         deadline = now() + seconds
         while now() < deadline:
             value, found = self._read(), self._latest
-            if self._started() or _is_paused(found):
+            self._was_paused = self._is_paused(found)
+            if self._started() or self._was_paused:
                 break
             if found and found.asked and found.problem == schedules.WAITING:
                 self._waited_under = self._fencing_number()
@@ -138,7 +133,7 @@ class _Request:
     def failure(self) -> NotCommitted:
         """Why no run has started, once the request is withdrawn."""
         found, name = self._latest, self._name
-        if _is_paused(found):
+        if self._was_paused:
             return Refused(f"{name} was paused before its run could start")
         if self._is_stopped:
             return Refused(f"{name} was stopped before its run could start")
@@ -152,6 +147,12 @@ class _Request:
             f"{subject} started {name}, so the request was withdrawn: `raftctl jobs` shows whether "
             "a board holds the job"
         )
+
+    def _is_paused(self, record: Record | None) -> bool:
+        return record is not None and (record.asked < 0 or self._lock_paused_s() > 0)
+
+    def _lock_paused_s(self) -> int:
+        return jobs.lock_paused_s(self._client, jobs.holds_of(self._client, self._name))
 
     def _was_dropped_by_stop(self) -> bool:
         """The holds show a stop only briefly, but no holder drops a request that it has queued."""

@@ -72,11 +72,11 @@ class Job:
     last_age_s: int | None = None
     paused_s: int | None = 0  # that are left of a pause, to a minute; None if it has no end
     is_free: bool = False  # its lock is free, and a board is ready to take it
-    lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock, as far as that is known
+    lock_paused_s: int | None = 0  # as `paused_s`, of its shared lock
 
     @property
     def skips_next(self) -> bool:
-        """Whether its next run is known to fall into a pause, its own or its shared lock's."""
+        """Whether its next run falls into a pause, its own or its shared lock's."""
         pauses = self.paused_s, self.lock_paused_s
         return any(left_s is None or left_s > max(0, self.next_in_s or 0) for left_s in pauses)
 
@@ -103,6 +103,11 @@ def holds(value: bytes | None) -> list[int] | None:
     """None unless the value is a job's holds (firmware/raft/locks/hold_format.py)."""
     fields: list[int] | None = padded.fields_in(value, hold_format.NO_HOLDS)
     return fields
+
+
+def held_s(fields: list[int] | None) -> int:
+    """The longer pause of those holds."""
+    return max(fields[hold_format.OWNER_S], fields[hold_format.APP_S]) if fields else 0
 
 
 def is_free(lock_value: bytes | None) -> bool:
@@ -134,7 +139,9 @@ def record(value: bytes | None) -> Record | None:
     return found if is_bounded and found.result in RESULTS else None
 
 
-def requesting(value: bytes | None, is_wanted: bool = True, board: int = 0) -> bytes:
+def requesting(
+    value: bytes | None, is_wanted: bool = True, board: int = 0, lock_paused_s: int = 0
+) -> bytes:
     """Return the value that requests a run now, or withdraws the request. Write it with `cas`.
 
     Raises ValueError if `value` is no record, a run is going on, or the schedule is paused.
@@ -144,7 +151,7 @@ def requesting(value: bytes | None, is_wanted: bool = True, board: int = 0) -> b
     fields = ledger.Record(value)
     fields.is_requested = False
     if is_wanted:
-        control.request_run(fields, board)
+        control.request_run(fields, board, lock_paused_s)
     return fields.encoded()
 
 

@@ -32,8 +32,7 @@ def summaries(
 ) -> Iterator[Trouble]:
     """One for each job. It has a remedy only if something is wrong. free: locks that are.
 
-    busy_holders: by job, as far as they are known; None if no node is busy. holds: of the
-    jobs without a holder.
+    busy_holders: by job, as far as they are known; None if no node is busy. holds: as in a Survey.
     """
     jobs = defaultdict(list)
     for node, status in sorted(statuses.items()):
@@ -50,11 +49,10 @@ def summaries(
             what, remedy = "; ".join([held, *others]), ""
         elif busy_holders is not None and name not in free:
             what = what.replace(UNREPORTED, f"{UNREPORTED}, but a busy node may run it", 1)
-        own = (holds or {}).get(name) or hold_format.NO_HOLDS
-        if rest_s := own[hold_format.REST_S]:
+        own = (holds or {}).get(name)
+        if own and (rest_s := own[hold_format.REST_S]):
             what += f"; after an overrun, all boards rest for up to {text.duration(1000 * rest_s)}"
-        pauses = own[hold_format.OWNER_S], own[hold_format.APP_S]
-        if paused_s := max(*pauses, *(job.paused_s for job in boards)):
+        if paused_s := max(schedules.held_s(own), *(job.paused_s for job in boards)):
             what += f"; {pause_words(schedules.pause_left_s(paused_s))}"
         type_ = "failed" if any(job.state == "failed" for job in boards) else "no_holder"
         yield Trouble(f"job {name}", what, remedy, type_ if remedy else "")

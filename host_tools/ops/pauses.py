@@ -28,7 +28,7 @@ def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
 
 
 def length_s(value: bytes | None) -> int:
-    return max(_fields(value)[field] for field in FIELDS)
+    return schedules.held_s(schedules.holds(value))
 
 
 def merged(client: Client, key: bytes, live: bytes | None, pause: bytes) -> bytes:
@@ -48,6 +48,7 @@ def restore(client: Client, key: bytes, pause: bytes) -> None:
 
     if schedules.record(client.get(_record_key(key))):
         jobs.change(client, _record_key(key), in_record)
+    jobs.stop_sharers(client, key)
 
 
 def is_in_force(client: Client, key: bytes, pause: bytes) -> bool:

@@ -11,6 +11,9 @@ LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
 MACHINE_MANUAL = "(`raftctl manual state-machines`)"
 TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of cluster.toml"
 
+# Only the host compares versions, so boards don't report the last type.
+PHRASES = verdict.PHRASES | {"ignores_pause": "runs although it is paused"}
+
 # By subject and type. The table in manual/troubleshooting.md is generated from this one.
 TABLE = {
     "cluster": {
@@ -49,6 +52,8 @@ TABLE = {
         "`raftctl jobs --run NAME --on BOARD`, or restart it",
         "stuck": "a relay's contact may have welded: cut the load's power, and check every relay "
         "and the sensor",
+        "ignores_pause": "that board's version is too old for this pause: upgrade it, or switch "
+        "it off",
     },
     "task": {"failing": "`raftctl logs BOARD` shows the traceback"},
     "setting": {"misfit": "`put` a value that `raftctl settings` shows as allowed"},
@@ -77,4 +82,4 @@ class Trouble(NamedTuple):
 def problem(where: str, type_: str, what: str = "", board: object = None) -> Trouble:
     """With the table's remedy. what: more exact than its sentence. board: the one to examine."""
     remedy = REMEDIES[type_].replace("BOARD", str(board or "BOARD"))
-    return Trouble(where, what or verdict.PHRASES[type_], remedy, type_, ": " if what else " ")
+    return Trouble(where, what or PHRASES[type_], remedy, type_, ": " if what else " ")

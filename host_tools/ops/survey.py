@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
-from host_tools.client.jobs import holder_of
+from host_tools.client.jobs import holder_of, lacks_holds
 from host_tools.client.membership import Membership
 from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
@@ -14,6 +14,7 @@ from host_tools.client.settings import Statuses
 from host_tools.client.status import leader_of, rightful
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
+from host_tools.ops.jobs import title
 from host_tools.ops.verdict import Verdict, judge, leader_among, unlisted
 from host_tools.raftlib import hold_format
 
@@ -31,7 +32,7 @@ class Survey:
     records: dict[bytes, bytes] | None = field(default_factory=dict)  # of schedules, by key
     misfits: list[str] = field(default_factory=list)  # the bad settings of boards that sleep
     locks: dict[str, bytes | None] = field(default_factory=dict)  # of the jobs without a holder
-    holds: dict[str, list[int] | None] = field(default_factory=dict)  # of the same jobs
+    holds: dict[str, list[int] | None] = field(default_factory=dict)  # also of `old_holders`
     readings: list[Reading] | None = None
 
     @cached_property
@@ -51,10 +52,29 @@ class Survey:
     def busy_holders(self) -> dict[str, int]:
         return {name: holder_of(v) for name, v in self.locks.items() if holder_of(v) in self.busy}
 
+    @property
+    def old_holders(self) -> dict[str, int]:
+        """By job, the board that runs it with a version that would ignore its pause."""
+        return {
+            name: board
+            for board, status in self.boards.items()
+            for name, report in status.get("jobs", {}).items()
+            if lacks_holds(status)
+            and report[0] == "running"
+            and len(report) < schedules.REPORT_SIZE
+        }
+
     @cached_property
     def verdict(self) -> Verdict:
         awake, listed = self.expected, self.cluster.nodes
-        return judge(self.nodes, self.clients, awake, self.records, self.misfits, self.busy, listed)
+        more = [
+            (f"job {name} on {title(self.boards, board)}", "ignores_pause")
+            for name, board in sorted(self.old_holders.items())
+            if schedules.held_s(self.holds.get(name))
+        ]
+        return judge(
+            self.nodes, self.clients, awake, self.records, self.misfits, self.busy, listed, more
+        )
 
 
 def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:
@@ -95,6 +115,7 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
     found.misfits = yield from settings.misfits(asks, sleepers)
     for name in [job.name for job in found.jobs if job.name and not job.holder]:
         found.locks[name] = yield from operations.get(asks, name, 0)
+    for name in [*found.locks, *found.old_holders]:
         holds = yield from operations.get(asks, hold_format.hold_key(name.encode()), 0)
         found.holds[name] = schedules.holds(holds)
     if lists_store or any("readings" in status for status in found.boards.values()):

@@ -12,6 +12,7 @@ from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of, leader_of, members_of, rightful
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops.problems import PHRASES
 from host_tools.raftlib import summaries as summary_rules
 from host_tools.raftlib import verdict as rules
 
@@ -34,11 +35,13 @@ def judge(
     misfits: Collection[str] = (),
     busy: Statuses | None = None,
     listed: Collection[int] = (),
+    more: Collection[tuple[str, str]] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
     records: of the schedules, by key; None if no leader has served that read. misfits: those
     of sleeping boards. busy: a client's `short_statuses`. listed: the nodes of cluster.toml.
+    more: the problems that only the host can find.
     """
     busy = busy or {}
     leader = 0 if records is None else leader_among(nodes, busy)
@@ -53,8 +56,17 @@ def judge(
     last = max((status["last"] for status in rightful(nodes).values()), default=0)
     members = members_among(nodes, busy, listed)
     found = rules.judge(members, leader, last, summaries, runs, expected)
+    if more:
+        before, problems = _sentence(found["problems"]), [*found["problems"], *more]
+        text = _sentence(problems) + found["text"].removeprefix(before)
+        found.update(healthy=False, problems=problems, text=text)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
     return Verdict(**found)
+
+
+def _sentence(problems: list[tuple[str, str]]) -> str:
+    listed = "; ".join(f"{subject} {PHRASES[type_]}" for subject, type_ in problems)
+    return f"Not healthy: {listed}." if problems else "Healthy."
 
 
 def leader_among(nodes: Statuses, busy: Statuses) -> int:

@@ -139,7 +139,8 @@ def test_requests_for_one_lock_keep_their_order_and_its_pause_stops_them(tmp_pat
 
             client.run_job("drain")
             client.pause_job("pump", 5)
-        until(pump, lambda: said(pump, "result=stopped"), 5)
+            pump.simulation.run(3)
+            assert not pump.holder() and jobs.runs(client, "drain")[0].result == "stopped"
 
 
 def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path):

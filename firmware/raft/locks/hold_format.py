@@ -8,7 +8,7 @@ from raft.kv import MAX_KEY
 from raft.values.padded import padded
 
 PREFIX = b"_hold/"
-SIZE = 52
+SIZE = 60
 
 OWNER_SERIAL = 1  # changes with each pause of the owner, so that a renewed one starts again
 OWNER_S = 2  # the owner's pause
@@ -16,11 +16,12 @@ APP_S = 3  # the app's pause
 REST_S = 4  # the rest after an overrun
 SERIES_S = 5  # in which another overrun doubles the rest
 LAST_REST_S = 6
-STOP = 7  # 1 from a stop until nothing is running or due; 2 from a pause of a lock (holds.py)
+STOP = 7  # 1 from a stop until nothing is running or due
 APP_SERIAL = 8  # the same as OWNER_SERIAL for the app
-UNSTABLE_S = 9  # for which changes of holders still count; this holds nothing back
+LOCK_ID = 9  # of a schedule's shared lock (`lock_id` in holds.py), or 0
+UNSTABLE_S = 10  # for which changes of holders still count; this holds nothing back
 
-NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0
+NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 FOR_EVER_S = 100_000_000  # of a pause without an end
 
 # Each change of holders counts for two minutes, and all of them for at most thirteen. A job is

@@ -1,18 +1,20 @@
 """Reads and changes a job's holds (hold_format.py). Loaded when they change, or have to."""
 
+from binascii import crc32
+
 from raft.locks.hold_format import (
     APP_S,
     APP_SERIAL,
     CHANGE_MS,
     FOR_EVER_S,
     LAST_REST_S,
+    LOCK_ID,
     MAX_UNSTABLE_MS,
     NO_HOLDS,
     OWNER_S,
     OWNER_SERIAL,
     REST_S,
     SERIES_S,
-    STOP,
     UNSTABLE_MS,
     UNSTABLE_S,
     encoded_holds,
@@ -27,6 +29,12 @@ UNSTABLE_REVIEW_S = 16
 MAX_REST_S = 600
 SERIES_LENGTH_S = 3600
 ATTEMPTS = 5
+MAX_LOCK_ID = 9_999_999
+
+
+def lock_id(key: bytes) -> int:
+    """A checksum that stands for the lock whose holds have that key."""
+    return 1 + crc32(key) % MAX_LOCK_ID
 
 
 async def review(job, value, paused_s: int) -> None:
@@ -35,24 +43,32 @@ async def review(job, value, paused_s: int) -> None:
     known_s = job.holds[UNSTABLE_S]
     _note(job, value)
     unstable_s = _share_instability(job, known_s)
-    if job.holds[STOP] > 1 and (job.schedule or job.sharers and not job.paused_s):
-        # No holder may have seen the lock's pause, so its mark stays until the runs are stopped.
-        job.review_at_s, holds = 1, list(job.holds)
-        holds[STOP] = 0
-        for one in job.sharers:
-            if not await one.shared.stop_run(one.job) or value != job.hold_value:
-                return
-    elif is_new_holder and (value is None or paused_s and not job.paused_s):
+    shared_id = await _review_lock(job) if job.state == "running" else job.holds[LOCK_ID]
+    if is_new_holder and (value is None or paused_s and not job.paused_s):
         # This reserves the key before the store is full, and adopts a pause of an earlier version.
         holds = first_holds(paused_s)
     elif job.clock_ms() // 1000 >= job.review_at_s:
         holds = _counted_down(job)
-    elif unstable_s != job.holds[UNSTABLE_S]:
+    elif unstable_s != job.holds[UNSTABLE_S] or shared_id != job.holds[LOCK_ID]:
         holds = list(job.holds)
     else:
         return
-    holds[UNSTABLE_S] = unstable_s
-    await _store(job, holds)
+    holds[UNSTABLE_S], holds[LOCK_ID] = unstable_s, shared_id
+    if value == job.hold_value:  # Another task may have read newer holds meanwhile.
+        await _store(job, holds)
+
+
+async def _review_lock(job) -> int:
+    """Return the id of the job's shared lock, or 0, and reserve the key for that lock's pause."""
+    if not (job.schedule and job.schedule.shared):
+        return 0
+    lock = job.schedule.shared.job
+    await lock.read_holds(0)  # If its pause has caused a stop, the history should say so.
+    shared_id = lock_id(hold_key(lock.key))
+    is_reserved = lock.hold_value or await _store(lock, first_holds(0))
+    if not is_reserved or shared_id != job.holds[LOCK_ID]:  # A write that fails is tried again.
+        job.review_at_s = min(job.review_at_s, job.clock_ms() // 1000 + CHECKPOINT_S)
+    return shared_id
 
 
 def _share_instability(job, known_s: int) -> int:

@@ -1,7 +1,14 @@
 """Stores the commands of control.py for an app. Each function takes its controller.Control."""
 
-from raft.interpreter import sleep_ms
-from raft.locks.hold_format import APP_S, NO_HOLDS, OWNER_S, encoded_holds, first_holds, hold_key
+from raft.locks.hold_format import (
+    APP_S,
+    LOCK_ID,
+    NO_HOLDS,
+    OWNER_S,
+    encoded_holds,
+    first_holds,
+    hold_key,
+)
 from raft.requests import NotCommitted, cas
 from raft.schedules.ledger import PREFIX, Record, is_old_holder
 from raft.values.counters import parse_lock
@@ -23,24 +30,61 @@ async def current_record(handle) -> Record:
 
 
 async def send_request(handle, board: int) -> None:
-    from raft.schedules.control import UNPAUSE_S, request_run
+    began, paused_s = await _begin(handle), 0
+    shared_id = (await _holds(handle, handle.key))[LOCK_ID]
+    for name in await _names(handle) if shared_id else ():
+        if _id_of(name) == shared_id:
+            holds = await _holds(handle, name)
+            paused_s = holds[OWNER_S] or holds[APP_S]
+    from raft.schedules.control import request_run
 
-    if (await current_record(handle)).problem == "paused":
-        await sleep_ms(1000 * UNPAUSE_S)
-    await _change_record(handle, await _begin(handle), request_run, board)
+    await _change_record(handle, began, request_run, board, paused_s)
 
 
 async def send_order(handle, pause_s) -> None:
-    """pause_s: see `order_holds`."""
+    """pause_s: see `order_holds`. The pause of a lock also stops each schedule that shares it."""
+    await _store_order(handle, pause_s, False)
+    for name in await _names(handle) if pause_s else ():
+        shared_id = (await _holds(handle, name))[LOCK_ID]
+        if shared_id and shared_id == _id_of(handle.key):
+            await _store_order(type(handle)(handle.node, name), None, True)
+
+
+def _id_of(name: bytes) -> int:
+    from raft.locks.holds import lock_id
+
+    return lock_id(hold_key(name))
+
+
+async def _holds(handle, name: bytes):
+    began = await handle.node.client().opened()
+    return fields_in(await handle.read_key(hold_key(name), began), NO_HOLDS) or NO_HOLDS
+
+
+async def _names(handle) -> list:
+    """The jobs that have holds, including those of other boards' apps."""
+    from raft.values.listing import keys_answer, keys_query
+
+    client, prefix, has_more = handle.node.client(), hold_key(b""), True
+    keys: list = []
+    while has_more:
+        query = keys_query(prefix, keys[-1] if keys else b"")
+        page, has_more = keys_answer(await client.query(query, False, await client.opened()))
+        keys += page
+    return [key[len(prefix) :] for key in keys]
+
+
+async def _store_order(handle, pause_s, is_known: bool) -> None:
     from raft.schedules.control import order_holds, order_record
 
     began, key = await _begin(handle), hold_key(handle.key)
     record = Record(await handle.read_key(PREFIX + handle.key, began))
     for _ in range(ATTEMPTS):
         value = await handle.read_key(key, began)
-        _require_started(handle, record.is_stored or pause_s is not None and _is_job(handle, value))
+        if not (is_known or record.is_stored):
+            _require_started(handle, pause_s is not None and _is_job(handle, value))
         holds = fields_in(value, NO_HOLDS) or first_holds(record.paused_s)
-        order_holds(holds, pause_s, handle.is_owner, record.is_stored)
+        order_holds(holds, pause_s, handle.is_owner)
         if await _swap_holds(handle, began, value, holds, record.is_stored):
             if record.is_stored:
                 await _change_record(handle, began, order_record, holds, pause_s)

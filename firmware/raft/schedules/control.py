@@ -14,7 +14,6 @@ from raft.schedules.ledger import ALL_DONE_S
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
-UNPAUSE_S = 3  # within which a record shows that the pause of its shared lock has ended
 USUAL_REASONS = {
     "cut": "its board failed, gave way or was cut off",
     "missed": "no board could start it in time",
@@ -23,7 +22,7 @@ USUAL_REASONS = {
 }
 
 
-def request_run(record, board: int = 0) -> None:
+def request_run(record, board: int = 0, lock_paused_s: int = 0) -> None:
     """Raises ValueError. record: a ledger.Record. board: 0 for any."""
     if type(board) is not int or not 0 <= board <= MAX_BOARD:
         raise ValueError("give the id of a board: %.20r" % (board,))
@@ -31,7 +30,7 @@ def request_run(record, board: int = 0) -> None:
         raise ValueError("run %d hasn't ended" % record.number)
     if record.paused_s:
         raise ValueError("the schedule is paused")
-    if record.problem == "paused":
+    if lock_paused_s:
         raise ValueError("its shared lock is paused")
     record.is_requested, record.wanted = True, board
 
@@ -43,13 +42,11 @@ def pause_length(seconds) -> int:
     return int(seconds or FOR_EVER_S)
 
 
-def order_holds(holds: list, pause_s, is_owner: bool, has_record: bool = True) -> None:
+def order_holds(holds: list, pause_s, is_owner: bool) -> None:
     """pause_s: the new pause, 0 to end it, or None for a stop. The owner's replaces the app's."""
     if pause_s is None:
         holds[STOP] = 1
         return
-    if pause_s and not has_record:  # Only the boards know which schedules share this lock.
-        holds[STOP] = 2
     field, serial = (OWNER_S, OWNER_SERIAL) if is_owner else (APP_S, APP_SERIAL)
     holds[APP_S] = 0
     holds[field] = pause_s

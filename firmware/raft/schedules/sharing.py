@@ -1,7 +1,7 @@
 """Lets schedules share outputs, by a lock that each run takes. Loaded for `lock=`."""
 
 from raft.interpreter import sleep_ms
-from raft.locks.hold_format import REST_S, STOP
+from raft.locks.hold_format import REST_S
 from raft.locks.job import POLL_MS
 from raft.locks.locking import LockLost
 from raft.schedules.schedule import UNSTARTED_S
@@ -76,15 +76,8 @@ class Sharing:
         view.lock_problem = "paused" if self.job.paused_s else ""
         view.is_stopped |= self.job.paused_s > 0
 
-    def stop_run(self, job):
-        from raft.schedules.transitions import stop_after_pause
-
-        return stop_after_pause(job, self.job)
-
     def must_wait(self, schedule) -> bool:
         """Whether no run can start now."""
-        if self.job.holds[STOP] > 1:
-            return True
         if not (self.is_wanted and self.taking and self.taking.left_ms() > 0):
             return True
         return any([one.is_resting() for one in self.job.outputs]) or not self._is_next(schedule)

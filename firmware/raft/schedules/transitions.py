@@ -1,12 +1,11 @@
 """What a schedule's task does when a run starts or ends. Loaded for those moments.
 
-Most functions take the schedule.Schedule.
+Each function takes the schedule.Schedule.
 """
 
 from raft.loader import keep, unload_idle
-from raft.locks.hold_format import SERIES_S, hold_key
+from raft.locks.hold_format import SERIES_S
 from raft.requests import ClusterError
-from raft.schedules.ledger import PREFIX, Record
 
 START_S = 7  # beside `late_s`, within which the record of a start is in time
 
@@ -70,19 +69,3 @@ async def report(schedule, record) -> None:
         await update(schedule, run if run and run.number == record.number else None)
     except (ClusterError, MemoryError):
         pass  # as in a full store: the schedule goes on without a history
-
-
-async def stop_after_pause(job, lock) -> bool:
-    """Stop a run that has outlasted a pause of its shared lock. Returns whether none is left."""
-    marked = lock.hold_value
-    try:
-        value = await job.stored(PREFIX + job.key, False)
-        record = Record(value)
-        if record.result != "running":
-            return True
-        record.result = "stopped"
-        # If another board has removed the mark, this run may have started since.
-        is_marked = await job.stored(hold_key(lock.key), False) == marked
-        return is_marked and await job.swap(PREFIX + job.key, value, record.encoded())
-    except ClusterError:
-        return False

@@ -15,8 +15,7 @@ from host_tools.cli.commands import doctor
 from host_tools.client import NotCommitted, operations
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import problems
-from host_tools.raftlib import limits, messages
-from host_tools.raftlib import verdict as rules
+from host_tools.raftlib import hold_format, limits, messages
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import answers_status, run
 from tests.host_tools.ops.test_verdict import HOLDS, record
@@ -42,6 +41,7 @@ CASES = {
     "diverged": {node: {"machines": [False, "", node]} for node in (1, 2)},
     "no_holder": {2: {"jobs": {"pump": ["done", 0, ""]}}},
     "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0]}}},
+    "ignores_pause": {2: {"version": "0.4.0", "jobs": {"fan": ["running", 0, ""]}}},
     "clock": {2: {"doubted": ["sntp", "owner", 900]}},
     "misfit": {2: {"settings": [True, "dose"]}},
     "failing": {2: {"failing": ["measure"]}},
@@ -59,6 +59,7 @@ RECORDS |= {type_: record("done", type_) for type_ in ("time", "setting", "overd
 def stage(monkeypatch, type_):
     """Replace the requests that every client makes."""
     case, store = CASES.get(type_, {2: PUMP}), {b"_jobs/pump": RECORDS.get(type_)}
+    store[b"_hold/fan"] = hold_format.encoded_holds(hold_format.first_holds(60))
 
     def status(node):
         answer = answers_status("follower" if node > 1 else "leader", 3, 1, facts=case.get(node))
@@ -95,7 +96,7 @@ async def bridged(file):
     return health.states[topics.health("text")].decode()
 
 
-@pytest.mark.parametrize("type_", rules.PHRASES)
+@pytest.mark.parametrize("type_", problems.PHRASES)
 def test_all_tools_agree(tmp_path, monkeypatch, type_):
     file = free_cluster(tmp_path / "cluster.toml", 3).path
     stage(monkeypatch, type_)
@@ -128,7 +129,7 @@ def test_doctor_mentions_no_boards_when_it_checks_only_local_nodes(tmp_path, mon
 
 def current_page():
     rows = [
-        f"| {subject} | `{type_}` | {rules.PHRASES[type_]} | {remedy} |\n"
+        f"| {subject} | `{type_}` | {problems.PHRASES[type_]} | {remedy} |\n"
         for subject, remedies in problems.TABLE.items()
         for type_, remedy in remedies.items()
     ]
@@ -137,7 +138,7 @@ def current_page():
 
 
 def test_the_manual_has_each_type_with_its_remedy():
-    assert problems.REMEDIES.keys() == rules.PHRASES.keys()
+    assert problems.REMEDIES.keys() == problems.PHRASES.keys()
     assert PAGE.read_text("utf-8") == current_page(), f"run `python -m {__name__}`"
 
 
