@@ -24,15 +24,18 @@ _FILE = const((0x8000, 0, 0, 0, 0, 0, 0, 0, 0, 0))
 _FOLDER = const((0x4000, 0, 0, 0, 0, 0, 0, 0, 0, 0))
 
 
-def mount(*args):
-    """Does nothing. As `ilistdir` it shows an empty folder to an app that walks all files."""
+def callback(*args):
+    """Does nothing. As `ilistdir` it shows an empty folder to an app that walks all files.
+
+    `load` calls whatever has this name: on a running board, `before_load` of raft/loader.py.
+    """
     return iter(())
 
 
 class Stream(uio.IOBase):
     """One file of the archive, of which the bytes from `start` to `stop` are still unread."""
 
-    close = mount
+    close = callback
 
     def readinto(self, buf) -> int:
         # MicroPython switches threads only at jumps, so no other reader can move the position here.
@@ -57,6 +60,7 @@ def stat(path: str) -> tuple:
 
 def load(path: str, *args) -> Stream:
     """Open that file for reading. Raises ImportError for a missing module, and else OSError."""
+    callback()
     wanted = crc32(path)
     file.seek(-_SLOT_BYTES * (1 + (wanted & _SLOT_MASK)), _FROM_END)
     stream = Stream()
@@ -79,7 +83,7 @@ __import__("uos").mount(
         "mount", "umount", "stat", "statvfs", "ilistdir",
         "open", "chdir", "mkdir", "rmdir", "remove", "rename",
     ])(
-        mount, file.close, stat, stat, mount,
+        callback, file.close, stat, stat, callback,
         load, load, load, load, load, load,
     ),
     "/.raft",

@@ -10,6 +10,7 @@ A client board starts the same way. Its node is a raft.remote.driver.Driver, whi
 
 import asyncio
 import gc
+import sys
 
 from board.memory.heap import collections
 from board.radio.health import Health
@@ -30,7 +31,7 @@ from raft.interpreter import (
     on_stopped_clock,
     sleep_ms,
 )
-from raft.loader import BEFORE_OPEN, BEFORE_RUN, end_stage
+from raft.loader import BEFORE_OPEN, BEFORE_RUN, before_load, end_stage
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -353,6 +354,7 @@ def forget_start(objects):  # noqa: F811
     global forget_start, forget_preparation, recall_failure
 
     end_stage(BEFORE_RUN)
+    setattr(sys.modules["board"], "callback", before_load)  # noqa: B010 (archive.py isn't linked)
     if not IS_CLIENT:
         from raft.node import Node
         from raft.runtime import wiring

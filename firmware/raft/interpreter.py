@@ -85,11 +85,11 @@ if sys.implementation.name == "micropython":
 
     def forget(package, module):
         """Leave a module to those who have imported it; once they are done, it can be collected."""
-        gone = sys.modules.pop(package + "." + module, None)
-        if gone:
+        # A package gets the attribute when the import has ended. Until then the module stays.
+        if module in sys.modules[package].__dict__:
             forgotten[0] += 1
             delattr(sys.modules[package], module)
-        return gone
+            return sys.modules.pop(package + "." + module)
 
     def unload(package, module):
         """Forget a module that nobody needs again, so that its code can be collected."""

@@ -4,9 +4,9 @@ Firmware loads code with a plain import inside a function. The tables below say 
 
 - A module that no table lists is *resident*: once it is imported, it stays.
 - A module *for the start* is emptied when its stage of the board's start has ended.
-- A module *on demand* leaves `sys.modules` at the node's next tick. The garbage collector frees its
-  code when no object or coroutine uses it any more. Such a module must keep no state in its
-  globals. One that is imported at short intervals calls `keep`.
+- A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
+  is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
+  a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
 
 A large heap unloads nothing. Each table is one string, with a space after each name, because a
 tuple of names would take twice the heap. Only the last part of a name is compared, so the linker
@@ -16,7 +16,15 @@ leaves out the packages.
 import gc
 import sys
 
-from raft.interpreter import SMALL_HEAP, forget, ticks_diff, ticks_ms, unload
+from raft.interpreter import (
+    SMALL_HEAP,
+    SPARED_BYTES,
+    forget,
+    free_heap,
+    ticks_diff,
+    ticks_ms,
+    unload,
+)
 
 # For the start: until the node's code is loaded, for the steps until its log is opened, and until
 # it runs
@@ -86,6 +94,18 @@ def unload_idle() -> None:
             break
     if len(sys.modules) != _checked:
         _remove(ON_DEMAND, forget)
+
+
+def before_load() -> None:
+    """Let the next module take the place of the idle ones, if the heap is short.
+
+    The archive calls this (board/archive.py). Otherwise the code for all that happens within one
+    tick would be in the heap together.
+    """
+    global _checked
+    if free_heap() < SPARED_BYTES:
+        _remove(ON_DEMAND, forget)
+        _checked = 0  # The modules whose import is under way have stayed.
 
 
 def end_stage(table: str) -> None:

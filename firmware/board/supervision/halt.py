@@ -12,6 +12,7 @@ import machine
 from board.supervision.safe_mode import CRASHES, END, RETRY, RTC, WELL
 from board.supervision.tasks import STEP_MS
 from raft.interpreter import IS_CLIENT, print_exception, sleep_ms, ticks_diff, ticks_ms
+from raft.loader import keep
 from raft.refusals import Refused
 
 HELD_MS = 500  # the button
@@ -66,6 +67,7 @@ def transfers_leadership(node) -> bool:
 
 def restart(tasks, reset, how: int = WELL) -> None:
     """End the jobs, and then call `reset`. Returns meanwhile, unless there are none."""
+    keep(__name__)  # Its task uses this code, so a repeated order would load a second copy.
     if tasks.restarting:
         return
     _note_end(tasks, how)

@@ -139,6 +139,7 @@ def review(node, data, publish) -> None:
     False: the node had to empty its store before it could load this. publish: loads and calls
     that of publisher.py.
     """
+    keep(__name__)  # Otherwise publisher.py may load a second copy.
     # Another machine in the place of the store has a limit of its own.
     if node.sessions.machine.default is node.own_kv:
         node.review_in = _review(node, data, publish)

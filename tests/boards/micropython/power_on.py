@@ -60,6 +60,7 @@ BOOT = "# This file is executed on every boot (including wake-boot from deepslee
 
 SOFTWARE = os.getenv("BOARD_SOFTWARE_RESET", "")
 LOAD_S = float(os.getenv("BOARD_LOAD_S") or 0)  # how long that takes a slow board
+SHOWS_LOADS = os.getenv("BOARD_SHOWS_LOADS")  # print the free heap after each module is loaded
 NODE = "raft.node"  # the largest part of what is loaded
 FIRMWARE = ("raft", "board")  # packages whose import soon ends
 SOFT, SOFT_RAW, INTERRUPTED = "soft", "soft, into the raw REPL", "a program was interrupted"
@@ -394,13 +395,17 @@ def have_memory(file):
             name = ("asyncio." + name).rstrip(".")
         if name == NODE and NODE not in sys.modules and LOAD_S:
             time.sleep(LOAD_S)
-        if name.startswith("apps."):
+        if name.startswith("apps.") and not SHOWS_LOADS:
             builtins.__import__ = load  # an app's relative imports need the real one
         # The unix port's Ctrl-C jumps out of C code. Out of the loading of a name, it leaves the
         # table of names locked, and the REPL hangs. A board is interrupted between bytecodes.
         holds = name.split(".")[0] in FIRMWARE and not system.hold_signals()
         try:
+            is_shown = SHOWS_LOADS and "." in name and name not in sys.modules
             module = load(name, globals, locals, names)
+            if is_shown:
+                gc.collect()
+                print("loaded", name, "leaving", memory.heap - memory.used())
             memory.look()
         finally:
             if holds:

@@ -1,5 +1,6 @@
 """Updates over the network under a running schedule: no run is cut, and no job is left undone."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -10,7 +11,7 @@ from host_tools.client import Client
 from host_tools.ops.deploy import network, runs
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import BEGIN, UpdateError, Updater
-from tests.boards import callers
+from tests.boards import callers, fixed_paths
 from tests.boards.greenhouse import Greenhouse
 
 pytestmark = pytest.mark.slow
@@ -62,6 +63,26 @@ def test_five_updates_cut_no_run(house: Greenhouse) -> None:
     (water,) = jobs_of(house)
     assert water.runs > 10 and (water.cut, water.missed) == (0, 0)
     assert [status["restarts"] for status in house.statuses().values()] == [0] * 3
+
+
+def test_the_code_for_an_update_leaves_a_margin_on_a_leader_with_the_job(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_SHOWS_LOADS", "1")
+    house = request.getfixturevalue("house")
+
+    def lead() -> None:
+        with Client(house.described.path) as client:
+            client.transfer(client.jobs()[0].holder)
+
+    house.do(lead)
+    house.change(session_s=1000)
+    assert [job.problem for job in house.deploy()] == [""] * 3, house.said()
+
+    said = "".join(board.log.read_text() for board in house.boards)
+    loads = [(int(free), name) for name, free in re.findall(r"loaded (\S+) leaving (\S+)", said)]
+    assert "raft.release" in [name for _, name in loads]
+    assert min(loads)[0] >= 4000, sorted(loads)[:10]
 
 
 def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: Greenhouse) -> None:
