@@ -19,9 +19,11 @@ from host_tools.toolchain.mpy.bytecode import Module
 # In bytes, for a leader of five. `python -m tests.boards.fill` measures what is estimated here.
 HEAP = boards.USUAL_HEAP_BYTES  # of an ESP32; others have boards.CHIP_HEAP_BYTES
 FUNCTION = 32  # beside its code
-REST = 20_200  # of the firmware: neither code nor keys and values
+# `before_load` of raft/loader.py is linked with the node, but is counted with the archive.
+BEFORE_LOAD = 150
+REST = 20_200 - BEFORE_LOAD  # of the firmware: neither code nor keys and values
 NODE_NAMES = 3_200  # more on a node, for the table that MicroPython adds at 300 names, and those
-ARCHIVE = 1_450  # for the open archive and the code that reads it (firmware/board/archive.py)
+ARCHIVE = 1_450 + BEFORE_LOAD  # for the open archive and its code (firmware/board/archive.py)
 ASKING = 1_500  # more, if its app asks the cluster
 ESPNOW = 2_200  # more, with that link: its buffers and objects
 MODULE = 100  # of an app, beside its file and its functions
