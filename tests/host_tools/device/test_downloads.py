@@ -209,7 +209,7 @@ def test_a_cluster_on_a_desk_has_no_boards_to_get_firmware_for(tmp_path: Path) -
 def test_what_can_not_be_got_is_told_with_the_way_to_get_it_by_hand(
     folder: Path, site: Path
 ) -> None:
-    by_hand = "by hand from https://micropython.org/download/ESP32_GENERIC_C3 and give it with"
+    by_hand = "by hand from https://micropython.org/download/ESP32_GENERIC_C3 and use"
     none = "got no ESP32_GENERIC_C3 of version 1.26.1"
     why = " (No relevant firmwares could be found)"
     assert is_refused(get(C3.name, "--version", "1.26.1"), none + why, by_hand)
