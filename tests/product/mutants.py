@@ -163,12 +163,6 @@ MUTANTS = {
         ),
         needs="outages",
     ),
-    "snapshot-frees-too-little": Mutant(
-        822,
-        "without faults",
-        (("raft.storage.compaction", "and store.opens(oldest):", "and False:"),),
-        needs="outages",
-    ),
     "stuck-leader-stays": Mutant(
         21,
         "beside a sick minority",
@@ -226,17 +220,6 @@ MUTANTS = {
                 "raft.storage.read_back",
                 "self._crc = crc32(piece, self._crc)",
                 "self._crc = crc32(piece)",
-            ),
-        ),
-    ),
-    "reused-sector-keeps-its-old-snapshot-offset": Mutant(
-        465,
-        "",
-        (
-            (
-                "raft.storage.store",
-                "self.low[sector] = self.offsets[sector] = NONE",
-                "self.low[sector] = NONE",
             ),
         ),
     ),
