@@ -101,7 +101,11 @@ def test_the_only_voter_keeps_pumping_without_its_router(tmp_path):
 
 def test_boards_whose_radios_run_out_of_memory_together_restart_in_turn(tmp_path):
     with running(tmp_path, STEADY, has_client=True) as pump:
+        client = pump.boards[-1]
+        client.cut_power()  # A node is to get the lock, since a client board can't lead.
         settled_holder(pump, leads=True)
+        client.restore_power()
+        pump.simulation.run(10)
         for board in pump.boards:
             board.boot.idf_free = 9000
         dry_s = 0

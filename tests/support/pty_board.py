@@ -11,7 +11,6 @@ from host_tools.device.log_parser import Item
 from host_tools.ui.monitor import Watcher
 
 PATIENCE_S = 60
-STEP = 256  # bytes that a board prints at a time
 
 
 class PtyBoard:
@@ -47,12 +46,15 @@ class PtyBoard:
     def print_at(self, data: bytes, rate: int) -> None:
         """At that many bytes/s, as a UART does; 0: as fast as they are taken."""
         start = time.monotonic()
-        for at in range(0, len(data), STEP):
+        at = 0
+        # A stall of this process within a line would look like the end of a prompt.
+        for line in data.splitlines(keepends=True):
             if rate:
                 due = start + at / rate
                 time.sleep(max(0.0, due - time.monotonic()))
                 self.late_ms = max(self.late_ms, 1000 * (time.monotonic() - due))
-            self.write(data[at : at + STEP])
+            self.write(line)
+            at += len(line)
 
 
 class Stream:
