@@ -335,3 +335,19 @@ def test_an_added_node_of_a_release_joins_only_with_an_empty_log(released, is_up
         for firmware in released, FIRMWARE:
             site.start(4, firmware=firmware)
             site.until(lambda: added.node and added.node.core.leader and added.node.applied)
+
+
+@pytest.mark.slow
+def test_a_leader_learns_from_a_follower_that_a_downgraded_founder_has_joined(site, released):
+    site.join(1, 2)
+    unaware = site.boards[3 - site.boards[1].node.core.leader]
+    hosts = unaware.host, site.boards[3].host
+    site.simulation.network.cuts |= {hosts, hosts[::-1]}
+    site.join(3)
+    site.stop(3)
+    site.simulation.network.cuts.clear()
+    site.client.transfer(unaware.id)
+
+    site.join(3, firmware=released)
+
+    assert site.report()[0] == []

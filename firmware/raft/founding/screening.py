@@ -17,7 +17,8 @@ def admit_earlier(node, key, peer: int, incarnation: bytes) -> bool:
     if not hasattr(sessions[peer], "screened"):
         return True
     if node.core.leader:
-        node.greeter.ask_later(node.core.leader)  # which may have seen the peer join
+        for other in sessions:  # Any of them may have seen the peer join.
+            node.greeter.ask_later(other)
         _probe(node, peer)
     return False
 
