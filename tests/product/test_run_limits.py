@@ -149,7 +149,8 @@ def test_a_board_that_keeps_giving_way_holds_no_healthy_one_back(tmp_path, delay
     from raft import loader
 
     loader.ON_DEMAND = loader.ON_DEMAND.replace("raft.locks.backoff ", "")  # so the change stays
-    raft.locks.backoff.MAX_DECLINED_S = 4
+    assert raft.locks.backoff.REST_S < raft.locks.backoff.MAX_DECLINED_S
+    raft.locks.backoff.REST_S, raft.locks.backoff.MAX_DECLINED_S = 3, 4
     tries = []
 
     @node.exclusive("pump")
