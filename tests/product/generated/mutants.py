@@ -26,7 +26,7 @@ GENERATED_MUTANTS = {
         ("board.app.outputs", "if self.job.schedule or holder in holders:", "if False:"),
     ),
     "overrun-is-resumed": Mutant(
-        103, "overrun&resume=True", "after an overrun",
+        60, "overrun&resume=True", "after an overrun",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
     ),
     "hang-is-resumed": Mutant(
