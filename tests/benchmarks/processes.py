@@ -6,7 +6,6 @@ the measure for them.
 
 import asyncio
 import statistics
-import struct
 import subprocess
 import sys
 import tempfile
@@ -14,13 +13,12 @@ import time
 from pathlib import Path
 
 from host_tools import micropython
+from host_tools.aio import AsyncClient
 from host_tools.client import Client, ClusterError
 from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
-from host_tools.raftlib import messages, requests, sessions
 from tests.support.clusters import free_cluster
-from tests.support.sealing import caller
 
 NODES = 5
 WRITES = 2000
@@ -50,10 +48,6 @@ asyncio.run(main())
 
 def key(number: int) -> str:
     return f"key-{number % 100:04}"
-
-
-class LeaderLost(Exception):
-    """The leader has changed in the middle of a measurement: the machine was too busy."""
 
 
 class Exchange(asyncio.DatagramProtocol):
@@ -130,45 +124,18 @@ def sequential_ms(client: Client) -> float:
     return 1000 * statistics.median(times[WARM_UP:])
 
 
-async def _worker(node: int, port: int, name: str, count: int) -> None:
-    """One client session of its own, one command after the other."""
-    transport, protocol = await _endpoint(port)
-    client = caller(name)
-    number = session = 0
-    while number <= count:
-        payload = sessions.OPEN
-        if session:
-            payload = sessions.command(session, number, requests.put(key(number).encode(), VALUE))
-        transport.sendto(bytes(client.frame(client.request(node, messages.WRITE, number, payload))))
-        reply = client.read(await asyncio.wait_for(protocol.answers.get(), UP_S))
-        if reply is None or reply[1] != number:
-            continue
-        if reply[2] == messages.STALE:
-            continue
-        if reply[2] == messages.BUSY:
-            await asyncio.sleep(0.001)
-            continue
-        if reply[2] != messages.OK:
-            raise LeaderLost(f"node {node} has answered with status {reply[2]}")
-        if not session:
-            session = struct.unpack_from("<I", reply[4], 1)[0]
-        number += 1
-    transport.close()
-
-
-def per_second(cluster: Cluster, client: Client) -> float:
-    """Committed writes a second with IN_FLIGHT clients, each waiting for its own."""
-    leader = wait_for_leader(client)
-    port = cluster.nodes[leader].client_port
+async def per_second(cluster: Cluster) -> float:
+    """Committed writes a second of IN_FLIGHT tasks, each waiting for its own."""
     each = PARALLEL_WRITES // IN_FLIGHT
+    async with AsyncClient(cluster.path, UP_S) as client:
 
-    async def run() -> float:
+        async def write() -> None:
+            for number in range(each):
+                await client.put(key(number), VALUE)
+
         start = time.perf_counter()
-        workers = [_worker(leader, port, cluster.name, each) for _ in range(IN_FLIGHT)]
-        await asyncio.gather(*workers)
-        return time.perf_counter() - start
-
-    return IN_FLIGHT * each / asyncio.run(run())
+        await asyncio.gather(*(write() for _ in range(IN_FLIGHT)))
+        return IN_FLIGHT * each / (time.perf_counter() - start)
 
 
 def fail_over_ms(processes: Processes, client: Client, number: int) -> float:
@@ -200,7 +167,7 @@ def measure_interpreter(interpreter: str, folder: Path) -> dict[str, float]:
             name = "cpython" if interpreter == CPYTHON else "micropython"
             figures[f"commit.{name}.p50_ms"] = sequential_ms(client)
             if interpreter == CPYTHON:
-                figures["commit.cpython.per_second"] = per_second(cluster, client)
+                figures["commit.cpython.per_second"] = asyncio.run(per_second(cluster))
                 times = sorted(fail_over_ms(processes, client, i) for i in range(FAIL_OVERS))
                 figures["failover.median_ms"] = statistics.median(times)
                 figures["failover.p99_ms"] = statistics.quantiles(times, n=100, method="inclusive")[
