@@ -3,6 +3,7 @@
 import json
 
 from host_tools.client import ClusterError
+from raft.kv import SLACK_BYTES
 from tests.product import age, calls, events, liveness
 from tests.product.observers import relay_overlap, relay_periods
 from tests.product.plan import SLEEPER
@@ -23,9 +24,11 @@ def check(run):
     for board in run.nodes():
         if board.id not in members:
             run.uninstall(board)
-    if any(board.node and board.node.core.overfull_sectors for board in run.nodes()):
+    if _overfull(run):
         _others_keep_leading(run)
     _everything_progresses(run)
+    if run.plan.has_calm or run.plan.sickness:  # both begin with every node in good health
+        _cure_overfull_nodes(run)
     has_job = _workers(run) and not _has_no_room_for_a_lock(run)
     if run.plan.has_calm:
         liveness.check_calm(run, has_job)
@@ -73,8 +76,31 @@ def _must(run, call, *arguments):
     return result
 
 
+def _overfull(run):
+    return [board for board in run.nodes() if board.node and board.node.core.overfull_sectors]
+
+
+def _cure_overfull_nodes(run):
+    """A node must recover by itself if the state fits. Otherwise its owner gives it more room.
+
+    Deleting values isn't always enough, because the records of locks and schedules stay.
+    """
+
+    def what_is_missing():
+        for board in _overfull(run):
+            leader, room = run.leader(), 1024 * run.room_kb[board.id] + SLACK_BYTES
+            if not leader or leader.node.own_kv.used <= room:
+                return f"node {board.id} stays overfull, although the state fits"
+
+    run.expect(liveness.SETTLE_S, what_is_missing)
+    for board in _overfull(run):
+        run.note(f"node {board.id} gets its former room")
+        run.room_kb[board.id] = run.plan.room_kb[board.id]
+        run.install(board)
+
+
 def _others_keep_leading(run):
-    overfull = [b.id for b in run.nodes() if b.node and b.node.core.overfull_sectors]
+    overfull = [board.id for board in _overfull(run)]
     leaders = run.replicas.logs[-1].leaders
     run.wait(2)  # the faults have only just ended
     before = max(leaders)
