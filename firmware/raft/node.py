@@ -106,12 +106,15 @@ class Node(Lifecycle):
                 break  # that read took all that waited, and an empty one costs as much
             frame = self.endpoint.receive()
             if frame is None:
-                if taken == 0:
+                if not taken:
                     self.pass_time()
                 break
             self.pass_time()
             taken += 1
             if self.codec.decode(frame, m):
+                if self.codec.divert:
+                    self.codec.divert(m)
+                    continue
                 if m.kind == APPEND:
                     self._is_batched = len(m.entries) > 1
                     if self.core.silence_ms < AWAKE_MS:

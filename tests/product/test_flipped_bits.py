@@ -1,9 +1,11 @@
 """A long record with flipped bits comes from the leader. Its CRC repairs it only without one."""
 
 from contextlib import contextmanager
+from dataclasses import replace
 
 import pytest
 
+from host_tools.config import cluster
 from host_tools.testing import Project
 from tests.support import projects
 
@@ -22,8 +24,12 @@ MISLEADING_BITS = 0, 3006 - 2866, 3006 - 2215
 
 
 @contextmanager
-def with_table(folder):
-    with Project(projects.make(folder, COPYING), check=False) as project:
+def with_table(folder, election_ms=None):
+    file = projects.make(folder, COPYING) / "cluster.toml"
+    if election_ms:
+        slower = replace(cluster.load(file), election_ms=election_ms)
+        file.write_text(slower.to_toml({"name": "mine"}))
+    with Project(folder, check=False) as project:
         project.set("settings/table", TABLE)
         for number in range(3):
             project.set("settings/later", number)
@@ -69,3 +75,22 @@ def test_without_a_leader_each_board_repairs_its_own(tmp_path):
         assert all(has_said(board, "copy: x .") for board in boards)
         assert any(has_said(board, "restarted after=flash crashes=0") for board in boards)
         assert project.get("settings/later") == 2
+
+
+@pytest.mark.parametrize("leader_dies", [False, True])
+def test_a_leader_without_a_sound_majority_costs_no_board_its_repair(tmp_path, leader_dies):
+    # With this timeout, the leader is still in office when its followers are back.
+    with with_table(tmp_path, election_ms=(1500, 2000)) as project:
+        leader = project.leader
+        followers = [board for board in project.boards.values() if board is not leader]
+
+        for board in followers:
+            flip(project, board, (board.id,))
+        project.run(1.5)
+        assert project.leader is leader and all(has_said(b, " found ") for b in followers)
+        if leader_dies:
+            leader.cut_power()
+
+        project.run(45)
+        assert project.get("settings/table") == TABLE
+        assert all(has_said(board, "restarted after=flash") for board in followers)

@@ -1,4 +1,13 @@
-"""Repairs a long record by its CRC after all, if no leader comes with a copy. Loaded for that."""
+"""Chooses between a leader's copy of a long damaged record and a repair by its CRC.
+
+The node's first write makes the repair impossible. So the node only listens until a leader has
+kept a majority without it. Loaded for that.
+"""
+
+from raft.consensus.rpc import APPEND, SNAPSHOT
+from raft.interpreter import ticks_diff
+
+PROVEN_TIMEOUTS = 3  # A leader without a majority steps down within two election timeouts.
 
 
 class LastRepair:
@@ -12,9 +21,21 @@ class LastRepair:
         self._node = node
         self._rewrite = rewrite
         self._written = node.store.bytes
+        self._term = self._since = 0  # of the latest leader, and the ticks of its first message
+        node.codec.divert = self._listen
+
+    def _listen(self, m) -> None:
+        node = self._node
+        if m.kind not in (APPEND, SNAPSHOT) or m.term < self._term:
+            return
+        if m.term > self._term:
+            self._term, self._since = m.term, node.now
+        if ticks_diff(node.now, self._since) >= PROVEN_TIMEOUTS * node.core.election_high:
+            node.codec.divert = None
 
     def step(self) -> None:
         if not self._is_as_found():
+            self._node.codec.divert = None
             self._tasks.parts.remove(self)
         elif not self._node.core.leader:
             from board.supervision.self_restart import restart
