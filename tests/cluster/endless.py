@@ -172,7 +172,7 @@ def run(first: int, count: int | None, until: float | None, jobs: int, wrong: st
         signal.signal(signal.SIGINT, signal.default_int_handler)  # if it is pressed once more
 
     # Ctrl-C reaches all processes, and is for this one alone
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    handler = signal.signal(signal.SIGINT, signal.SIG_IGN)
     with ProcessPoolExecutor(jobs, context) as pool:
         under_way: set[Future[Tally]] = {pool.submit(live, b, wrong) for b in islice(todo, jobs)}
         signal.signal(signal.SIGINT, end)
@@ -189,7 +189,7 @@ def run(first: int, count: int | None, until: float | None, jobs: int, wrong: st
                     f"  {reported - begun:5.0f} s: {total.seeds:,} seeds, {total.steps:,} steps",
                     flush=True,
                 )
-    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGINT, handler)
     return total
 
 
