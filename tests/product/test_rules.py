@@ -149,9 +149,10 @@ def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path
         with pump.computer.client() as client:
             client.pause_job("pump")
             pump.simulation.run(10)
-            for name, result in ("drain", "stopped"), ("dose", "skipped"):
+            for name, result, seconds in ("drain", "stopped", None), ("dose", "skipped", 0):
                 (run,) = jobs.runs(client, name)
                 assert (run.result, run.reason) == (result, "its lock was paused")
+                assert run.seconds == seconds, "a run that loses its lock has no known length"
             assert all(job.skips_next for job in client.jobs() if job.name == "dose")
             with pytest.raises(Refused, match="shared lock is paused"):
                 client.run_job("dose")

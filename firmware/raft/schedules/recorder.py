@@ -85,6 +85,8 @@ def _note_run(entries: memoryview, record, run, times: tuple) -> None:
         )
     if run or is_new or code == _RUNNING:
         reason = _lock_pause(record) or reason
+        if reason and record.board and not run:
+            seconds = ALL_DONE_S  # The length is unknown. Beside a reason, 0 would be believed.
     if is_new:
         is_known = bool(run) and seconds < ALL_DONE_S or not record.board
         utc, stamp = [max(0, time - seconds) * is_known for time in times]
