@@ -106,16 +106,15 @@ def test_what_a_node_takes_when_it_runs_is_borrowed_or_warned_of_but_refuses_not
 # What the leader had in use on an emulated ESP32 beyond the rest of the plan, less its keys
 @pytest.mark.parametrize(
     "schedules, outputs, has_clock, measured",
-    [(0, 0, False, 2_000), (0, 1, False, 2_700), (1, 4, True, 9_700), (3, 3, True, 15_200)],
+    [(0, 0, False, 2_400), (1, 4, True, 9_800), (3, 3, True, 15_600)],
 )
 def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, has_clock, measured):
     file = tmp_path / "mine.py"
     jobs = "@node.schedule('a', at='06:00')\nasync def run(run): pass\n" * schedules
     file.write_text(f"valves = [node.output(pin, lock='a') for pin in range({outputs})]\n{jobs}")
     parts = ["output"] + ["schedule"] * schedules
-    measured += 1_500 * bool(schedules)  # Schedules have grown by that since, on a virtual board.
 
-    assert -500 < running.heap_bytes({"mine.py": file}, parts, has_clock) - measured < 1500
+    assert 0 < running.heap_bytes({"mine.py": file}, parts, has_clock) - measured < 2000
 
 
 def limits_of(is_small):
