@@ -144,7 +144,7 @@ def _spelled_out(page: str, is_picture: str, words: str, target: str) -> str:
     path, _, section = target.partition("#")
     path = posixpath.normpath(posixpath.join(PAGES[page], "..", path)) if path else PAGES[page]
     other = next((name for name in PAGES if PAGES[name] == path), None)
-    if other == words:
+    if other == words and page == "index":  # Elsewhere the name is a word of a sentence.
         return f"`{_command(other, section)}`"
     if other:
         return f"{words} (`{_command(other, section)}`)"

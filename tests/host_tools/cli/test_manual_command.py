@@ -109,3 +109,8 @@ def test_a_word_that_the_manual_lacks_gets_advice(word):
 def test_a_search_needs_words_and_not_too_many():
     assert "needs a word" in shown("--search", " ", status=2)
     assert "at most 200" in shown("a" * 201, status=2)
+
+
+def test_a_link_with_the_name_of_its_page_stays_a_word_of_its_sentence():
+    assert "you see readings (`raftctl manual readings`)" in manual.text("page")
+    assert "| `raftctl manual readings` |" in manual.text("index")
