@@ -12,4 +12,4 @@ def open_node(node, tasks) -> None:
     if postponed:
         from board.supervision.last_repair import LastRepair
 
-        tasks.parts.append(LastRepair(tasks, node, postponed[0]))
+        tasks.parts.append(LastRepair(tasks, node, postponed[0].carry_out))

@@ -24,12 +24,14 @@ MISLEADING_BITS = 0, 3006 - 2866, 3006 - 2215
 
 
 @contextmanager
-def with_table(folder, election_ms=None):
-    file = projects.make(folder, COPYING) / "cluster.toml"
+def with_table(folder, election_ms=None, nodes=3, absent=()):
+    file = projects.make(folder, COPYING, nodes) / "cluster.toml"
     if election_ms:
         slower = replace(cluster.load(file), election_ms=election_ms)
         file.write_text(slower.to_toml({"name": "mine"}))
     with Project(folder, check=False) as project:
+        for id in absent:
+            project.boards[id].cut_power()
         project.set("settings/table", TABLE)
         for number in range(3):
             project.set("settings/later", number)
@@ -94,3 +96,64 @@ def test_a_leader_without_a_sound_majority_costs_no_board_its_repair(tmp_path, l
         project.run(45)
         assert project.get("settings/table") == TABLE
         assert all(has_said(board, "restarted after=flash") for board in followers)
+
+
+@pytest.mark.parametrize("other_is_dead", [False, True])
+def test_a_majority_is_enough_to_trust_the_board_again(tmp_path, other_is_dead):
+    with with_table(tmp_path, nodes=5) as project:
+        board, other, *_ = (b for b in project.boards.values() if b is not project.leader)
+
+        flip(project, board, MISLEADING_BITS)
+        flip(project, other, (0,))
+        if other_is_dead:
+            other.cut_power()
+
+        project.wait_for(lambda: has_said(board, " trusted "), 20)
+        project.leader.cut_power()
+        board.lines.clear()
+        board.restart()
+        project.set("settings/later", 3)
+        project.wait_for(lambda: has_said(board, "copy: x ."))
+
+
+def test_a_second_damaged_record_may_have_held_a_vote(tmp_path):
+    with with_table(tmp_path, nodes=5) as project:
+        board, other, *_ = (b for b in project.boards.values() if b is not project.leader)
+        other.cut_power()
+        flash = project._simulation.boards[board.id].flash.data
+        flash[flash.index(b"settings/later")] ^= 3
+
+        flip(project, board, (0,))
+
+        project.run(20)
+        assert has_said(board, "copy: x .") and not has_said(board, " trusted ")
+
+
+def test_a_leader_that_comes_just_before_the_deadline_is_awaited(tmp_path):
+    with with_table(tmp_path) as project:
+        board, *others = project.boards.values()
+        for other in others:
+            other.cut_power()
+        flip(project, board, MISLEADING_BITS)
+
+        project.run(29)
+        for other in others:
+            other.restore_power()
+
+        project.run(15)
+        assert has_said(board, "copy: x .") and not has_said(board, " heal ")
+
+
+def test_news_of_a_late_founder_cost_no_board_its_repair(tmp_path):
+    with with_table(tmp_path, nodes=5, absent=[5]) as project:
+        board, *others, late = (b for b in project.boards.values() if b is not project.leader)
+        board.cut_power()
+        late.restore_power()
+        project.run(8)
+        for other in others:
+            other.cut_power()
+
+        flip(project, board, (0,))
+
+        project.run(45)
+        assert project.get("settings/table") == TABLE

@@ -30,14 +30,18 @@ class LastRepair:
             return
         if m.term > self._term:
             self._term, self._since = m.term, node.now
-        if ticks_diff(node.now, self._since) >= PROVEN_TIMEOUTS * node.core.election_high:
+        if self._timeouts() >= PROVEN_TIMEOUTS:
             node.codec.divert = None
 
+    def _timeouts(self) -> int:
+        return ticks_diff(self._node.now, self._since) // self._node.core.election_high
+
     def step(self) -> None:
+        is_proving = self._term and self._timeouts() <= PROVEN_TIMEOUTS
         if not self._is_as_found():
             self._node.codec.divert = None
             self._tasks.parts.remove(self)
-        elif not self._node.core.leader:
+        elif not (self._node.core.leader or is_proving):
             from board.supervision.self_restart import restart
 
             restart(self._tasks, self._node, "flash", 0, self._repair)

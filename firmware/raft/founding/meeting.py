@@ -1,6 +1,15 @@
 """Decides whether a node exchanges Raft messages with a peer: only if both have one founding."""
 
-from raft.founding.claims import LATE, LEADING, UNMARKED, WRITTEN, Claim, has_joined, own_claim
+from raft.founding.claims import (
+    LATE,
+    LEADING,
+    UNMARKED,
+    WRITTEN,
+    Claim,
+    has_joined,
+    own_claim,
+    record_of,
+)
 from raft.members import MAX_MEMBERS
 
 
@@ -36,7 +45,11 @@ def note_present(node, own: Claim, peer: int, theirs: Claim) -> None:
         from raft.founding.adoption import save
 
         own.absent, own.joined = absent, sorted(joined)
-        save(node, own, own.stage if own.stage < WRITTEN else LATE)
+        stage = own.stage if own.stage < WRITTEN else LATE
+        if node.codec.divert:  # A write would cost it a repair, so its next snapshot saves this.
+            node.store.founding = record_of(own, stage)
+        else:
+            save(node, own, stage)
 
 
 def note_foreign(node, own: Claim, peer: int, stage: int) -> None:

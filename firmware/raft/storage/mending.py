@@ -37,7 +37,23 @@ def _repair(store, device, postponed) -> int:
     while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postponed):
         repaired += 1
         _recover(store, device)
+    if postponed and store.doubt == store.ALL:
+        _bound_doubt(store, device, postponed[0])
     return repaired
+
+
+def _bound_doubt(store, device, guess) -> None:
+    """If the guess makes the log whole, only a long record is damaged, and none holds a vote.
+
+    The node then needs just a majority to be trusted again. The guessed data aren't used.
+    """
+    store.reader._device = guess
+    _recover(store, device)
+    is_whole, term, doubt = store.damage is None, store.term, max(store.doubt, store.last)
+    store.reader._device = device
+    _recover(store, device)
+    if is_whole and term == store.term:
+        store.doubt = max(doubt, store.damage)
 
 
 def _reclaim(store, device, first: int) -> None:

@@ -15,9 +15,9 @@ SURE_BYTES = 375  # of a record, with its CRC
 def repair(store, device, postponed=None) -> bool:
     """Rewrite one sector that has a flipped bit. Returns whether `store` is outdated then.
 
-    postponed: None, or a list that gets the function that would repair a longer record, for which a
-    leader's copy is better. A torn write is never postponed, because the node wouldn't know that it
-    lacks an entry.
+    postponed: None, or a list that gets the `Guess` for a longer record, for which a leader's copy
+    is better. A torn write is never postponed, because the node wouldn't know that it lacks an
+    entry.
     """
     if store.newest + 1 - store.safe >= store.sectors:
         return False  # there is no spare sector
@@ -34,15 +34,26 @@ def repair(store, device, postponed=None) -> bool:
             is_torn = store.torn and sequence == store.newest
             is_long = at and store.reader.next(at) - at > SURE_BYTES
             if is_long and not is_torn and postponed is not None:
-                postponed.append(_later(store, device, sequence, bit))
+                postponed.append(Guess(store, device, sequence, bit))
                 return False
             _rewrite(store, device, sequence, bit)
             return True
     return False
 
 
-def _later(store, device, sequence: int, bit: int):
-    return lambda: _rewrite(store, device, sequence, bit)
+class Guess:
+    """A repair that hasn't been made. It reads like the device after that repair."""
+
+    def __init__(self, store, device, sequence: int, bit: int) -> None:
+        self._store, self._device, self._sequence, self._bit = store, device, sequence, bit
+
+    def readblocks(self, sector: int, buf, at: int) -> None:
+        self._device.readblocks(sector, buf, at)
+        if sector == self._sequence % self._store.sectors:
+            _flip(buf, at, self._bit)
+
+    def carry_out(self) -> None:
+        _rewrite(self._store, self._device, self._sequence, self._bit)
 
 
 def _first_unsound(store, sequence: int) -> int:
@@ -81,6 +92,11 @@ def _rewrite(store, device, sequence: int, bit: int) -> None:
 def _corrected(device, sector: int, at: int, size: int, bit: int) -> bytearray:
     data = bytearray(size)
     device.readblocks(sector, data, at)
-    if at <= bit // 8 < at + size:
-        data[bit // 8 - at] ^= 1 << bit % 8
+    _flip(data, at, bit)
     return data
+
+
+def _flip(data, at: int, bit: int) -> None:
+    """Flip that bit of the sector, if it is among the data that were read from `at` on."""
+    if at <= bit // 8 < at + len(data):
+        data[bit // 8 - at] ^= 1 << bit % 8
