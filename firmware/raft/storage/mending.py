@@ -5,6 +5,7 @@ Each step changes the flash behind the store's back, so the store is recovered a
 
 from raft.storage.journal import Journal
 from raft.storage.recovery import has_broken_snapshot, is_broken, is_short_of_room, journal_in
+from raft.storage.ring import StoreError
 from raft.storage.sector import NONE
 from raft.storage.store import Store
 
@@ -48,8 +49,12 @@ def _bound_doubt(store, device, guess) -> None:
     The node then needs just a majority to be trusted again. The guessed data aren't used.
     """
     store.reader._device = guess
-    _recover(store, device)
-    is_whole, term, doubt = store.damage is None, store.term, max(store.doubt, store.last)
+    try:
+        _recover(store, device)
+        is_whole = not is_broken(store)
+    except StoreError:  # A wrong guess can make an impossible log.
+        is_whole = False
+    term, doubt = store.term, max(store.doubt, store.last)
     store.reader._device = device
     _recover(store, device)
     if is_whole and term == store.term:

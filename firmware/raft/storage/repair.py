@@ -32,6 +32,7 @@ def repair(store, device, postponed=None) -> bool:
                 continue
             bit += 8 * at
             is_torn = store.torn and sequence == store.newest
+            is_torn = is_torn and at >= store.ends[sequence % store.sectors]
             is_long = at and store.reader.next(at) - at > SURE_BYTES
             if is_long and not is_torn and postponed is not None:
                 postponed.append(Guess(store, device, sequence, bit))
