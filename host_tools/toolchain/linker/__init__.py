@@ -28,6 +28,7 @@ from host_tools.toolchain.linker.passes import (
     inline,
     inline_expr,
     inline_small,
+    loop_imports,
     private_names,
     relocate,
     shared_names,
@@ -126,6 +127,7 @@ def link(
     lost_members.check_methods(program, methods)
     defaults.move_to_calls(program, staying)
     errors, raised = error_codes.take_out(program)
+    loop_imports.clear(program)
     slots.share(program)
     tail_calls.shorten(program, staying)
     reserved = outside.reserved.union(*outside.imports.values())

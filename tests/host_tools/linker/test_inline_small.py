@@ -1,5 +1,7 @@
 """Short functions are copied into several callers, and calls get shorter."""
 
+import pytest
+
 from tests.host_tools.linker import running
 from tests.host_tools.linker.test_inline import functions
 
@@ -39,6 +41,21 @@ def test_an_import_on_demand_is_inlined_into_a_function_but_not_into_a_generator
         said, linked = running.compare(tmp_path / word, sources)
 
         assert (said, functions(linked.sources["main"])) == ("loaded\n", count)
+
+
+@pytest.mark.parametrize(
+    "use, is_cleared",
+    [("f()", True), ("f(); later.append(f)", False), ("later.append(lambda: f())", False)],
+)
+def test_an_import_in_a_loop_is_cleared_after_its_only_use(tmp_path, use, is_cleared):
+    main = (
+        f"later = []\ndef load():\n from rare import f\n {use}\n"
+        "def run():\n for _ in range(2):\n  load()\nrun()\nfor call in later:\n call()"
+    )
+    said, linked = running.compare(tmp_path, {"main": main, "rare": "def f():\n print('loaded')"})
+
+    assert said.startswith("loaded\nloaded\n")
+    assert (" = None" in linked.sources["main"]) == is_cleared
 
 
 def test_another_piece_sees_a_global_that_has_changed(tmp_path):

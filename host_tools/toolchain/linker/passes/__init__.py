@@ -16,5 +16,6 @@
 
 Constant substitution can't be measured alone, because the other passes depend on it. Slot sharing
 mainly reduces garbage: MicroPython allocates large call frames on the heap. Relocation, tail calls,
-inlining of small functions, moving defaults into calls and direct imports aren't measured.
+inlining of small functions, moving defaults into calls, direct imports and the clearing of imports
+in loops aren't measured.
 """
