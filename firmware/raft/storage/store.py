@@ -377,7 +377,7 @@ class Store(Ring):
 
     def _is_programmed(self):
         """Program it into the newest sector; whether that holds it then."""
-        if self.end == 0:
+        if not self.end:
             before, end, low = self._before
             put_header(self, self._next, self._next_term, before, end, low)
         data = self.reader.view[0 if self.end == 0 else HEADER_BYTES : self._fill]
@@ -387,7 +387,7 @@ class Store(Ring):
         self.pages += (end - 1) // PAGE_BYTES - self.end // PAGE_BYTES + 1
         self.bytes += len(data)
         if is_held:
-            if self.end == 0:
+            if not self.end:
                 self.safe = self.floor
             self.end = self.ends[self.newest % self.sectors] = end
         return is_held

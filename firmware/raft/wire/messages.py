@@ -303,13 +303,9 @@ class Codec:
         message to this node from another one, as both are now, or was there before.
         """
         n = len(buf)
-        if (
-            n < EMPTY_BYTES
-            or n > MAX_DATAGRAM
-            or buf[0] != MARK
-            or buf[3] != self.node
-            or buf[6] | buf[7] << 8 != n
-        ):
+        if n < EMPTY_BYTES or n > MAX_DATAGRAM or buf[0] != MARK or buf[3] != self.node:
+            return False
+        if buf[6] | buf[7] << 8 != n:
             return False
         session = self.sessions.get(buf[2])
         if session is None:
