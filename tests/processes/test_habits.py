@@ -17,6 +17,7 @@ from host_tools.local.supervisor import Processes
 from host_tools.virtual.habits import HABITS
 from host_tools.virtual.lwip import MOST_BYTES
 from tests.support.clusters import INTERPRETERS, free_cluster, write
+from tests.support.founded import until_founded
 from tests.support.killing import (
     SETTLE_S,
     Writer,
@@ -77,6 +78,7 @@ def test_a_cluster_with_all_habits_keeps_what_it_acknowledged(
     with Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes:
         for node in cluster.nodes:
             processes.start(node)
+        until_founded(cluster.path)
 
         # when its nodes lose their power, and outsiders send what boards can't stand
         with writing(writers):

@@ -18,6 +18,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import PROJECT, Processes
 from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.founded import until_founded
 from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = pytest.mark.slow
@@ -34,6 +35,7 @@ def running(file: Path, interpreter: str = CPYTHON) -> Iterator[tuple[Cluster, P
     with Processes(cluster, interpreter, lambda node, line: None) as processes:
         for node in cluster.nodes:
             processes.start(node)
+        until_founded(cluster.path)
         with Client(cluster.path, PATIENCE_S) as client:
             yield cluster, processes, client
 

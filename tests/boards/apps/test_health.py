@@ -19,6 +19,7 @@ from host_tools.virtual.library import requests
 from tests.boards.apps.broker import HOST, free_port
 from tests.support import projects
 from tests.support.clusters import free_cluster
+from tests.support.founded import until_founded
 from tests.support.waiting import PATIENCE_S, until
 
 APP = FIRMWARE / "apps" / "health_webhook.py"
@@ -163,6 +164,7 @@ def test_a_real_server_hears_of_killed_nodes_even_if_it_was_down(tmp_path):
     ):
         for node in cluster.nodes:
             nodes.start(node, options=["--app", str(APP)])
+        until_founded(cluster.path)
         client.put("started", "1")
         assert len(client.statuses()) == 3
         nodes.kill(first := client.members().leader)

@@ -16,6 +16,7 @@ from host_tools.local import launcher
 from host_tools.local.replay import replay
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import INTERPRETERS, free_cluster
+from tests.support.founded import until_founded
 
 pytestmark = pytest.mark.slow
 
@@ -77,6 +78,7 @@ def run(folder: Path, interpreter: str) -> Iterator[Run]:
     with made.processes, made.client:
         for node in made.cluster.nodes:
             made.processes.start(node)
+        until_founded(made.cluster.path)
         yield made
 
 

@@ -17,6 +17,7 @@ from host_tools.local.supervisor import Processes
 from tests.boards.board import several
 from tests.boards.tools import mpremote
 from tests.support.clusters import free_cluster
+from tests.support.founded import until_founded
 from tests.support.packages import served
 
 pytestmark = pytest.mark.slow
@@ -83,6 +84,7 @@ def test_the_client_alone_serves_a_program_with_its_own_loop(interpreter, addres
     with Processes(described, "cpython", lambda node, line: None) as nodes:
         for node in described.nodes:
             nodes.start(node)
+        until_founded(described.path)
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         with subprocess.Popen(command, **pipes, **place) as program:
             lines = [program.stdout.readline() for _ in range(3)]

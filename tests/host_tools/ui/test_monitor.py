@@ -28,6 +28,7 @@ from host_tools.raftlib import FIRMWARE
 from host_tools.ui import tables
 from host_tools.ui.monitor import Filter, Glance, JsonLines, Lines, Logs, Terminal
 from tests.support.clusters import INTERPRETERS, write
+from tests.support.founded import until_founded
 from tests.support.pty_board import PATIENCE_S, PtyBoard, text_of, watched
 from tests.support.terminals import Shown, open_terminal
 
@@ -521,6 +522,7 @@ def test_of_a_real_cluster_it_sees_one_leader_in_the_newest_term(
             assert state["facts"] == {"state": "open"}
         for node in cluster.nodes:
             nodes.start(node)
+        until_founded(cluster.path)
         first = led(seen, 0)
         nodes.kill(first)
         second = led(seen, max(leaders))
