@@ -102,6 +102,11 @@ class _Spelling:
         return getattr(self._stream, name)
 
 
+def as_printed(text: str) -> str:
+    """Spell advice as the terminal would show it, for a message that goes elsewhere."""
+    return spelled(text, sys.stderr._target) if isinstance(sys.stderr, _Spelling) else text
+
+
 @contextmanager
 def spelling(arguments: Sequence[str]) -> Iterator[None]:
     """Rewrite the messages of a command with these arguments, if the Makefile has started it."""

@@ -6,7 +6,7 @@ import re
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime
@@ -30,6 +30,8 @@ from host_tools.ui.screens import STYLES, Screenful
 READ_S = 0.1  # the longest wait for bytes, before other things are looked at
 REOPEN_S = 0.2  # between two attempts to open a port that has gone
 REFRESH_S = 0.1  # of a terminal, however much comes
+SILENT_S = 5.0  # A board reports every 2 s, so by then it has missed two reports.
+REPORTS = (*ROLES, "stat")  # the events that state a board's role
 OWN = "--"  # in the place of a board's time: said by the monitor itself
 NUMBERS = "term", "heap", "restarts", "blocked_ms"  # fields that the table computes with
 NODE_STYLES = ("cyan", "magenta", "blue", "yellow", "green", "bright_red")
@@ -128,14 +130,20 @@ class Watcher:
 
 
 class Glance:
-    """How the boards stand, by what they say."""
+    """The state of each board, for as long as its reports confirm it."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self._clock = clock
         self._rows: dict[str, tables.Row] = {}
+        self._reported: dict[str, float] = {}  # each port's last report, or else its first item
         self._starting: set[str] = set()  # ports whose reset was seen, and no `boot` since
 
     def take(self, item: Item) -> None:
         row = self._rows.setdefault(item.port, tables.Row(item.port))
+        self._reported.setdefault(item.port, self._clock())
+        self._expire(row)
+        if item.what in (*REPORTS, "boot"):
+            self._reported[item.port] = self._clock()
         if item.kind == "port":
             row.is_gone = item.facts["state"] != "open"
         elif item.kind == "reset":
@@ -146,14 +154,16 @@ class Glance:
 
     def rows(self) -> list[tables.Row]:
         """By node; what has not said which it is comes last."""
+        for row in self._rows.values():
+            self._expire(row)
         return sorted(self._rows.values(), key=lambda row: (row.node is None, row.node, row.port))
 
     def statuses(self) -> dict[int, dict[str, Any]]:
         """Role and term of each node that has told them, and is there."""
         return {
             row.node: {"role": row.role, "term": row.facts["term"]}
-            for row in self._rows.values()
-            if row.node is not None and row.role and not row.is_gone and "term" in row.facts
+            for row in self.rows()
+            if row.node is not None and row.role and "term" in row.facts
         }
 
     def leader(self) -> int:
@@ -164,8 +174,23 @@ class Glance:
 
     def troubles(self) -> list[str]:
         """A sentence for each app that resets or blocks its board, and for each self-restart."""
-        facts = {row.node: row.facts for row in self.rows() if row.node and not row.is_gone}
+        facts = {row.node: row.facts for row in self.rows() if row.node}
         return app_failures.sentences(facts) + healing.sentences(facts)
+
+    def _expire(self, row: tables.Row) -> None:
+        """Drop the state of a board that is gone or silent. Only a new report brings it back."""
+        age_s = self._clock() - self._reported[row.port]
+        row.silent_s = age_s if row.is_gone or age_s >= SILENT_S else None
+        if row.silent_s is not None:
+            row.role = ""
+            row.facts = {"restarts": row.all_restarts}
+
+    def _depose(self, term: int) -> None:
+        """After an election, the role of an earlier leader is unknown until it reports again."""
+        for row in self._rows.values():
+            if row.role == "leader" and row.facts.get("term", term) < term:
+                row.role = ""
+                row.facts.pop("leader", None)
 
     def _restart(self, row: tables.Row) -> None:
         row.restarts += 1
@@ -181,6 +206,7 @@ class Glance:
                 self._restart(row)
             self._starting.discard(row.port)
         row.node = item.node
+        before = row.role, row.facts.get("term")
         if item.what == "stat":
             row.role = item.facts.get("role", row.role)
             for name in app_failures.FACTS:  # the board stops reporting them when it is over
@@ -194,6 +220,8 @@ class Glance:
                 for name, value in item.facts.items()
                 if name not in NUMBERS or isinstance(value, int)
             }
+        if row.role == "leader" and before != (row.role, row.facts.get("term")):
+            self._depose(row.facts.get("term", 0))
 
 
 class Lines:

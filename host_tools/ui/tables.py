@@ -24,6 +24,7 @@ ROLE_STYLES = {
     OUT: "red",
 }
 GONE = "gone"  # for the role of a board whose port is
+SILENT = "silent"  # in place of the role of a board that has stopped reporting
 MAX_NAME = 12  # characters of a port
 SPARABLE = "last", "applied", "interpreter", "flash", "deployed", "version"  # in this order
 MANY_YEARS = 1000
@@ -40,6 +41,7 @@ class Row:
     role: str = ""
     restarts: int = 0
     is_gone: bool = False  # its port
+    silent_s: float | None = None  # the age of its last report, if that no longer counts
     facts: dict[str, Any] = field(default_factory=dict)
 
     @property
@@ -150,16 +152,22 @@ def glance(rows: Sequence[Row]) -> Table:
         heap, rssi = row.facts.get("heap"), row.facts.get("rssi")
         made.add_row(
             UNTOLD if row.node is None else str(row.node),
-            GONE if row.is_gone else row.role or UNTOLD,
+            _role_or_silence(row),
             *facts,
             size(heap) if heap else UNTOLD,
             UNTOLD if rssi is None else f"{rssi} dBm",
             str(row.all_restarts),
             row.port,
             *[link(row.facts) for _ in links],
-            style="red" if row.is_gone else ROLE_STYLES.get(row.role),
+            style=ROLE_STYLES.get(row.role) if row.silent_s is None else "red",
         )
     return made
+
+
+def _role_or_silence(row: Row) -> str:
+    if row.silent_s is None:
+        return row.role or UNTOLD
+    return f"{GONE if row.is_gone else SILENT} {duration(int(row.silent_s * 1000))}"
 
 
 def short(port: str) -> str:

@@ -70,6 +70,7 @@ def monitor(
 
     On a terminal, each board's status stays in a table, and elections and the app's lines scroll
     below it. Ctrl-] quits. --raw also prints the status, which boards send every two seconds.
+    After five seconds without one, a row shows only how long its board has been silent.
 
     \b
       --filter '^n2 '                          only node 2

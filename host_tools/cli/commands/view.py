@@ -12,6 +12,7 @@ import click
 from click.core import ParameterSource
 
 from host_tools import compat
+from host_tools.cli import make_advice
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, interpreter_option
 from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
@@ -130,6 +131,16 @@ def own_cluster(path: Path, nodes: int) -> Cluster:
     return cluster
 
 
+def how_to_get_nodes(cluster: Cluster) -> str:
+    """Advice for a cluster of which no node answers."""
+    if any(member.mac for member in cluster.nodes.values()):
+        start = "Switch the boards on, or set new ones up with `raftctl up`."
+    else:
+        start = f"Start each node, as with `raftctl node --id {min(cluster.nodes)}`."
+    desk = "Or run a copy of the cluster on this computer: `raftctl view --desk`."
+    return make_advice.as_printed(f"{start}\n{desk}")
+
+
 async def show(
     cluster: Cluster,
     is_own: bool,
@@ -153,7 +164,11 @@ async def show(
     ended = asyncio.Event()
     compat.on_stop_signals(ended.set)
     pages = Pages(port)
-    pages.stage = Stage(cluster, is_own, interpreter, slow, pages.take, names, local)
+    pages.stage = Stage(
+        cluster, is_own, interpreter, slow, pages.take, names, local,
+        advice="" if is_own else how_to_get_nodes(cluster),
+        on_advice=lambda text: click.echo(f"No node of {cluster.path.name} answers.\n{text}"),
+    )  # fmt: skip
     async with pages.stage, pages:
         click.echo(f"{pages.address}\nCtrl-C ends it.")
         if local:

@@ -12,10 +12,9 @@ from host_tools.device import event_words
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.raftlib import ROLES
-from host_tools.ui.monitor import Watcher
+from host_tools.ui.monitor import REPORTS, SILENT_S, Watcher
 
 LISTEN_S = 0.05
-SILENT_S = 5.0  # a node tells how it stands every 2 s
 UNTOLD = "recovered", "members", "found", "board", "link", "links"  # they would crowd the page
 
 
@@ -89,7 +88,7 @@ class Boards:
 
     def _tell(self, node: int, item: Item) -> None:
         facts = item.facts
-        if item.what in (*ROLES, "stat"):
+        if item.what in REPORTS:
             self._heard[item.port] = node, time.monotonic()
         if item.what in ROLES:
             leader = node if item.what == "leader" else facts.get("leader", 0)

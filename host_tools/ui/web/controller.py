@@ -27,6 +27,7 @@ ASK_S = 0.25  # between two questions to nodes that don't tell what they do by t
 ANSWER_S = 0.5  # the longest wait for all answers
 TOLD = ("role", "term", "leader", "commit", "last")  # of a node's status
 AT_ONCE = 3  # so many of them are told by a board that is plugged in, as soon as they change
+NO_ROLE = {"role": "", "leader": 0}
 MOST_MS = 1000  # of delay
 FOUNDING_S = 30  # the longest that a twin's clients wait for its nodes
 PROBE = b"raftctl-view"  # a key that tells whether they are ready
@@ -46,7 +47,8 @@ class Stage:
 
     ports: of boards that are plugged in. twin: of which `cluster` is, if its members run apps.
     on_text(text): records in JSON, as `History` has them. facts: of each node, its latest state
-    (virtual/trace_records.py).
+    (virtual/trace_records.py). advice: how to get nodes. The pages show it while none answers, and
+    on_advice(text) is called whenever that begins.
     """
 
     def __init__(
@@ -58,7 +60,12 @@ class Stage:
         on_text: Callable[[str], None],
         ports: Sequence[str] = (),
         twin: Twin | None = None,
+        advice: str = "",
+        on_advice: Callable[[str], None] = lambda text: None,
     ) -> None:
+        self.shown_advice = ""
+        self._advice = advice
+        self._on_advice = on_advice
         self.cluster = cluster
         self.is_own = is_own
         self.history = History()
@@ -76,6 +83,8 @@ class Stage:
         slow = slow if is_own and not twin else 1
         self._world = {"slow": slow, "delay": 10 if is_own else 0, "loss": 0}
         self._lives: dict[int, list[str]] = {}
+        # When each node that runs elsewhere last reported, in the history's time
+        self._reported: dict[int, float] = {}
         self._values: dict[str, Record] = {}
         self._heard: dict[int, float] = {}  # who was asked, when it has answered last
         self._tasks: list[asyncio.Task[None]] = []
@@ -189,9 +198,20 @@ class Stage:
                 else:
                     self.tell(["p", node, "its process has ended by itself"])
             self._tell_lives(heard | self._boards.heard)
+            self._advise()
             if self.history.is_part_over():
                 self._begin_part()
             await asyncio.sleep(ASK_S)
+
+    def _advise(self) -> None:
+        is_deserted = all(self.life(node) in ("down", "silent") for node in self.cluster.nodes)
+        is_due = is_deserted and self.history.now() >= SILENT_S * 1000
+        advice = self._advice if is_due else ""
+        if advice != self.shown_advice:
+            self.shown_advice = advice
+            self._tell_world()
+            if advice:
+                self._on_advice(advice)
 
     def _take_status(self, node: int, status: dict[str, Any]) -> None:
         told = TOLD[AT_ONCE:] if node in self._boards.heard else TOLD
@@ -205,11 +225,22 @@ class Stage:
         self._take_state(node, state)
 
     def _take_state(self, node: int, state: dict[str, Any]) -> None:
+        self._reported[node] = self.history.now()
         known = self.facts.setdefault(node, {})
         changed = {name: value for name, value in state.items() if known.get(name) != value}
         if changed:
             known.update(changed)
             self.tell(["s", node, changed])
+        if known.get("role") == "leader" and changed.keys() & {"role", "term"}:
+            self._depose(known["term"])
+
+    def _depose(self, term: int) -> None:
+        """After an election, the role of an earlier leader is unknown until it reports again."""
+        for node in self._reported:
+            facts = self.facts[node]
+            if facts.get("role") == "leader" and facts["term"] < term:
+                facts |= NO_ROLE
+                self.tell(["s", node, NO_ROLE])
 
     def _tell_lives(self, found: Iterable[int] = ()) -> None:
         for node, member in self.cluster.nodes.items():
@@ -218,6 +249,7 @@ class Stage:
                 life = "paused"
             elif node in self.nodes.running:
                 life = "up"
+                self._reported.pop(node, None)
             elif node in found:
                 life, why = "elsewhere", BOARD if member.mac else ELSEWHERE
             elif member.mac or member.host != LOOPBACK:
@@ -225,19 +257,26 @@ class Stage:
             if self._lives.get(node) != [life, why]:
                 self._lives[node] = [life, why]
                 if life in ("down", "silent") and node in self.facts:
-                    self.facts[node] |= {"role": "", "leader": 0}
-                self.tell(["n", node, life, why])
+                    self.facts[node] |= NO_ROLE
+                self.tell(self._life_record(node))
+
+    def _life_record(self, node: int) -> Record:
+        """Its last field is the time since which the node has been silent, or None."""
+        life, why = self._lives[node]
+        is_silent = life == "silent" or life == "down" and node in self._reported
+        return ["n", node, life, why, self._reported.get(node, 0) if is_silent else None]
 
     def _tell_world(self) -> None:
         scenes = [[name, *SCENES[name][:2]] for name in self._scenes()]
         told = {"cuts": sorted(self._cuts), "own": self.is_own, "scenes": scenes}
+        told["advice"] = self.shown_advice
         self.tell(["w", {**self._world, **told, **({"apps": True} if self._circuits else {})}])
 
     def _begin_part(self) -> None:
         self.history.begin_part()
         self._tell_world()
         known: list[Record] = [["s", node, facts] for node, facts in self.facts.items()]
-        known += [["n", node, *life] for node, life in self._lives.items()]
+        known += map(self._life_record, self._lives)
         known += self._circuits.records() if self._circuits else []
         self.tell(*known, *self._values.values())
         for node in self.nodes.running:

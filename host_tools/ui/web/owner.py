@@ -24,9 +24,11 @@ class Owner:
     """Its methods block, and threads may call them at the same time.
 
     levels(board): what its pins put out, by their numbers; None if that isn't known.
+    advice(): how to get nodes; empty while any answers.
     """
 
-    def __init__(self, cluster_file: Path, levels: Levels) -> None:
+    def __init__(self, cluster_file: Path, levels: Levels, advice: Callable[[], str]) -> None:
+        self._advice = advice
         self._file = cluster_file
         self._levels = levels
         self._reader = Client(cluster_file, READ_S)
@@ -64,9 +66,10 @@ class Owner:
         jobs = [j for j in found.jobs if schedules.record(records.get(schedules.key_of(j.name)))]
         idle = {job.name for job in jobs if job.result != schedules.RUNNING}
         age_s = NEVER_S if self._read_at is None else time.monotonic() - self._read_at
+        text = f"{found.verdict.text} {self._advice()}".rstrip()
         return [
             ["cluster", cluster.name, age_s, []],
-            ["verdict", dataclasses.asdict(found.verdict), 0],
+            ["verdict", dataclasses.asdict(found.verdict) | {"text": text}, 0],
             *self._readings,
             *self._settings,
             *map(_job, jobs),

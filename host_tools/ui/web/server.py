@@ -55,7 +55,7 @@ class Pages:
         self._port = next(iter(self._server.sockets)).getsockname()[1]
         cluster = self.stage.cluster
         if any(map(cluster.app_of, cluster.everyone.values())):
-            self._owner = Owner(cluster.path, self.stage.levels)
+            self._owner = Owner(cluster.path, self.stage.levels, lambda: self.stage.shown_advice)
         self._flushing = asyncio.create_task(self._flush())
         return self
 

@@ -423,6 +423,60 @@ def test_at_a_glance_a_board_that_is_gone_leads_no_more() -> None:
     assert captured.get().splitlines()[1].split()[:2] == ["2", "gone"]
 
 
+class Watched:
+    """The monitor's table, with a clock that the test sets."""
+
+    def __init__(self):
+        self.now = 0.0
+        self.glance = Glance(lambda: self.now)
+
+    def receive(self, line, port="/dev/ttyUSB0"):
+        for one in LogParser(port).feed(text_of(line), AT):
+            self.glance.take(one)
+
+    def rows(self):
+        console = Console(file=StringIO(), width=80)
+        console.print(tables.glance(self.glance.rows()))
+        return [" ".join(row.split()[:-1]) for row in console.file.getvalue().splitlines()[1:]]
+
+
+@pytest.mark.parametrize("line", ["", "a line of the app", "[raft] n2 0003000 stopped"])
+def test_a_board_without_reports_shows_only_how_long_it_has_been_silent(line):
+    table = Watched()
+    table.receive(STAT)
+    table.now = 4.5
+    table.receive(line)
+    reported = table.rows()
+
+    table.now = 65
+    assert table.rows() == ["2 silent 1m05s - - - - - 0"] and not table.glance.leader()
+
+    table.receive(STAT)
+    assert table.rows() == reported and table.glance.leader() == 2
+
+
+def test_a_port_that_returns_does_not_bring_the_old_role_back():
+    table = Watched()
+    table.receive(STAT)
+
+    for state in "gone", "open":
+        table.glance.take(item(state, "port", state=state))
+
+    assert table.rows() == ["2 - - - - - - 0"]
+
+
+def test_after_an_election_the_old_leader_has_no_role_until_it_reports_one():
+    table, elected = Watched(), "[raft] n3 0002500 stat leader=3 role=leader term=5"
+    table.receive(STAT)
+
+    table.receive(elected, "/dev/ttyUSB1")
+    assert [row.split()[1] for row in table.rows()] == ["-", "leader"]
+
+    table.receive(STAT)  # as the leader of another cluster would
+    table.receive(elected, "/dev/ttyUSB1")
+    assert [row.split()[1] for row in table.rows()] == ["leader", "leader"]
+
+
 def test_a_task_that_is_left_out_is_named_for_as_long_as_the_board_says_so():
     glance = Glance()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -71,6 +72,7 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             # A plug is pulled: what the others print tells of the election
             boards[first - 1].unplug()
             browser.one(f".node.silent[data-node='{first}']")
+            browser.wait(lambda: re.search(r"silent for [1-9]\d* s", browser.text(".node.silent")))
             second = agreed(browser, boards)
             assert second != first
             browser.wait(lambda: f"Node {second} stands for election" in browser.text("#events"))
@@ -80,6 +82,19 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             # Its first lines may come before its port is listened to again.
             browser.wait(lambda: f"Node {first}: it has " in browser.text("#events"))
             assert browser.errors() == []
+
+
+def test_the_view_says_how_to_get_nodes_until_one_answers(tmp_path, monkeypatch):
+    free_cluster(tmp_path / "cluster.toml", 1)
+    monkeypatch.setenv("RAFTCTL_MAKE_TARGET", "view")
+    with opened() as browser, viewed(tmp_path) as address:
+        browser.driver.get(address)
+        browser.wait(lambda: 'make view ARGS="--desk"' in browser.text("aside"))
+        assert browser.text("#headline") == "No node answers"
+
+        browser.choose(".node.down")
+        browser.press("Start")
+        browser.wait(lambda: browser.leader() and "--desk" not in browser.text("aside"))
 
 
 def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) -> None:

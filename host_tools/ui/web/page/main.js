@@ -81,6 +81,8 @@ function draw() {
   const state = run.at(time);
   const headline = headlineOf(state, time);
   if (at("headline").textContent !== headline) at("headline").textContent = headline;
+  const advice = state.world.advice ?? "";
+  if (at("advice").textContent !== advice) at("advice").textContent = advice;
   document.body.classList.toggle("leaderless", !leaderOf(state));
   ring.draw(state, time, chosen);
   if (performance.now() - drawn > (state.world.slow > 1 ? TEXT_MS : RUSH_MS)) {

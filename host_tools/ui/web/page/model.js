@@ -8,7 +8,7 @@
  * @typedef {{id: number, life: string, why: string, role: string, term?: number, vote?: number,
  *   link?: string, leader?: number, commit?: number, last?: number, snapshot?: number, timer?: number[]|null,
  *   timerAt: number, match?: Record<string, number>, voters?: number[], others?: number[],
- *   log: Log|null}} Node
+ *   log: Log|null, silentSince?: number|null}} Node
  * @typedef {{at: number, until: number, from: number, to: number, kind: number, isLost: boolean,
  *   term: number, index: number, logTerm: number, commit: number, ctx: number, entries: number[],
  *   more: number}} Letter
@@ -16,7 +16,7 @@
  * @typedef {{title: string, app: string, on: boolean, inputs: Record<string, number>,
  *   outputs?: Record<string, any>, lines: string[]}} Board never changed, only replaced
  * @typedef {{slow: number, delay: number, loss: number, cuts: number[][], own: boolean,
- *   apps?: boolean}} World
+ *   apps?: boolean, advice?: string}} World
  * @typedef {{nodes: Map<number, Node>, world: World, letters: Letter[], values: Map<string, Value>,
  *   boards: Map<number, Board>, leaderless: number|null, scene: string}} State
  * @typedef {{at: number, text: string, node: number, kind: string}} Happening
@@ -72,6 +72,18 @@ export const leaderOf = (state) =>
 
 /** @param {Node} node */
 export const isThere = (node) => node.life === "up" || node.life === "elsewhere";
+
+/** @param {Node} node @returns {string} its role, or why it has none */
+export const roleOf = (node) => {
+  if (isThere(node)) return node.role || (node.life === "up" ? "starts" : "unknown");
+  return typeof node.silentSince === "number" ? "silent" : node.life;
+};
+
+/** @param {Node} node @param {number} time @returns {string} how long it has been silent */
+export const silenceOf = (node, time) => {
+  const s = Math.max(0, Math.floor((time - (node.silentSince ?? time)) / 1000));
+  return s < 120 ? `${s} s` : `${Math.floor(s / 60)} min`;
+};
 
 /** @param {State} state @returns {Node[]} members and whoever runs, by id */
 export const shownNodes = (state) => {
@@ -197,7 +209,7 @@ export class Run {
       this.clients.set(rest[0], rest[3]);
     } else if (what === "n") {
       const node = nodeOf(state, rest[0]);
-      [node.life, node.why] = [rest[1], rest[2]];
+      [node.life, node.why, node.silentSince] = rest.slice(1);
       if (node.life === "down" || node.life === "silent") {
         Object.assign(node, { role: "", leader: 0, timer: null, match: {} });
         state.letters = state.letters.filter((letter) => letter.from !== node.id); // never sent

@@ -1,7 +1,7 @@
 // @ts-check
 // What stands beside the ring: the node or message that was chosen, and what can be done.
 
-import { isThere, leaderOf, shownNodes } from "view/model.js";
+import { isThere, leaderOf, roleOf, shownNodes } from "view/model.js";
 import { fieldsOf, LEGEND, sentenceOf } from "view/words.js";
 import { made } from "view/logs.js";
 import { SHAPES, svg } from "view/ring.js";
@@ -59,6 +59,7 @@ function table(facts) {
 function factsOf(node) {
   /** @type {[string, string][]} */
   const facts = [];
+  if (roleOf(node) === "silent") return facts;
   if (node.term !== undefined) facts.push(["term", `${node.term}`]);
   if (node.vote !== undefined) facts.push(["voted for", node.vote ? `node ${node.vote}` : "nobody in this term"]);
   // Two short lines: one that wraps as the numbers grow would move the buttons below it.
@@ -154,8 +155,7 @@ export class Panel {
   /** @param {HTMLElement} box @param {State} state @param {Node} node */
   _drawNode(box, state, node) {
     const id = node.id;
-    const role = isThere(node) ? node.role || "starts" : node.life === "silent" ? "no answer" : node.life;
-    box.append(heading(`Node ${id}: ${role}`));
+    box.append(heading(`Node ${id}: ${roleOf(node)}`));
     box.append(table(factsOf(node)));
     if (this._act) this._drawDeeds(box, state, node, this._act);
   }
@@ -235,6 +235,7 @@ export class Panel {
 export function headlineOf(state, time) {
   const leader = leaderOf(state);
   if (leader) return `Node ${leader.id} leads in term ${leader.term}`;
+  if (state.world.advice) return "No node answers";
   if (!state.nodes.size) return "Waiting for the first node";
   const ms = (time - (state.leaderless ?? time)) / state.world.slow;
   return `No leader for ${ms < 10000 ? `${Math.floor(ms / 10) * 10} ms` : `${Math.floor(ms / 1000)} s`}`;

@@ -1,7 +1,7 @@
 // @ts-check
 // The nodes in a ring, their links, and the messages on their way.
 
-import { isThere, shownNodes } from "view/model.js";
+import { isThere, roleOf, shownNodes, silenceOf } from "view/model.js";
 import { kindOf, sentenceOf } from "view/words.js";
 
 /** @typedef {import("view/model.js").State} State */
@@ -146,16 +146,18 @@ export class Ring {
     const group = /** @type {SVGElement} */ (this._drawn.get(node.id));
     const [, timer, , , term, role, vote] = group.children;
     const isUp = isThere(node);
-    const name = isUp ? node.role || "starts" : node.life === "silent" ? "no answer" : node.life;
+    const name = roleOf(node);
     const isVoter = node.voters?.includes(node.id) ?? true;
-    const what = name === "precandidate" ? "asks around" : name;
-    const tone = node.term && node.life !== "down" ? `t${node.term % 7}` : "t-none";
+    const what = name === "precandidate" ? "asks around"
+      : name === "silent" ? `silent for ${silenceOf(node, time)}` : name;
+    const knownTerm = name === "silent" ? undefined : node.term;
+    const tone = knownTerm && node.life !== "down" ? `t${knownTerm % 7}` : "t-none";
     set(group, "class", `node ${name} ${node.life} ${tone}${isChosen ? " chosen" : ""}`);
-    write(term, node.term === undefined ? "" : `term ${node.term}`);
+    write(term, knownTerm === undefined ? "" : `term ${knownTerm}`);
     write(role, what);
     write(vote, !isUp || node.vote === undefined || !isVoter ? ""
       : node.vote ? `voted for ${node.vote === node.id ? "itself" : node.vote}` : "no vote yet");
-    set(group, "aria-label", `Node ${node.id}: ${what}, term ${node.term ?? "unknown"}`);
+    set(group, "aria-label", `Node ${node.id}: ${what}, term ${knownTerm ?? "unknown"}`);
     const left = isUp || node.life === "paused" ? timeLeft(node, state, time) : 0;
     set(timer, "stroke-dasharray", `${(left * ROUND).toFixed(1)} ${ROUND.toFixed(1)}`);
   }
