@@ -12,7 +12,7 @@ import pytest
 from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 
-from host_tools.config import cluster
+from host_tools.config import free_ports
 from host_tools.micropython import Interpreter
 from tests.support import durations, isolation, linking, own_network, sample, tiers
 from tests.support.interpreter import portable
@@ -74,11 +74,12 @@ def pytest_configure(config: pytest.Config) -> None:
             config.pluginmanager.register(durations.Recorder(file))
         return
     linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
-    # What one of them has found free is taken by another before a node uses it, or while it is down
+    # The allocator repeats no port within a process, and each worker gets a range of its own.
+    ports = free_ports.port_range()
     worker = int(config.workerinput["workerid"].removeprefix("gw"))
-    count = len(cluster.FREE_PORTS) // config.workerinput["workercount"]
-    first = cluster.FREE_PORTS[worker * count]
-    os.environ[cluster.PORTS_VARIABLE] = f"{first}-{first + count - 1}"
+    count = len(ports) // config.workerinput["workercount"]
+    first = ports[worker % config.workerinput["workercount"] * count]
+    os.environ[free_ports.PORTS_VARIABLE] = f"{first}-{first + count - 1}"
 
 
 @pytest.hookimpl(trylast=True)  # after the same file for CPython

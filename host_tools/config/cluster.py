@@ -2,20 +2,18 @@
 
 # mypy: allow-untyped-calls
 
-import errno
 import ipaddress
 import os
-import random
 import re
 import socket
 from bisect import bisect_right
-from contextlib import ExitStack
 from dataclasses import replace
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
 from host_tools.config import board_settings, timezones, tomlfile
+from host_tools.config.free_ports import free_ports
 from host_tools.config.model import (
     AUTO,
     BROADCAST,
@@ -93,8 +91,6 @@ MAX_KB = 1 << 20
 MAX_S = 1_000_000  # a node counts in ms, up to 2^30
 MAX_PRIORITY = 255
 MAX_ZONE_NAME = 64
-FREE_PORTS = range(20_000, 32_768)  # Linux and macOS hand out those from 32,768 and 49,152 on
-PORTS_VARIABLE = "RAFTCTL_FREE_PORTS"  # another range, as "20000-20099"
 APPS = FIRMWARE / "apps"
 ABSENT = "write one with `raftctl init`, or name yours with --cluster"
 MAC = re.compile(r"([0-9a-f]{2}:){5}[0-9a-f]{2}")
@@ -107,33 +103,10 @@ def on_desk(path: Path, nodes: int) -> Cluster:
 
 
 def on_free_ports(path: Path, nodes: int) -> Cluster:
-    """The same, on UDP ports that were free a moment ago, and which no client is given while a
-    node is down. Raises OSError if there are too few."""
-    ports: list[int] = []
-    candidates = _port_range(os.environ.get(PORTS_VARIABLE, ""))
-    with ExitStack() as stack:
-        for port in random.sample(candidates, len(candidates)):
-            probe = stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
-            try:
-                probe.bind((LOOPBACK, port))
-            except OSError:
-                continue
-            ports.append(port)
-            if len(ports) == 2 * nodes:
-                break
-        else:
-            raise OSError(errno.EADDRINUSE, "too few UDP ports are free: stop other programs")
+    """The same, on free ports. Raises OSError if there are too few."""
+    ports = free_ports(2 * nodes)
     members = [Member(i, LOOPBACK, ports.pop(), ports.pop()) for i in range(1, nodes + 1)]
     return Cluster(path, "demo", {m.id: m for m in members})
-
-
-def _port_range(text: str) -> range:
-    if not text:
-        return FREE_PORTS
-    match = re.fullmatch(r"(\d{1,5})-(\d{1,5})", text)
-    if not match or not 0 < int(match[1]) <= int(match[2]) <= MAX_PORT:
-        raise OSError(errno.EINVAL, f"{PORTS_VARIABLE} is {text}: give a range, as 20000-20099")
-    return range(int(match[1]), int(match[2]) + 1)
 
 
 def is_address(host: str) -> bool:

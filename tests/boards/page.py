@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from host_tools.config.free_ports import free_port
 from host_tools.device import bluetooth_memory
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import images
-from tests.boards.apps.broker import free_port
 from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.several_boards import Desk
 

@@ -11,8 +11,9 @@ import pytest
 
 from host_tools.client import Client, Unknown
 from host_tools.client.membership import Membership
-from host_tools.config.cluster import Cluster, Dead, load, on_free_ports
+from host_tools.config.cluster import Dead, load
 from host_tools.config.edit import add_node
+from host_tools.config.free_ports import free_port
 from host_tools.local.launcher import CPYTHON
 from tests.support.clusters import INTERPRETERS, free_cluster, write
 from tests.support.founded import until_founded
@@ -40,12 +41,8 @@ def running(
         assert not [line for _, line in desk.lines if " alarm " in line or " crash " in line]
 
 
-def free_ports(cluster: Cluster) -> tuple[str, ...]:
-    """Options that tell `raftctl add` where a node may be: not where one is that is down."""
-    taken = {port for m in cluster.nodes.values() for port in (m.port, m.client_port)}
-    members = on_free_ports(cluster.path, len(taken) + 1).nodes.values()
-    free = next(m for m in members if not taken & {m.port, m.client_port})
-    return "--port", str(free.port), "--client-port", str(free.client_port)
+def port_options() -> tuple[str, ...]:
+    return "--port", str(free_port()), "--client-port", str(free_port())
 
 
 def roles(told: Membership) -> dict[int, str]:
@@ -55,7 +52,7 @@ def roles(told: Membership) -> dict[int, str]:
 def test_a_node_is_added_the_leader_removed_and_leadership_moved(tmp_path: Path) -> None:
     with running(tmp_path / "cluster.toml", 3) as desk:
         desk.client.put("lamp", b"on")
-        ports = free_ports(load(desk.file))
+        ports = port_options()
 
         desk.done("add", "4", *ports)
         desk.processes.start(4)
@@ -105,7 +102,7 @@ def test_a_dead_node_is_replaced(tmp_path: Path) -> None:
         leader = desk.until_members(bool).leader
         dead = next(node for node in (1, 2, 3) if node != leader)
         desk.processes.kill(dead)
-        ports = free_ports(load(desk.file))
+        ports = port_options()
         desk.done("add", "4", *ports)
         desk.processes.start(4)
 

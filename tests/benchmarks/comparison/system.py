@@ -1,7 +1,6 @@
 """The settings that all compared systems share, and the base class that runs their nodes."""
 
 import asyncio
-import socket
 import subprocess
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -10,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from host_tools.config.cluster import LOOPBACK, Cluster, on_free_ports
+from host_tools.config.cluster import Cluster, on_free_ports
 from host_tools.local.supervisor import PROJECT
 from tests.benchmarks.desk import NODES
 
@@ -31,13 +30,7 @@ class WriteFailed(Exception):
 
 def free_cluster(path: Path) -> Cluster:
     """A cluster with the shared timeouts, on ports that are free for both UDP and TCP."""
-    while True:
-        cluster = on_free_ports(path, NODES)
-        with suppress(OSError):
-            for member in cluster.nodes.values():
-                for port in member.port, member.client_port:
-                    socket.create_server((LOOPBACK, port)).close()
-            return replace(cluster, heartbeat_ms=HEARTBEAT_MS, election_ms=ELECTION_MS)
+    return replace(on_free_ports(path, NODES), heartbeat_ms=HEARTBEAT_MS, election_ms=ELECTION_MS)
 
 
 class System(ABC):

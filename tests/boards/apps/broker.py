@@ -3,20 +3,16 @@
 import getpass
 import os
 import shutil
-import socket
 import subprocess
 import threading
 import time
+
+from host_tools.config.free_ports import free_port
 
 HOST = "127.0.0.1"
 PATIENCE_S = 30
 MOSQUITTO = shutil.which("mosquitto", path=os.environ["PATH"] + ":/usr/sbin")
 IS_INSTALLED = bool(MOSQUITTO and shutil.which("mosquitto_sub"))
-
-
-def free_port():
-    with socket.create_server((HOST, 0)) as free:
-        return free.getsockname()[1]
 
 
 class Broker:

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import socket
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
 
@@ -11,6 +10,7 @@ import pytest
 
 from host_tools import folders
 from host_tools.config.boards import BOARD_FILE
+from host_tools.config.free_ports import free_port
 from host_tools.device import detect
 from host_tools.ops.deploy.outcome import Heap
 from host_tools.toolchain import budget
@@ -170,8 +170,7 @@ async def serve():
 
 
 def test_microdot_beside_large_texts_is_refused_without_psram_and_serves_with_it(desk):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = free_port()
     texts = "".join(f"text{i} = '{i:.>500}'\n" for i in range(40))  # too much for this C3
     apps = write(desk, texts + 'relay = node.output(4, lock="light")' + WEB % port)
     shutil.copytree(Path(microdot.__file__).parent, apps / "lib" / "microdot")

@@ -9,6 +9,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 from host_tools.client import Client
+from host_tools.config.free_ports import free_port
 from host_tools.device.app_failures import LONG_MS
 from host_tools.folders import FIRMWARE
 from host_tools.local.launcher import MICROPYTHON
@@ -16,7 +17,7 @@ from host_tools.local.supervisor import Processes
 from host_tools.raftlib import messages
 from host_tools.testing import Project
 from host_tools.virtual.library import requests
-from tests.boards.apps.broker import HOST, free_port
+from tests.boards.apps.broker import HOST
 from tests.support import projects
 from tests.support.clusters import free_cluster
 from tests.support.founded import until_founded

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.boards.apps.broker import free_port
+from host_tools.config.free_ports import free_port
 from tests.boards.board import several
 from tests.boards.page import PASSWORD, save_app_and_password
 from tests.boards.several_boards import Desk

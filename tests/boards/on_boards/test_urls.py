@@ -1,7 +1,6 @@
 """Boards at URLs, which other programs offer by TCP."""
 
 import re
-import socket
 import sys
 from contextlib import ExitStack
 from pathlib import Path
@@ -12,6 +11,7 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.config.cluster import LOOPBACK
+from host_tools.config.free_ports import free_port
 from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.bridge import bridged
 from tests.boards.images import APP_OFFSET, firmware
@@ -66,8 +66,7 @@ def test_a_raw_bridge_is_flashed_at_the_only_rate_that_it_has(tmp_path: Path) ->
 
 @pytest.mark.parametrize("scheme", SCHEMES)
 def test_where_nobody_answers_that_is_said(tmp_path: Path, scheme: str) -> None:
-    with socket.create_server((LOOPBACK, 0)) as server:
-        url = f"{scheme}://{LOOPBACK}:{server.getsockname()[1]}"
+    url = f"{scheme}://{LOOPBACK}:{free_port()}"
     file = tmp_path / "firmware.bin"
     file.write_bytes(firmware(CHIP, KIND.firmware_offset))
 

@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 
 from host_tools import page as html
 from host_tools.config.board_settings import BoardSettings
+from host_tools.config.free_ports import free_port
 from host_tools.ops import page
 from host_tools.toolchain.firmware import page_server
 from raft.requests import NotCommitted, Unknown
@@ -24,7 +25,6 @@ from raft_page import access, connection
 from raft_page.access import Access
 from raft_page.connection import Connection, Refusal
 from tests.boards import deployed
-from tests.boards.apps.broker import free_port
 from tests.support.raw_http import connected, exchange, reply_on, request, rows, signed
 from tests.support.waiting import until
 

@@ -14,7 +14,8 @@ from click.testing import CliRunner
 from host_tools.bridge import connection
 from host_tools.cli import main
 from host_tools.config.bridge_settings import LOCK_KEY, Mqtt
-from tests.boards.apps.broker import HOST, free_port
+from host_tools.config.free_ports import free_port
+from tests.boards.apps.broker import HOST
 from tests.support.bridged import ENTITIES, PATIENCE_S, UNAVAILABLE, need_mosquitto, rigged
 from tests.support.founded import until_founded
 

@@ -15,6 +15,7 @@ from serial.rfc2217 import PortManager
 from serial.tools import list_ports
 from serial.urlhandler import protocol_loop
 
+from host_tools.config.free_ports import free_port
 from host_tools.device import ports
 
 WAIT_S = 10.0
@@ -135,8 +136,7 @@ def test_no_board_is_reset_by_coming_or_going(bridge: Bridge) -> None:
 def test_what_can_not_be_opened_is_explained(
     tmp_path: Path, name: str, kind: type[ports.PortError], message: str
 ) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        free = server.getsockname()[1]
+    free = free_port()
 
     with pytest.raises(ports.PortError, match=message) as raised:
         ports.open_port(name.format(tmp_path, free=free))

@@ -14,10 +14,10 @@ import tomllib
 from contextlib import ExitStack, contextmanager
 
 from host_tools.config.boards import load as load_kind
+from host_tools.config.free_ports import free_port
 from host_tools.device.event_words import TROUBLES
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import images
-from tests.boards.apps.broker import free_port
 from tests.boards.board import PROMPT, PSRAM_HEAP
 from tests.boards.several_boards import Desk
 from tests.boards.wired import AUTO_RESET, WiredBoard, virtual_usb

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 
 import pytest
 
+from host_tools.config.free_ports import free_port
 from host_tools.testing import Project
 from host_tools.virtual.hardware import modules
 from host_tools.virtual.hardware.chip import Chip
@@ -149,7 +150,7 @@ def test_a_local_client_sleeps_wakes_and_writes(tmp_path, interpreter):
         await node.deep_sleep(100)
     """
     projects.make(tmp_path, app, 1)
-    port = projects.cluster.on_free_ports(tmp_path, 1).nodes[1].port
+    port = free_port()
     file = tmp_path / "cluster.toml"
     file.write_text(f"{file.read_text()}{CLIENT}sleeps = true\nclient_port = {port}\n")
 
