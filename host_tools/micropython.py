@@ -1,6 +1,6 @@
 """Finds real MicroPython interpreters, or puts them into the project's own `.tools/`.
 
-    python -m host_tools.micropython
+    python -m host_tools.micropython [--one | --for-boards]
 
 A `micropython` on PATH serves as the native one if it is new enough. On Debian and Ubuntu
 the packages of Debian 13 are unpacked into `.tools/` and run through their own loader: nothing
@@ -8,12 +8,14 @@ is installed into the system, and root is not needed. i386 is wanted beside amd6
 words, its objects and its tick counter have the size they have on an ESP32.
 """
 
+import argparse
 import platform
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -102,10 +104,10 @@ def survey() -> tuple[list[Interpreter], dict[str, str]]:
     return found, missing
 
 
-def install() -> tuple[list[Interpreter], dict[str, str]]:
+def install(only: str | None = None) -> tuple[list[Interpreter], dict[str, str]]:
     """Gets what is missing, as far as that is possible here; returns `survey()` thereafter,
-    with the reason why something could not be got."""
-    wanted = [name for name in survey()[1] if not (TOOLS / name).exists()]
+    with the reason why something could not be got. only: the one interpreter to get."""
+    wanted = [name for name in survey()[1] if only in (None, name) and not (TOOLS / name).exists()]
     failures = {}
     if wanted:
         print(f"Getting {' and '.join(wanted)} into {TOOLS.name}/ ...", flush=True)
@@ -250,9 +252,42 @@ def run(command: list[str], timeout_s: float) -> str:
     return done.stdout
 
 
-def main() -> int:
+def install_one() -> tuple[list[Interpreter], dict[str, str]]:
+    """As `install`, but stop as soon as any interpreter runs. Nothing is missing then."""
+    reasons = {}
+    for name in expected():
+        found, missing = survey()
+        if not found:
+            found, missing = install(name)
+        if found:
+            return found[:1], {}
+        reasons[name] = missing[name]
+    return [], reasons
+
+
+def install_for_boards() -> None:
+    """Get the interpreter that virtual boards need. Raises Unavailable if they can't run here."""
+    name = expected()[0]
+    if sys.platform != "linux" or name.removeprefix(PREFIX) not in ("i386", "armhf"):
+        raise Unavailable(f"there is none for {platform.system()} on {platform.machine()}")
+    if reason := install(name)[1].get(name):
+        raise Unavailable(" ".join(reason.split()))
+
+
+def main(arguments: Sequence[str] = ()) -> int:
     """Installs and says what is there. Exit status 1 if no interpreter at all can be used."""
-    found, missing = install()
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--one", action="store_true", help="get only the first that runs")
+    parser.add_argument("--for-boards", action="store_true", help="get only that of virtual boards")
+    options = parser.parse_args(arguments)
+    if options.for_boards:
+        try:
+            install_for_boards()
+        except Unavailable as error:
+            print(f"Virtual boards need a 32-bit MicroPython: {error}", file=sys.stderr)
+            return 1
+        return 0
+    found, missing = install_one() if options.one else install()
     for interpreter in found:
         print(f"{interpreter}, {interpreter.bits} bits: {' '.join(interpreter.argv)}")
     for name, reason in missing.items():
@@ -261,4 +296,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

@@ -14,7 +14,7 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import free_ports
 from host_tools.micropython import Interpreter
-from tests.support import durations, isolation, linking, own_network, sample, tiers
+from tests.support import durations, isolation, own_network, sample, tiers
 from tests.support.interpreter import portable
 
 CPYTHON = "cpython"
@@ -73,7 +73,10 @@ def pytest_configure(config: pytest.Config) -> None:
         if file := config.getoption("record"):
             config.pluginmanager.register(durations.Recorder(file))
         return
-    linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
+    if portable.CAN_LINK:
+        from tests.support import linking
+
+        linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
     # The allocator repeats no port within a process, and each worker gets a range of its own.
     ports = free_ports.port_range()
     worker = int(config.workerinput["workerid"].removeprefix("gw"))
@@ -138,7 +141,9 @@ def pytest_terminal_summary(
 
 def ran_line(ran: Counter[str], found: list[Interpreter]) -> str:
     names = {CPYTHON: f"CPython {platform.python_version()}"} | {i.name: str(i) for i in found}
-    return "interpreters: " + ", ".join(f"{text} ({ran[name]})" for name, text in names.items())
+    used = ", ".join(f"{text} ({ran[name]})" for name, text in names.items() if ran[name])
+    unused = ", ".join(text for name, text in names.items() if not ran[name])
+    return f"interpreters: {used or 'none'}" + (f"; left out: {unused}" if unused else "")
 
 
 def missing_line(name: str, reason: str) -> str:

@@ -6,10 +6,11 @@ import subprocess
 import sys
 import textwrap
 
+import pytest
+
+from host_tools import micropython
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
-from host_tools.local import launcher
 from raft.wire import messages
-from tests.support.node_process import each_interpreter
 
 MANUAL = (MANUAL_FOLDER / "raft.md").read_text(encoding="utf-8")
 CONSENSUS = "core election follower guards leader progress reads reconfig replication rpc state"
@@ -17,6 +18,8 @@ LOADED = {
     "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",
     *(f"raft.consensus.{name}" for name in CONSENSUS.split()),
 }  # fmt: skip
+COMMANDS = {"cpython": [sys.executable]} | {i.name: i.argv for i in micropython.interpreters()[:1]}
+each_interpreter = pytest.mark.parametrize("interpreter", COMMANDS)
 
 
 def output(*command: str) -> str:
@@ -33,7 +36,7 @@ def test_the_core_loads_no_storage_sessions_or_authentication() -> None:
 
 @each_interpreter
 def test_the_example_keeps_a_command_when_its_leader_crashes(interpreter: str) -> None:
-    lines = output(*launcher.interpreter_command(interpreter), "-m", "examples.three_cores")
+    lines = output(*COMMANDS[interpreter], "-m", "examples.three_cores")
 
     committed = [line.partition("has committed ")[2] for line in lines.splitlines()]
     first, both = "[b'open the valve']", "[b'open the valve', b'close the valve']"
@@ -47,7 +50,7 @@ def test_the_manual_shows_the_example_as_it_is() -> None:
 
 @each_interpreter
 def test_a_node_joins_by_a_snapshot_and_regains_its_vote_after_a_loss(interpreter: str) -> None:
-    lines = output(*launcher.interpreter_command(interpreter), "-m", "examples.changing_cores")
+    lines = output(*COMMANDS[interpreter], "-m", "examples.changing_cores")
 
     roles = "learner", "learner", "follower"
     assert lines.splitlines() == [f"node 4 was a {r} and is a follower with 210" for r in roles]

@@ -4,6 +4,7 @@ import os
 import re
 import shlex
 import subprocess
+import tomllib
 
 import pytest
 from click.testing import CliRunner
@@ -121,6 +122,15 @@ def test_values_and_json_stay_as_they_are(monkeypatch, capsys, target, arguments
         print("`raftctl up` --port")
 
     assert capsys.readouterr().out == "`raftctl up` --port\n"
+
+
+def test_the_cores_tests_install_only_a_part_of_the_test_tools(tmp_path):
+    settings = tomllib.loads((FIRMWARE.parent / "pyproject.toml").read_text(encoding="utf-8"))
+    project = settings["project"]
+    everything = {*project["dependencies"], *project["optional-dependencies"]["dev"]}
+
+    assert set(settings["dependency-groups"]["core"]) < everything
+    assert "--editable" not in made("-n", "test-core", f"VENV={tmp_path}")
 
 
 def test_a_variable_that_a_target_cannot_use_gets_a_warning():

@@ -23,6 +23,7 @@ import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -30,11 +31,11 @@ import pytest
 
 from host_tools import micropython
 from host_tools.micropython import Interpreter
-from host_tools.toolchain.linker import LinkError
-from tests.support.interpreter import claimed, linked
+from tests.support.interpreter import claimed
 from tests.support.interpreter.run_portable import MARK
 
-ROOT = linked.ROOT
+ROOT = Path(__file__).resolve().parents[3]
+CAN_LINK = bool(find_spec("mpy_cross"))  # `make test-core` doesn't install the toolchain.
 RUNNER = "tests/support/interpreter/run_portable.py"
 SOURCES = ".:firmware"
 LINKED = "linked"  # the interpreter whose tests are
@@ -127,6 +128,8 @@ class Batch:
         """beside: all tests of the folder, which are linked at once: that is much quicker."""
         folders = SOURCES
         if self.interpreter.name == LINKED:
+            from tests.support.interpreter import linked  # only if CAN_LINK
+
             tests = {
                 f"{item.batch.module_name}:{item.test_name}"
                 for item in beside
@@ -134,7 +137,7 @@ class Batch:
             }
             try:
                 folders = linked.folders(frozenset(tests))
-            except LinkError as error:
+            except linked.LinkError as error:
                 return dict.fromkeys(names, Outcome(False, f"not linked: {error}"))
         return run_tests(self.interpreter, self.module_name, names, self.timeout_s, folders)
 
@@ -150,6 +153,8 @@ def machine_survey() -> tuple[list[Interpreter], dict[str, str]]:
 def interpreters() -> list[Interpreter]:
     """All that run tests. What is linked runs in the first, which has 32 bits if any has."""
     found = machine_survey()[0]
+    if not CAN_LINK:
+        return found
     see_all_files = [interpreter for interpreter in found if interpreter.name not in claimed.NAMES]
     return found + [replace(interpreter, name=LINKED) for interpreter in see_all_files[:1]]
 

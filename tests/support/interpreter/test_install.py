@@ -80,6 +80,23 @@ def test_without_debian_tools_the_user_is_told_what_to_install(
     assert ("brew" if sys.platform == "darwin" else "build its unix port") in said
 
 
+def test_no_further_interpreter_is_fetched_if_one_is_enough(bare_machine, monkeypatch, capsys):
+    monkeypatch.setattr(micropython, "expected", lambda: ["micropython-i386", NATIVE])
+    put_command(micropython.TOOLS / NATIVE, "echo 1.25.0; echo 64")
+
+    assert micropython.main(["--one"]) == 0
+    assert "Getting" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", ["micropython-arm64", "micropython-i386"])
+def test_one_line_says_why_virtual_boards_cannot_run(bare_machine, monkeypatch, capsys, name):
+    monkeypatch.setattr(micropython, "expected", lambda: [name])
+
+    assert micropython.main(["--for-boards"]) == 1
+    (line,) = capsys.readouterr().err.splitlines()
+    assert line.startswith("Virtual boards need a 32-bit MicroPython: ")
+
+
 def test_the_machines_own_mirror_is_asked_first(
     bare_machine: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
