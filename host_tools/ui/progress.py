@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import click
 from rich.console import Console
-from rich.progress import BarColumn, Progress, TaskID, TaskProgressColumn, TextColumn
+from rich.progress import BarColumn, Progress, SpinnerColumn, TaskID, TaskProgressColumn, TextColumn
 
 from host_tools.ops.deploy.rollout import Report
 
@@ -21,7 +21,8 @@ def reporting(console: Console, is_silent: bool) -> Iterator[Report]:
     elif console.is_terminal:
         columns = TextColumn("{task.fields[name]}"), BarColumn(), TaskProgressColumn()
         step = TextColumn("{task.description}")
-        with Progress(*columns, step, console=console, transient=True) as progress:
+        spinner = SpinnerColumn("line")  # Without colours, nothing else moves during a long step.
+        with Progress(spinner, *columns, step, console=console, transient=True) as progress:
             yield _Bars(progress).report
     else:
         yield _Lines().report
@@ -31,9 +32,12 @@ class _Bars:
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
         self._tasks: dict[str, TaskID] = {}
+        # The firmware is linked before any board reports a step.
+        self._preparing = progress.add_task("preparing", total=None, name="")
 
     def report(self, name: str, step: str, share: float | None) -> None:
         if name not in self._tasks:
+            self._progress.update(self._preparing, visible=False)
             self._tasks[name] = self._progress.add_task("", name=name)
         # `update` would keep the former total if given None, and show 0 % for this step.
         task = next(task for task in self._progress.tasks if task.id == self._tasks[name])
