@@ -24,7 +24,7 @@ _FILE = const((0x8000, 0, 0, 0, 0, 0, 0, 0, 0, 0))
 _FOLDER = const((0x4000, 0, 0, 0, 0, 0, 0, 0, 0, 0))
 
 
-def callback(*args):
+def callback(*args: object) -> object:
     """Does nothing. As `ilistdir` it shows an empty folder to an app that walks all files.
 
     `load` calls whatever has this name: on a running board, `before_load` of raft/loader.py.
@@ -37,14 +37,14 @@ class Stream(uio.IOBase):
 
     close = callback
 
-    def readinto(self, buf) -> int:
+    def readinto(self, buf: bytearray) -> int:
         # MicroPython switches threads only at jumps, so no other reader can move the position here.
         file.seek(self.start)
         size = file.readinto(buf, self.stop - self.start)
         self.start += size
         return size
 
-    def ioctl(*args) -> int:
+    def ioctl(*args: object) -> int:
         """An import requests the size of its buffer. It ignores the result of closing."""
         return _BUFFER_BYTES
 
@@ -58,7 +58,7 @@ def stat(path: str) -> tuple:
     return (_FILE, _FOLDER)[path.endswith(".py") + (path == "/")]
 
 
-def load(path: str, *args) -> Stream:
+def load(path: str, *args: object) -> Stream:
     """Open that file for reading. Raises ImportError for a missing module, and else OSError."""
     callback()
     wanted = crc32(path)

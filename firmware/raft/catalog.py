@@ -19,6 +19,10 @@ from raft.settings.rules import PREFIX as SETTINGS
 from raft.settings.setting import Setting
 from raft.survey import member_status
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.program import Node
+
 ROUND_MS = 3000  # between two rounds of status requests
 WATCHED_MS = 15000  # Those rounds go on for so long after a page's last request.
 REVIEW_MS, IDLE_REVIEW_MS = 15000, 60000  # between two reads of the declarations
@@ -28,7 +32,7 @@ MAX_NAMES = 48  # of each: settings, readings, schedules and other jobs
 class Catalog:
     """declared, readings: as a node with an app has them. is_schedule: by the name of each job."""
 
-    def __init__(self, node, boards: list) -> None:
+    def __init__(self, node: "Node", boards: list) -> None:
         """boards: those that have an app. The declarations of any other are left over."""
         self._node, self._boards = node, boards
         self.declared: list = []
@@ -87,7 +91,7 @@ class Catalog:
         finally:
             self._peer_rows = rows
 
-    def _peer_row(self, peer: int, status) -> list:
+    def _peer_row(self, peer: int, status: "dict | bool | None") -> list:
         if not isinstance(status, dict):
             return ["other", peer, "sends no status" if status else "doesn't answer", True]
         self._left_over[peer] = [

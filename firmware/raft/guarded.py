@@ -13,6 +13,16 @@ from raft.refusals import Busy
 from raft.storage.compaction import sectors_needed
 from raft.values.records import FAILED
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable, Iterator, TypeVar
+
+    from raft._hints import Buffer
+    from raft._types import StateMachine
+    from raft.node import Node
+
+    T = TypeVar("T")
+
 CHUNK_OVERHEAD = 20  # bytes
 SESSIONS_BYTES = MAX_SESSIONS * (CHUNK_OVERHEAD + MAX_RESULT)  # in a snapshot, at most
 # The formats can carry more than the documented limits, and some apps rely on that.
@@ -24,7 +34,7 @@ MEASURE_SHARE = 8
 _ERRORS = Exception, SystemExit, asyncio.CancelledError
 
 
-def as_default(node, machine):
+def as_default(node: "Node", machine: "StateMachine") -> "KeyValue | Guarded":
     """What takes the store's place. Watches and expiry reach into a KeyValue, so it stays bare."""
     return machine if isinstance(machine, KeyValue) else Guarded(node, "", machine)
 
@@ -36,7 +46,7 @@ class Guarded:
     snapshot when that was last measured.
     """
 
-    def __init__(self, node, name: str, machine) -> None:
+    def __init__(self, node: "Node", name: str, machine: "StateMachine") -> None:
         from raft.fsm.contract import check_members
 
         check_members(machine)
@@ -47,22 +57,22 @@ class Guarded:
         self._node, self._name = node, name
         self._is_halted = False  # This copy lacks a part of the state, until it is restored again.
 
-    def is_valid(self, payload) -> bool:
+    def is_valid(self, payload: "Buffer") -> bool:
         return bool(self._call("is_valid", lambda: _truth(self.machine.is_valid(bytes(payload)))))
 
-    def room_for(self, payload) -> bool:
+    def room_for(self, payload: "Buffer") -> bool:
         if self.problem:
             self.measure()
         return not self.problem and bool(
             self._call("room_for", lambda: _truth(self.machine.room_for(bytes(payload))))
         )
 
-    def query(self, payload):
+    def query(self, payload: "Buffer") -> "bytes | None":
         if self._is_halted:
             return None
-        return self._call("query", lambda: _reply(self.machine.query(bytes(payload))))
+        return self._call("query", lambda: _reply(self.machine.query(bytes(payload))))  # type: ignore[attr-defined]
 
-    def apply(self, payload, now: int) -> bytes:
+    def apply(self, payload: "Buffer", now: int) -> bytes:
         if self._is_halted:
             return FAILED
         if self._restored_sum:
@@ -84,7 +94,7 @@ class Guarded:
             self.measure()
         return result
 
-    def snapshot(self):
+    def snapshot(self) -> "Iterator[bytes]":
         """All chunks are taken at once, before the next command. Raises Busy if that fails."""
         chunks: list = []
         if self.measure(chunks) is None:
@@ -98,7 +108,7 @@ class Guarded:
         except _ERRORS as e:
             self._halt("reset", e)
 
-    def restore(self, chunk) -> None:
+    def restore(self, chunk: "Buffer") -> None:
         if not self._is_halted:
             try:
                 _truth(self.machine.restore(bytes(chunk)))
@@ -106,7 +116,7 @@ class Guarded:
             except _ERRORS as e:
                 self._halt("restore", e)
 
-    def measure(self, chunks=None):
+    def measure(self, chunks: "list[bytes] | None" = None) -> "int | None":
         """Take a snapshot, and add it to `chunks` if given. Returns its checksum, or None."""
         node = self._node
         if self._is_halted or not node.compaction.restored:
@@ -128,14 +138,15 @@ class Guarded:
                 node.compaction.reserve(total)
         return checksum
 
-    def _read(self, chunks) -> int:
+    def _read(self, chunks: "list[bytes] | None") -> int:
         size = checksum = 0
         store = self._node.store
         taken = self.machine.snapshot()
         if isinstance(taken, (str, dict)):  # Either would pass for a list, and lose the state.
             raise TypeError("it must give a list of bytes")
-        for chunk in taken:
-            chunk = _reply(chunk)
+        chunk: bytes
+        for chunk in taken:  # type: ignore[assignment]
+            chunk = _reply(chunk)  # type: ignore[assignment]
             size += len(chunk) + CHUNK_OVERHEAD
             # The second condition ends an endless iterator.
             if len(chunk) > MAX_CARRIED_CHUNK or sectors_needed(size // 2) > store.sectors:
@@ -146,14 +157,14 @@ class Guarded:
         self.used = size
         return checksum
 
-    def _call(self, method: str, call):
+    def _call(self, method: str, call: "Callable[[], T]") -> "T | None":  # type: ignore[return]
         """Returns None if the call fails."""
         try:
             return call()
         except _ERRORS as e:
             self._report(method, e)
 
-    def _halt(self, method: str, error) -> None:
+    def _halt(self, method: str, error: BaseException) -> None:
         # A restart frees the heap, and a version that fails on trial is rolled back.
         if isinstance(error, MemoryError) or "trial" in self._node.about:
             raise error
@@ -161,7 +172,7 @@ class Guarded:
         self._report(method, error)
         self.problem = self._reported
 
-    def _report(self, method: str, error) -> None:
+    def _report(self, method: str, error: BaseException) -> None:
         text = "%s() of the state machine has failed: %.80r" % (method, error)
         if text != self._reported:
             self._reported = text
@@ -172,7 +183,7 @@ class Guarded:
             self._node.events("machine_fault", name=self._name, call=method, error="%.80r" % error)
 
 
-def _checksum(chunk) -> int:
+def _checksum(chunk: bytes) -> int:
     """It ignores the order of chunks and of their bytes, because equal dicts differ in theirs."""
     if IS_CPYTHON and chunk.isascii() and chunk.decode().isprintable():
         import re
@@ -182,7 +193,7 @@ def _checksum(chunk) -> int:
     return sum(chunk)
 
 
-def _reply(value):
+def _reply(value: object) -> "bytes | None":
     """Immutable bytes, or None. Raises TypeError."""
     if isinstance(value, str):
         return value.encode()
@@ -191,7 +202,7 @@ def _reply(value):
     return value if value is None else bytes(value)
 
 
-def _truth(value) -> bool:
+def _truth(value: object) -> bool:
     if hasattr(value, "throw"):
         raise TypeError("it must not be async, or a generator")
     return bool(value)

@@ -26,6 +26,10 @@ from raft.interpreter import (
     unload,
 )
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
 # For the start: until the node's code is loaded, for the steps until its log is opened, and until
 # it runs
 BEFORE_NODE = "board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
@@ -125,7 +129,7 @@ def _is_listed(name: str, table: str) -> bool:
     return is_firmware and name[name.rfind(".") :] + " " in table
 
 
-def _remove(table: str, remove) -> None:
+def _remove(table: str, remove: "Callable[[str, str], None]") -> None:
     global _checked
     if SMALL_HEAP:
         for name in [name for name in sys.modules if _is_listed(name, table) and name not in _kept]:

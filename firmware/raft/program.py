@@ -23,14 +23,16 @@ from raft.interpreter import (
 )
 from raft.wire.messages import MAX_NUMBER
 
-if IS_CLIENT:
-    from raft.remote.driver import Driver
-else:
-    from raft.node import Node as Driver  # type: ignore[assignment]
-
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
+
+    from raft._hints import Driver
+    from raft.locks.job import Job
+elif IS_CLIENT:
+    from raft.remote.driver import Driver
+else:
+    from raft.node import Node as Driver
 
 TIMEOUT_MS = 5000
 LOOK_MS = 50  # between two looks at what tasks are told: the role, and whether it leads
@@ -61,7 +63,7 @@ class Node(Driver):
     # Apps call `from_config()` without arguments, so main.py leaves its board.start.Board here.
     deployed_on: "Any" = None
     is_served = False  # whether the app has called `serve`
-    known_jobs = None  # jobs.job.Job by key, once the app has one
+    known_jobs: "dict[bytes, Job] | None" = None  # type: ignore[assignment] # until it has a job
     _shared: "Any" = None  # what `from_config` has returned
     _failures = 0  # of leader-only tasks, in a row
 
@@ -280,7 +282,7 @@ class Node(Driver):
             raise RuntimeError("shared data isn't loaded before node.run(): read it in a task")
         if IS_CLIENT:
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
-        return self.sessions.machine.query(query)  # type: ignore[attr-defined]
+        return self.sessions.machine.query(query)
 
     def local_age_s(self) -> float:
         """The seconds since the local copy was last known to be current; infinite if it never was.
@@ -391,7 +393,7 @@ class Node(Driver):
 
     def do(self, call, *args):
         began = ticks_ms()
-        super().do(call, *args)  # type: ignore[misc]
+        super().do(call, *args)
         if self.runner:  # the node's time in the flash doesn't count against the app's task
             self.runner.excused_ms += ticks_diff(ticks_ms(), began)
 

@@ -3,6 +3,11 @@
 from raft.api.runner import Runner
 from raft.server.events import Events
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._types import Logger
+    from raft.node import Node
+
 DEBUG, INFO, WARNING, ERROR = 10, 20, 30, 40  # as in `logging`, which MicroPython lacks
 ERRORS = "alarm", "crash", "failure", "machine_fault"
 WARNINGS = (
@@ -12,7 +17,7 @@ WARNINGS = (
 
 
 class LoggedEvents(Events):
-    def __init__(self, node_id: int, logger) -> None:
+    def __init__(self, node_id: int, logger: "Logger") -> None:
         super().__init__(node_id, self._log_line)
         self.logger = logger
 
@@ -23,16 +28,16 @@ class LoggedEvents(Events):
 
 
 class LoggedRunner(Runner):
-    def failed(self, name: str, error) -> None:
+    def failed(self, name: str, error: BaseException) -> None:
         self._events.logger.exception("The task %s has failed.", name, exc_info=error)
         self._events("failure", task=name, error=repr(error))
 
 
-def runner_for(events) -> Runner:
+def runner_for(events: Events) -> Runner:
     return LoggedRunner(events) if isinstance(events, LoggedEvents) else Runner(events)
 
 
-def warn(node, text: str) -> None:
+def warn(node: "Node", text: str) -> None:
     """Write a sentence to where the node's events go."""
     if isinstance(node.events, LoggedEvents):
         node.events.logger.log(WARNING, "%s", text)

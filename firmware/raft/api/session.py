@@ -16,12 +16,18 @@ from raft.limits import OPENING_BYTES
 from raft.requests import STOPPED, NotCommitted, has_ended, outage
 from raft.wire.messages import MAX_NUMBER
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Ticks
+    from raft.client import Client
+    from raft.node import Node
+
 POLL_MS = 5
 RESEND_MS = 50  # until the first repetition; the pause doubles each time
 MAX_RESEND_MS = 400
 
 
-async def renew(client, began, limit_ms: int) -> None:
+async def renew(client: "Client", began: "Ticks", limit_ms: int) -> None:
     """Try once to give the client a new session. Raises NotCommitted if its time is over.
 
     began: the ticks at the start of its call. limit_ms: how long to wait for the log.
@@ -30,13 +36,13 @@ async def renew(client, began, limit_ms: int) -> None:
     opened = await _submit(client.node, min(limit_ms, left_ms))
     if not opened:
         return await _request(client, began)
-    client.used = began
+    client.used = began  # type: ignore[assignment, unused-ignore]
     # A late copy of a command in doubt could take effect after those of another session.
     if not (client.in_doubt and client.node.sessions.is_alive(client.session)):
         client.session, client.number = opened, 0
 
 
-async def _submit(node, limit_ms: int) -> int:
+async def _submit(node: "Node", limit_ms: int) -> int:
     """Submit the request like any command. Returns the session, or 0 if none was opened in time."""
     sessions = node.sessions
     life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
@@ -57,7 +63,7 @@ async def _submit(node, limit_ms: int) -> int:
     return opened
 
 
-async def _request(client, began) -> None:
+async def _request(client: "Client", began: "Ticks") -> None:
     """Request it at the leader's client port, as leaders of earlier versions expect."""
     node = client.node
     if ticks_diff(ticks_ms(), began) >= client.timeout_ms:

@@ -25,7 +25,7 @@ class _Handled:
                 except ValueError:
                     pass  # only the main thread gets signals
 
-    def _note(self, number: int, frame) -> None:
+    def _note(self, number: int, frame: object) -> None:
         self._number = number
         self.stop_deferring()
 

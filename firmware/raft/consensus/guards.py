@@ -7,12 +7,18 @@ from raft.consensus.rpc import COMMAND, MAX_DATA, NOOP, SNAPSHOT
 from raft.members import Members, is_valid
 from raft.refusals import Busy, Refused, TooLong
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Buffer
+    from raft.consensus.core import Core
+    from raft.consensus.rpc import Message
+
 
 class OutOfTurn(Busy):
     """The call came between `ready` and `advance`, or `advance` came without a Ready."""
 
 
-def check_turn(core) -> None:
+def check_turn(core: "Core") -> None:
     """`advance` takes the whole log for durable, so nothing may change while a Ready is open."""
     if core._ready.is_open:
         raise OutOfTurn("a Ready is being carried out: repeat this call after advance()")
@@ -22,14 +28,14 @@ def check_turn(core) -> None:
         raise ValueError("the log is newer than the term: pass Core the durable term and vote")
 
 
-def open_ready(core) -> None:
+def open_ready(core: "Core") -> None:
     core._ready.is_open = True
     for m in core.early:
         if m.kind == SNAPSHOT and not m.data:  # In a small heap the core leaves this to the driver.
             m.data = bytes(core.log.snapshot_chunk(m.offset))
 
 
-def close_ready(core) -> None:
+def close_ready(core: "Core") -> None:
     if not core._ready.is_open:
         raise OutOfTurn("no Ready is being carried out: call advance() once for each")
     core._ready.is_open = False
@@ -44,14 +50,14 @@ def check_time(elapsed_ms: int) -> None:
         raise ValueError("elapsed time is an int of 0 ms or more, not %r" % elapsed_ms)
 
 
-def check_message(core, m) -> None:
+def check_message(core: "Core", m: "Message") -> None:
     """A vote for another node would count for this one."""
     check_turn(core)
     if m.dst != core.node:
         raise Refused("this message is for node %d, not for node %d" % (m.dst, core.node))
 
 
-def checked_entry(core, kind: int, data) -> bytes:
+def checked_entry(core: "Core", kind: int, data: "Buffer") -> bytes:
     """Returns the data as bytes, because the caller may reuse its buffer."""
     check_turn(core)
     if kind not in (COMMAND, NOOP):
@@ -63,14 +69,14 @@ def checked_entry(core, kind: int, data) -> bytes:
     return bytes(data)
 
 
-def checked_submission(core, data) -> bytes:
+def checked_submission(core: "Core", data: "Buffer") -> bytes:
     data = checked_entry(core, COMMAND, data)
     if not core.log.may_repeat(data):
         raise Refused("this log can't recognize a repeated command: call propose() on the leader")
     return data
 
 
-def checked_change(core, data) -> bytes:
+def checked_change(core: "Core", data: "Buffer") -> bytes:
     """A new node can't vote until a leader has brought it up to date, so none may depend on it."""
     members = _checked_members(core, data)
     leading = core._as_leader()
@@ -85,14 +91,14 @@ def checked_change(core, data) -> bytes:
     return members.data
 
 
-def checked_recovery(core, data) -> bytes:
+def checked_recovery(core: "Core", data: "Buffer") -> bytes:
     members = _checked_members(core, data)
     if core.node not in members.voters or set(members.voters) - set(core.members.ids):
         raise Refused("the voters after a recovery are this node and other present members")
     return members.data
 
 
-def _checked_members(core, data) -> Members:
+def _checked_members(core: "Core", data: "Buffer") -> Members:
     data = checked_entry(core, COMMAND, data)
     if not is_valid(data):
         raise Refused("these bytes are no configuration: see raft/members.py")

@@ -33,7 +33,7 @@ def in_24_hours(text: str):
     half, rest = text[-2:], text[:-2].strip()
     if half not in ("am", "pm"):
         return time_of_day(text)
-    rest = time_of_day(rest if ":" in rest else rest + ":00")
+    rest = time_of_day(rest if ":" in rest else rest + ":00")  # type: ignore[assignment]
     if rest and "01" < rest < "13":
         return "%02d%s" % (int(rest[:2], 10) % 12 + 12 * (half == "pm"), rest[2:])
     return None

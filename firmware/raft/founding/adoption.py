@@ -12,10 +12,14 @@ from raft.founding.claims import (
     record_of,
 )
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.runtime.wiring import Wiring
+
 MAX_STEP = 1 << 16  # by which an id falls when founders begin again
 
 
-def consider(node, own: Claim, peer: int, theirs: Claim) -> None:
+def consider(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """The peer has another founding. Join that if it is safe."""
     core = node.core
     if own.stage >= WRITTEN:
@@ -31,7 +35,7 @@ def consider(node, own: Claim, peer: int, theirs: Claim) -> None:
             _agree(node, own, peer, theirs)
 
 
-def _agree(node, own: Claim, peer: int, theirs: Claim) -> None:
+def _agree(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """Founders with empty logs settle on one id: that of the later stage, or else the lower one.
 
     A founder that has lost an id may have lost entries with it, so the others begin again with a
@@ -49,7 +53,7 @@ def _may_renew(claim: Claim) -> bool:
     return claim.stage == FRESH and claim.id != UNMARKED
 
 
-def refound(node) -> None:
+def refound(node: "Wiring") -> None:
     """Call it right after `Core.recover`, so that the nodes that were left out become foreign."""
     own = own_claim(node)
     own.id, own.former = node.draw(1, MAX_ID), own.id
@@ -57,7 +61,7 @@ def refound(node) -> None:
     _adopt(node, own, LATE)
 
 
-def _adopt(node, claim: Claim, stage: int) -> None:
+def _adopt(node: "Wiring", claim: Claim, stage: int) -> None:
     """A new incarnation ends all sessions, so each peer is checked against the new id."""
     claim.absent = [id for id in claim.absent if id != node.id]
     save(node, claim, stage)
@@ -68,7 +72,7 @@ def _adopt(node, claim: Claim, stage: int) -> None:
     node.greeter.look()
 
 
-def save(node, claim: Claim, stage: int) -> None:
+def save(node: "Wiring", claim: Claim, stage: int) -> None:
     """Make that the record of the node's founding."""
     try:
         node.store.save_founding(record_of(claim, stage))

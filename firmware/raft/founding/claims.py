@@ -16,6 +16,10 @@ The part from offset 9 on is also the record in the flash, `Store.founding`.
 
 import struct
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.runtime.wiring import Wiring
+
 UNMARKED = 0
 MAX_ID = (1 << 30) - 1
 
@@ -47,7 +51,7 @@ def claim_in(record: bytes) -> Claim:
     return Claim(bytes(_RECORD_AT) + record if record else bytes(_ABSENT_AT))
 
 
-def own_claim(node) -> Claim:
+def own_claim(node: "Wiring") -> Claim:
     core, claim = node.core, claim_in(node.store.founding)
     if core.log.last:
         claim.stage = LEADING if core.leading else WRITTEN
@@ -58,13 +62,13 @@ def own_claim(node) -> Claim:
     return claim
 
 
-def packed_claim(node, peer: int) -> bytes:
+def packed_claim(node: "Wiring", peer: int) -> bytes:
     own = own_claim(node)
     head = struct.pack("<BII", has_joined(node, own, peer), *node.core.durable_at(peer))
     return head + record_of(own, own.stage)
 
 
-def has_joined(node, own: Claim, peer: int) -> bool:
+def has_joined(node: "Wiring", own: Claim, peer: int) -> bool:
     """Whether that member is known to have taken part in this founding.
 
     Its log may still lack the id: an earlier version drops that, and `recover` changes it. A voter

@@ -12,12 +12,16 @@ from raft.founding.claims import (
 )
 from raft.members import MAX_MEMBERS
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.runtime.wiring import Wiring
 
-def admit_claim(node, peer: int, claim: bytes) -> bool:
+
+def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
     return compare(node, peer, Claim(claim))
 
 
-def compare(node, peer: int, theirs: Claim) -> bool:
+def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
     """Act on the peer's claim. Returns whether the two have the same founding now."""
     own = own_claim(node)
     if own.id != theirs.id:
@@ -35,7 +39,7 @@ def compare(node, peer: int, theirs: Claim) -> bool:
     return is_same
 
 
-def note_present(node, own: Claim, peer: int, theirs: Claim) -> None:
+def note_present(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """Remember that the peer has joined, and so have all that it knows of."""
     members = node.core.members
     absent = [id for id in own.absent if id != peer and id in theirs.absent]
@@ -52,7 +56,7 @@ def note_present(node, own: Claim, peer: int, theirs: Claim) -> None:
             save(node, own, stage)
 
 
-def note_foreign(node, own: Claim, peer: int, stage: int) -> None:
+def note_foreign(node: "Wiring", own: Claim, peer: int, stage: int) -> None:
     """stage: of the peer's log, if that has entries of another founding; else 0."""
     foreign = node.greeter.foreign
     if stage and peer not in foreign and own.stage >= WRITTEN:
@@ -65,7 +69,7 @@ def note_foreign(node, own: Claim, peer: int, stage: int) -> None:
         node.core.withhold_vote(bool(foreign))
 
 
-def _check_age(node, peer: int, theirs: Claim) -> None:
+def _check_age(node: "Wiring", peer: int, theirs: Claim) -> None:
     """A log that has less than a peer has seen in it is an older copy."""
     core = node.core
     if (

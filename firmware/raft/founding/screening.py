@@ -5,8 +5,13 @@ from raft.founding.claims import FRESH, LEADING, UNMARKED, WRITTEN, claim_in, ha
 from raft.founding.meeting import compare, note_foreign, note_present
 from raft.wire.messages import HEADER_BYTES, HIDDEN
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.node import Node
+    from raft.wire.seal import Key, Session
 
-def admit_earlier(node, key, peer: int, incarnation: bytes) -> bool:
+
+def admit_earlier(node: "Node", key: "Key", peer: int, incarnation: bytes) -> bool:
     """Whether the peer is known to belong to this founding. If it isn't, it gets a `Screen`."""
     own, sessions = own_claim(node), node.seal.sessions
     if own.id == UNMARKED or has_joined(node, own, peer):
@@ -23,7 +28,7 @@ def admit_earlier(node, key, peer: int, incarnation: bytes) -> bool:
     return False
 
 
-def _probe(node, peer: int) -> None:
+def _probe(node: "Node", peer: int) -> None:
     """A new node is silent, but it answers a pre-vote, which changes nothing, in term 0."""
     sessions, probe = node.seal.sessions, node.core.new([], PRE_VOTE, peer)
     screen = sessions[peer]
@@ -34,7 +39,7 @@ def _probe(node, peer: int) -> None:
         sessions[peer] = screen
 
 
-def _let_in(node, peer: int) -> None:
+def _let_in(node: "Node", peer: int) -> None:
     own, session = own_claim(node), node.seal.sessions.get(peer)
     note_present(node, own, peer, own)
     note_foreign(node, own, peer, 0)
@@ -49,18 +54,18 @@ class Screen:
     hides = None
     sent = key_number = 0
 
-    def __init__(self, node, peer: int, session) -> None:
+    def __init__(self, node: "Node", peer: int, session: "Session") -> None:
         self.screened = session
         self.incarnation = session.incarnation
         self._node, self._peer, self._stage = node, peer, 0
 
-    def close(self, buf, view, n: int) -> int:
+    def close(self, buf: bytearray, view: memoryview, n: int) -> int:
         return 0
 
-    def was_there(self, frame, n: int) -> bool:
+    def was_there(self, frame: memoryview, n: int) -> bool:
         return self.screened.was_there(frame, n)
 
-    def open(self, frame, n: int) -> bool:
+    def open(self, frame: memoryview, n: int) -> bool:
         if not self.screened.open(frame, n):
             return False
         self._node.codec.repeated -= 1  # The codec will count this sound frame as a replay.
@@ -73,7 +78,7 @@ class Screen:
         return False
 
 
-def _stage_in(frame) -> int:
+def _stage_in(frame: memoryview) -> int:
     """Of the sender's log; 0 if this frame doesn't tell."""
     if frame[1] == PRE_VOTE_REPLY:  # Only a node with an empty log grants the probe.
         is_empty = frame[HEADER_BYTES + 4] or not any(frame[HEADER_BYTES : HEADER_BYTES + 4])

@@ -2,11 +2,17 @@
 
 from raft.interpreter import IS_CPYTHON
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
 
-def check_members(machine) -> None:
+    from raft._types import StateMachine
+
+
+def check_members(machine: "StateMachine") -> None:
     """Raises TypeError if it lacks a member, or has one that can't work."""
     try:
-        methods = [machine.apply, machine.is_valid, machine.room_for]
+        methods: list[Callable] = [machine.apply, machine.is_valid, machine.room_for]
         methods += [machine.snapshot, machine.reset, machine.restore]
         max_bytes = machine.max_bytes
     except AttributeError as e:
@@ -20,7 +26,7 @@ def check_members(machine) -> None:
             _check_signature(method, count)
 
 
-def _check_signature(method, count: int) -> None:
+def _check_signature(method: "Callable", count: int) -> None:
     import inspect  # type: ignore[import-not-found, unused-ignore]
 
     if inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method):

@@ -24,6 +24,12 @@ from raft.locks.hold_format import (
 from raft.requests import ClusterError
 from raft.values.padded import fields_in
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Sequence
+
+    from raft.locks.job import Job
+
 CHECKPOINT_S = 60
 UNSTABLE_REVIEW_S = 16
 MAX_REST_S = 600
@@ -37,7 +43,7 @@ def lock_id(key: bytes) -> int:
     return 1 + crc32(key) % MAX_LOCK_ID
 
 
-async def review(job, value, paused_s: int) -> None:
+async def review(job: "Job", value: "bytes | None", paused_s: int) -> None:
     """Note that value in the job, and count its times down. paused_s: see `first_holds`."""
     is_new_holder = job.state == "running" and not job.review_at_s
     known_s = job.holds[UNSTABLE_S]
@@ -58,7 +64,7 @@ async def review(job, value, paused_s: int) -> None:
         await _store(job, holds)
 
 
-async def _review_lock(job) -> int:
+async def _review_lock(job: "Job") -> int:
     """Return the id of the job's shared lock, or 0, and reserve the key for that lock's pause."""
     if not (job.schedule and job.schedule.shared):
         return 0
@@ -71,7 +77,7 @@ async def _review_lock(job) -> int:
     return shared_id
 
 
-def _share_instability(job, known_s: int) -> int:
+def _share_instability(job: "Job", known_s: int) -> int:
     """Adopt the stored time if it isn't `known_s`, so that restarts don't clear the count.
 
     Returns the time to store. Until the job is unstable, only the board that takes an expired lock
@@ -94,7 +100,7 @@ def _share_instability(job, known_s: int) -> int:
     return own_s if has_ended or abs(own_s - stored_s) > CHECKPOINT_S else stored_s
 
 
-def _note(job, value) -> None:
+def _note(job: "Job", value: "bytes | None") -> None:
     """Each time ends by this board's clock, counted from when the board first saw it."""
     holds, now_s = fields_in(value, NO_HOLDS) or NO_HOLDS, job.clock_ms() // 1000
     ends, job.review_at_s = list(job.hold_ends), now_s + FOR_EVER_S
@@ -107,12 +113,12 @@ def _note(job, value) -> None:
     job.paused_s = max(holds[OWNER_S], holds[APP_S])
 
 
-def _is_renewed(old, new, field: int) -> bool:
+def _is_renewed(old: "Sequence[int]", new: "Sequence[int]", field: int) -> bool:
     serial = OWNER_SERIAL if field == OWNER_S else APP_SERIAL if field == APP_S else LAST_REST_S
     return new[field] > old[field] or new[serial] != old[serial]
 
 
-def _counted_down(job) -> list:
+def _counted_down(job: "Job") -> list:
     holds = list(job.holds)
     for field in range(OWNER_S, SERIES_S + 1):
         if holds[field] < FOR_EVER_S:
@@ -120,14 +126,14 @@ def _counted_down(job) -> list:
     return holds
 
 
-async def clear(job, field: int) -> None:
+async def clear(job: "Job", field: int) -> None:
     """Unless the holds have changed since they were read."""
     holds = list(job.holds)
     holds[field] = 0
     await _store(job, holds)
 
 
-async def rest_after_overrun(job, first_s: int, ttl_s: int) -> None:
+async def rest_after_overrun(job: "Job", first_s: int, ttl_s: int) -> None:
     """Make all boards wait as long as a single board would, after the lock has expired."""
     for _ in range(ATTEMPTS):
         holds = _counted_down(job)
@@ -138,7 +144,7 @@ async def rest_after_overrun(job, first_s: int, ttl_s: int) -> None:
         await job.read_holds(0)
 
 
-async def _store(job, holds: list) -> bool:
+async def _store(job: "Job", holds: list) -> bool:
     try:
         return await job.swap(hold_key(job.key), job.hold_value, encoded_holds(holds))
     except ClusterError:

@@ -10,7 +10,9 @@ from raft.locks.locking import HELD, LOST, LockLost, Taking, holder_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Any
+    from typing import Any, Sequence
+
+    from raft.program import Node
 
 POLL_MS = 1000
 TRY_S = 5  # A board that leaves a run to the others pauses for at least twice as long.
@@ -79,15 +81,17 @@ class Job:
     fault = ""  # see board/app/proof.py
     # holds.py writes these: its holds, when each ends here, their value, the longer pause, and when
     # it counts them down next. The last is 0 once this board has taken the lock.
+    holds: "Sequence[int]"
+    hold_ends: "Sequence[int]"
     holds = hold_ends = NO_HOLDS
-    hold_value = None
+    hold_value: "bytes | None" = None
     paused_s = review_at_s = 0
     skipped_ms = 0  # that a simulation has jumped over
     _number = _expiry = 0  # the latest fencing number, and when another board's lock would expire
     unstable_until = 0
     took_expired = 0  # 1 from taking a lock that wasn't released until holds.py counts that
 
-    def __init__(self, node, key: bytes) -> None:
+    def __init__(self, node: "Node", key: bytes) -> None:
         self.node = node
         self.key = key
         self.start_over()

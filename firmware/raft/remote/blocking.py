@@ -99,7 +99,7 @@ class Client:
             from raft.values.json_text import read_value
 
             for page in self._keys(b"_settings/", began):
-                for row in read_value(self._get(page, began) or b"[]")[1:]:
+                for row in read_value(self._get(page, began) or b"[]")[1:]:  # type: ignore[index]
                     if key == b"settings/" + row[0].encode():
                         value = stored(entered(row, value))
         return value

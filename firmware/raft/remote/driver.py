@@ -212,7 +212,7 @@ class Driver:
         if runner and runner.has_failures:
             from raft.server.task_fields import task_fields
 
-            status.update(task_fields(self))
+            status.update(task_fields(self))  # type: ignore[arg-type]
         return status
 
     def _report(self) -> None:

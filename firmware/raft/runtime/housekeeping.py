@@ -128,7 +128,7 @@ class Housekeeping(Pacing):
         if not claim:
             from raft.founding.screening import admit_earlier
 
-            return admit_earlier(self, key, peer, incarnation)
+            return admit_earlier(self, key, peer, incarnation)  # type: ignore[arg-type]
         from raft.founding.meeting import admit_claim
 
         return admit_claim(self, peer, claim)

@@ -14,22 +14,29 @@ from raft.schedules.ledger import PREFIX, Record, is_old_holder
 from raft.values.counters import parse_lock
 from raft.values.padded import fields_in
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable, Sequence
+
+    from raft._hints import Ticks
+    from raft.schedules.controller import Control
+
 ATTEMPTS = 20
 CONTENDED = "the job's record keeps changing: try again"
 
 
-async def current_record(handle) -> Record:
+async def current_record(handle: "Control") -> Record:
     """A job that is no schedule gets a blank record with its pause."""
     began = await handle.node.client().opened()
     record = Record(await handle.read_key(PREFIX + handle.key, began))
     if not record.is_stored:
         holds = fields_in(await handle.read_key(hold_key(handle.key), began), NO_HOLDS)
         _require_started(handle, holds)
-        record.paused_s = max(holds[OWNER_S], holds[APP_S])
+        record.paused_s = max(holds[OWNER_S], holds[APP_S])  # type: ignore[index]
     return record
 
 
-async def send_request(handle, board: int) -> None:
+async def send_request(handle: "Control", board: int) -> None:
     began, paused_s = await _begin(handle), 0
     shared_id = (await _holds(handle, handle.key))[LOCK_ID]
     for name in await _names(handle) if shared_id else ():
@@ -41,7 +48,7 @@ async def send_request(handle, board: int) -> None:
     await _change_record(handle, began, request_run, board, paused_s)
 
 
-async def send_order(handle, pause_s) -> None:
+async def send_order(handle: "Control", pause_s: "int | None") -> None:
     """pause_s: see `order_holds`. The pause of a lock also stops each schedule that shares it."""
     await _store_order(handle, pause_s, False)
     for name in await _names(handle) if pause_s else ():
@@ -56,12 +63,12 @@ def _id_of(name: bytes) -> int:
     return lock_id(hold_key(name))
 
 
-async def _holds(handle, name: bytes):
+async def _holds(handle: "Control", name: bytes) -> "Sequence[int]":
     began = await handle.node.client().opened()
     return fields_in(await handle.read_key(hold_key(name), began), NO_HOLDS) or NO_HOLDS
 
 
-async def _names(handle) -> list:
+async def _names(handle: "Control") -> list:
     """The jobs that have holds, including those of other boards' apps."""
     from raft.values.listing import keys_answer, keys_query
 
@@ -74,7 +81,7 @@ async def _names(handle) -> list:
     return [key[len(prefix) :] for key in keys]
 
 
-async def _store_order(handle, pause_s, is_known: bool) -> None:
+async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> None:
     from raft.schedules.control import order_holds, order_record
 
     began, key = await _begin(handle), hold_key(handle.key)
@@ -92,7 +99,9 @@ async def _store_order(handle, pause_s, is_known: bool) -> None:
     raise NotCommitted(CONTENDED)
 
 
-async def _swap_holds(handle, began, value, holds: list, has_record: bool) -> bool:
+async def _swap_holds(
+    handle: "Control", began: "Ticks", value: "bytes | None", holds: list, has_record: bool
+) -> bool:
     try:
         return await _swap(handle, began, hold_key(handle.key), value, encoded_holds(holds))
     except NotCommitted as e:
@@ -101,7 +110,7 @@ async def _swap_holds(handle, began, value, holds: list, has_record: bool) -> bo
         return True  # A full store has no room for the key, and the record alone has to do.
 
 
-async def _begin(handle):
+async def _begin(handle: "Control") -> "Ticks":
     began = await handle.node.client().opened()
     lock = parse_lock(await handle.read_key(handle.key, began))
     if lock and is_old_holder(lock[1]):
@@ -109,7 +118,9 @@ async def _begin(handle):
     return began
 
 
-async def _change_record(handle, began, command, *arguments) -> None:
+async def _change_record(
+    handle: "Control", began: "Ticks", command: "Callable", *arguments: object
+) -> None:
     for _ in range(ATTEMPTS):
         value = await handle.read_key(PREFIX + handle.key, began)
         record = Record(value)
@@ -120,16 +131,18 @@ async def _change_record(handle, began, command, *arguments) -> None:
     raise NotCommitted(CONTENDED)
 
 
-async def _swap(handle, began, key: bytes, old, new: bytes) -> bool:
+async def _swap(
+    handle: "Control", began: "Ticks", key: bytes, old: "bytes | None", new: bytes
+) -> bool:
     return (
         old == new or await handle.node.client().command(cas(key, old, new), False, began) == b"\1"
     )
 
 
-def _is_job(handle, hold_value) -> bool:
+def _is_job(handle: "Control", hold_value: "bytes | None") -> bool:
     return bool(hold_value) or handle.key in (handle.node.known_jobs or ())
 
 
-def _require_started(handle, is_started) -> None:
+def _require_started(handle: "Control", is_started: object) -> None:
     if not is_started:
         raise ValueError("no board has started the schedule %s" % handle.key.decode())

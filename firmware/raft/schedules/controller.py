@@ -4,13 +4,20 @@ from raft import requests
 from raft.locks.hold_format import FOR_EVER_S
 from raft.schedules.history import PREFIX as HISTORY_PREFIX
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Awaitable
+
+    from raft._hints import Ticks
+    from raft.program import Node
+
 
 class Control:
     """See `Node.job_control`. Its methods raise ClusterError, or ValueError with the reason."""
 
     is_owner = False  # The page gives the owner's commands, which can also end the app's pause.
 
-    def __init__(self, node, key: bytes) -> None:
+    def __init__(self, node: "Node", key: bytes) -> None:
         self.node = node
         self.key = key
 
@@ -44,7 +51,7 @@ class Control:
     async def stop(self) -> None:
         await self._order(None)
 
-    async def pause(self, seconds=None) -> None:
+    async def pause(self, seconds: "int | None" = None) -> None:
         from raft.schedules.control import pause_length
 
         await self._order(pause_length(seconds))
@@ -52,11 +59,11 @@ class Control:
     async def unpause(self) -> None:
         await self._order(0)
 
-    def _order(self, pause_s):
+    def _order(self, pause_s: "int | None") -> "Awaitable[None]":
         from raft.schedules.commands import send_order
 
         return send_order(self, pause_s)
 
-    async def read_key(self, key: bytes, began):
+    async def read_key(self, key: bytes, began: "Ticks") -> "bytes | None":
         query = requests.get_query(key)
         return requests.get_answer(await self.node.client().query(query, False, began))

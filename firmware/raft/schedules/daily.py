@@ -8,6 +8,13 @@ from raft.daytime.timekeeper import JUMP_S
 from raft.daytime.timetable import next_time
 from raft.schedules.ledger import COUNTED, HANDLED, UNKNOWN_UTC, VOID
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Sequence
+
+    from raft.schedules.ledger import Record
+    from raft.schedules.view import View
+
 
 class Daily:
     """zone, timetable: see daytime/timetable.py. The latter is empty while the setting is bad."""
@@ -16,7 +23,7 @@ class Daily:
     timetable: tuple = ()
     _spelled = ""  # the times and days that `timetable` was read from
 
-    def __init__(self, late_s: int, ahead_s: int, zone) -> None:
+    def __init__(self, late_s: int, ahead_s: int, zone: "Sequence") -> None:
         self.late_s, self.ahead_s, self.zone = late_s, ahead_s, zone
 
     def configure(self, when: tuple) -> None:
@@ -29,7 +36,7 @@ class Daily:
             known, self._spelled = parse(*given), repr(given)
         self.timetable = known
 
-    def plan(self, record, view):
+    def plan(self, record: "Record", view: "View") -> "int | None":
         memory, now = record.memory, view.utc
         if now and (view.jump_s or memory[COUNTED] != record.number + record.missed):
             from raft.schedules.due import remember
@@ -51,7 +58,9 @@ class Daily:
             record.next_due, memory[VOID] = self.after(max(now, memory[HANDLED])), 0
         return 1000 * (record.next_due - now)
 
-    def catch_up(self, record, view, wait_ms: int, refusal: str, is_trusted: bool) -> bool:
+    def catch_up(
+        self, record: "Record", view: "View", wait_ms: int, refusal: str, is_trusted: bool
+    ) -> bool:
         if wait_ms > 0:
             record.epoch = view.epoch
             return False
@@ -59,15 +68,15 @@ class Daily:
 
         return settle_due(self, record, view, refusal or "missed" * (not is_trusted))
 
-    def note_start(self, record, view, is_due: bool) -> None:
+    def note_start(self, record: "Record", view: "View", is_due: bool) -> None:
         from raft.schedules.due import note_run
 
         note_run(self, record, view, is_due)
 
-    def due_in_ms(self, record, view) -> int:
+    def due_in_ms(self, record: "Record", view: "View") -> int:
         return record.next_due and view.utc and 1000 * (record.next_due - view.utc)
 
-    def age_s(self, record, view) -> int:
+    def age_s(self, record: "Record", view: "View") -> int:
         return view.utc - record.due
 
     def after(self, utc: int) -> int:

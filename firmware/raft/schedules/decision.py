@@ -2,6 +2,13 @@
 
 from raft.locks.hold_format import FOR_EVER_S
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Timing
+    from raft.schedules.ledger import Record
+    from raft.schedules.run import Run
+    from raft.schedules.view import View
+
 IDLE, WAIT, START = 0, 1, 2  # WAIT: a run is due, and waits for its outputs
 
 CHECKPOINT_S = 60
@@ -9,7 +16,7 @@ REQUEST_MS = 30000  # for which a request outlives a change of holders, or a pau
 OVERDUE_MS = 60000
 
 
-def decide(record, view, timing) -> int:
+def decide(record: "Record", view: "View", timing: "Timing") -> int:
     """Change the record into the one to store, and return what to do once it is stored.
 
     record: a ledger.Record. view: the holder's view.View. timing: the settings, as an
@@ -27,7 +34,7 @@ def decide(record, view, timing) -> int:
         if refusal:
             record.result = "stopped"
         elif is_own(record, view):
-            _follow_run(record, view.run, wait_ms)
+            _follow_run(record, view.run, wait_ms)  # type: ignore[arg-type]
         else:
             return _take_over(record, view, timing, wait_ms, is_trusted)
         return IDLE
@@ -43,13 +50,13 @@ def decide(record, view, timing) -> int:
     return _start(record, view, timing)
 
 
-def is_own(record, view) -> bool:
+def is_own(record: "Record", view: "View") -> bool:
     """Whether the record's run is going on on this board."""
     is_here = record.result == "running" and record.board == view.board
     return is_here and view.run is not None and view.run.number == record.number
 
 
-def pass_over(record, result: str, count: int) -> None:
+def pass_over(record: "Record", result: str, count: int) -> None:
     """Record that result for so many due times, none of which starts."""
     record.result = result
     if result == "missed":
@@ -59,7 +66,7 @@ def pass_over(record, result: str, count: int) -> None:
         record.board = record.booked_s = 0
 
 
-def _update_orders(record, view) -> None:
+def _update_orders(record: "Record", view: "View") -> None:
     age_ms = view.now_ms - view.ordered_ms
     is_fresh = view.has_seen_order and age_ms < REQUEST_MS
     if (view.is_new_holder or view.is_stopped) and not is_fresh:
@@ -70,7 +77,7 @@ def _update_orders(record, view) -> None:
     record.paused_s = max(record.paused_s, view.paused_s)
 
 
-def _follow_run(record, run, wait_ms) -> None:
+def _follow_run(record: "Record", run: "Run", wait_ms: "int | None") -> None:
     record.booked_s = run.wanted_s
     if run.result:
         _end(record, run.result)
@@ -78,7 +85,9 @@ def _follow_run(record, run, wait_ms) -> None:
         record.problem = "overdue"
 
 
-def _take_over(record, view, timing, wait_ms, is_trusted: bool) -> int:
+def _take_over(
+    record: "Record", view: "View", timing: "Timing", wait_ms: "int | None", is_trusted: bool
+) -> int:
     """The run's board has lost the lock. One without a booking was started without `resume`."""
     if is_trusted and timing.ahead_s and record.booked_s:
         if record.problem == "time":
@@ -89,7 +98,7 @@ def _take_over(record, view, timing, wait_ms, is_trusted: bool) -> int:
     return IDLE
 
 
-def _start(record, view, timing) -> int:
+def _start(record: "Record", view: "View", timing: "Timing") -> int:
     if not view.is_ready:
         record.problem = "waiting"
         return WAIT
@@ -98,6 +107,6 @@ def _start(record, view, timing) -> int:
     return START
 
 
-def _end(record, result: str) -> None:
+def _end(record: "Record", result: str) -> None:
     record.result = result
     record.cuts += result in ("cut", "failed")

@@ -8,6 +8,12 @@ from raft.daytime.timetable import local_time, next_time, offset_at
 from raft.schedules.decision import pass_over
 from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.schedules.daily import Daily
+    from raft.schedules.ledger import Record
+    from raft.schedules.view import View
+
 MIN_LATE_S = 5  # Even a run that is on time starts a little late.
 MAX_RESULTS = 20  # of single due times in one decision, which must not hold up the node
 WEEK_S = 7 * 86400
@@ -15,7 +21,7 @@ MAYBE_PAUSED = "it may have been due during a pause or stop"
 TOO_SOON = "it would follow the last run too soon"
 
 
-def remember(daily, record, view) -> None:
+def remember(daily: "Daily", record: "Record", view: "View") -> None:
     """Bring the memory up to the record, and to a jump of the clock."""
     memory, count = record.memory, record.number + record.missed
     if memory[COUNTED] < count:
@@ -31,7 +37,7 @@ def remember(daily, record, view) -> None:
         memory[LAST] = _last_run(memory, view, view.jump_s)
 
 
-def _last_due(daily, record, view) -> int:
+def _last_due(daily: "Daily", record: "Record", view: "View") -> int:
     """The last due time that has a result.
 
     A new record has none, and a request has replaced it if the memory missed that, as under an
@@ -45,12 +51,12 @@ def _last_due(daily, record, view) -> int:
     return _before(daily, daily.after(min(now, (record.next_due or now + 1) - 1)))
 
 
-def _last_run(memory: list, view, jump_s: int) -> int:
+def _last_run(memory: list, view: "View", jump_s: int) -> int:
     """When it was due, by the present clock. At least the cluster's time has passed since."""
     return min(memory[LAST] + jump_s, view.utc - max(0, view.stamp - memory[LAST_STAMP]))
 
 
-def moved(daily, record) -> int:
+def moved(daily: "Daily", record: "Record") -> int:
     """An edit has removed the announced time. Its day's nearest without a result stands for it."""
     due, zone = record.next_due, daily.zone
     later, day = daily.after(due), local_time(zone, due)[2]
@@ -60,7 +66,7 @@ def moved(daily, record) -> int:
     return later if local_time(zone, later)[2] == day and later - due < due - earlier else earlier
 
 
-def settle_due(daily, record, view, refusal: str) -> bool:
+def settle_due(daily: "Daily", record: "Record", view: "View", refusal: str) -> bool:
     """Give a result to each due time that can't run. Returns whether the latest one can."""
     _pass_weeks(daily, record, view.utc, refusal or "missed")
     for _ in range(MAX_RESULTS):
@@ -73,7 +79,7 @@ def settle_due(daily, record, view, refusal: str) -> bool:
     return False
 
 
-def _obstacle(daily, record, view) -> str:
+def _obstacle(daily: "Daily", record: "Record", view: "View") -> str:
     """The result of the announced time, if that can't run."""
     due = record.next_due
     if due <= record.memory[VOID]:
@@ -87,7 +93,7 @@ def _obstacle(daily, record, view) -> str:
     return ""
 
 
-def note_run(daily, record, view, is_due: bool) -> None:
+def note_run(daily: "Daily", record: "Record", view: "View", is_due: bool) -> None:
     if is_due:
         record.missed += _advance(daily, record) - 1
     else:  # The memory passes over a run on request.
@@ -95,14 +101,14 @@ def note_run(daily, record, view, is_due: bool) -> None:
         record.memory[COUNTED] = record.number + record.missed
 
 
-def _advance(daily, record) -> int:
+def _advance(daily: "Daily", record: "Record") -> int:
     """Announce the next time. Returns how many were due at once: summer time can merge two."""
     due, (times, days) = record.next_due, daily.timetable
     record.due, record.next_due = due, daily.after(due)
     return sum([next_time(([time], days), daily.zone, due - 1) == due for time in times])
 
 
-def _pass_weeks(daily, record, now: int, result: str) -> None:
+def _pass_weeks(daily: "Daily", record: "Record", now: int, result: str) -> None:
     """A clock can jump by years, so all weeks but the last are counted at once."""
     due, (times, days) = record.next_due, daily.timetable
     weeks = (now - due) // WEEK_S - 1
@@ -113,7 +119,7 @@ def _pass_weeks(daily, record, now: int, result: str) -> None:
         record.next_due = daily.after(later + 60 * shift - 1)
 
 
-def _before(daily, due: int) -> int:
+def _before(daily: "Daily", due: int) -> int:
     """The time of the timetable before that one, by bisection."""
     low, high = due - 2 * WEEK_S, due - 1
     while high - low > 1:

@@ -13,6 +13,10 @@ Only the holder of the lock writes it, from the schedule's record. So the next h
 write that a failure has prevented, and nothing that decides about a run depends on it.
 """
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Buffer
+
 PREFIX = b"_runs/"
 COUNT = 10
 HEAD, HEAD_BYTES = "<BI", 5
@@ -21,5 +25,5 @@ SIZE = HEAD_BYTES + COUNT * ENTRY_BYTES
 RESULTS = "", "missed", "running", "done", "cut", "failed", "skipped", "stopped"
 
 
-def is_history(value) -> bool:
-    return bool(value) and len(value) == SIZE and value[0] == 1
+def is_history(value: "Buffer | None") -> bool:
+    return bool(value) and len(value) == SIZE and value[0] == 1  # type: ignore[arg-type, index]

@@ -6,6 +6,13 @@ is never too early. The holder logs the remaining time each minute, for boards t
 
 from raft.schedules.decision import CHECKPOINT_S, pass_over
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
+    from raft.schedules.ledger import Record
+    from raft.schedules.view import View
+
 MAX_EVERY_S = 366 * 24 * 3600
 QUEUED_S = 2  # between the checkpoints of a run that is due, by which it keeps its place
 
@@ -19,12 +26,12 @@ class Interval:
     def __init__(self, late_s: int, ahead_s: int) -> None:
         self.late_s, self.ahead_s = late_s, ahead_s
 
-    def configure(self, every_s) -> None:
+    def configure(self, every_s: "float | Callable[[], float]") -> None:
         """Read the setting. Raises what a bad one does."""
         self._every_s = 0
         self._every_s = checked_interval(every_s() if callable(every_s) else every_s)
 
-    def plan(self, record, view):
+    def plan(self, record: "Record", view: "View") -> "int | None":
         """Note in the record when the next run is due. Returns the ms until then, or None."""
         every_s = self._every_s
         if not every_s:
@@ -39,7 +46,9 @@ class Interval:
             record.next_due, record.wait_s, record.every_s = 0, wait_s, every_s
         return wait_ms
 
-    def catch_up(self, record, view, wait_ms: int, refusal: str, is_trusted: bool) -> bool:
+    def catch_up(
+        self, record: "Record", view: "View", wait_ms: int, refusal: str, is_trusted: bool
+    ) -> bool:
         """Record the results of the due times that can't run. Returns whether one can."""
         record.epoch = view.epoch
         if is_trusted and not (refusal and wait_ms <= 0):
@@ -49,22 +58,22 @@ class Interval:
         record.number, record.wait_s = record.number or 1, record.every_s
         return False
 
-    def note_start(self, record, view, is_due: bool) -> None:
+    def note_start(self, record: "Record", view: "View", is_due: bool) -> None:
         """The next interval counts from this start. is_due: false for a run on request."""
         if is_due:
             record.missed += max(0, -record.wait_s) // record.every_s
         record.wait_s = record.every_s
 
-    def due_in_ms(self, record, view) -> int:
+    def due_in_ms(self, record: "Record", view: "View") -> int:
         """Until the run that the record announces; 0 if it has none. This needs no settings."""
         return record.every_s and view.started_ms + 1000 * record.every_s - view.now_ms
 
-    def age_s(self, record, view) -> int:
+    def age_s(self, record: "Record", view: "View") -> int:
         """The seconds by which `late_s` judges a run that has started."""
         return (view.now_ms - view.started_ms) // 1000
 
 
-def checked_interval(every_s) -> int:
-    if type(every_s) not in (int, float) or not 1 <= every_s <= MAX_EVERY_S:
+def checked_interval(every_s: object) -> int:
+    if type(every_s) not in (int, float) or not 1 <= every_s <= MAX_EVERY_S:  # type: ignore[operator]
         raise ValueError("every_s=%.20r: give seconds, up to a year" % (every_s,))
-    return int(every_s)
+    return int(every_s)  # type: ignore[call-overload]

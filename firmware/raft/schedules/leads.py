@@ -34,7 +34,7 @@ class Leads:
         self._leads: list = []
         self._partners: dict = {}  # by the bit of a pin that is on: what has been on beside it
 
-    def begin_step(self, mask: int, repeat, length_ms: int) -> None:
+    def begin_step(self, mask: int, repeat: "bool | None", length_ms: int) -> None:
         current = self._current
         if not (current and mask == self._mask and repeat == (current.is_marked or None)):
             self._close(mask, repeat)
@@ -54,7 +54,7 @@ class Leads:
             if lead is not self._current and lead.pins & active == lead.pins:
                 lead.owed_ms -= ms if lead is first or not lead.is_marked else 0
 
-    def first(self, mask: int):
+    def first(self, mask: int) -> "Lead | None":
         """The lead time that has to pass before all of those outputs may be on, or None."""
         for lead in self._leads:
             is_repeated = lead.is_marked and lead is not self._current
@@ -77,7 +77,7 @@ class Leads:
                 return UNMARKED
         return ""
 
-    def _close(self, mask: int, repeat) -> None:
+    def _close(self, mask: int, repeat: "bool | None") -> None:
         """The outputs have changed to that mask."""
         for lead in self._leads:
             if lead.is_marked:
@@ -98,7 +98,7 @@ class Leads:
             is_clear = gone & self._marked or lead.allowed & mask == lead.pins & mask
             lead.allowed = lead.pins & mask if is_clear else 0
 
-    def _open(self, mask: int, repeat) -> None:
+    def _open(self, mask: int, repeat: "bool | None") -> None:
         before, self._mask, self._current = self._mask, mask, None
         partners = self._note_partners(mask)
         if repeat:

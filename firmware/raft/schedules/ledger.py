@@ -53,6 +53,19 @@ class Record:
         paused_s                what is left of a pause
     """
 
+    epoch: int
+    number: int
+    missed: int
+    cuts: int
+    result: str
+    board: int
+    due: int
+    booked_s: int
+    next_due: int
+    wait_s: int
+    every_s: int
+    problem: str
+
     # These two aren't part of the value. The memory is stored beside it, and the history gets the
     # remark, which says why `decide` has skipped a run.
     memory: list

@@ -22,13 +22,20 @@ from raft.schedules.history import (
 )
 from raft.schedules.ledger import ALL_DONE_S
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.locks.job import Job
+    from raft.schedules.ledger import Record
+    from raft.schedules.run import Run
+    from raft.schedules.schedule import Schedule
+
 _MISSED, _RUNNING, _DONE = 1, 2, 3  # in RESULTS
 # To spare the flash, the history gets a write in HISTORY_MS on average, after a burst of thirty.
 # Only the first ten of a burst may be for a run that hasn't ended.
 HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
 
 
-async def update(schedule, run) -> None:
+async def update(schedule: "Schedule", run: "Run | None") -> None:
     """Bring it up to the schedule's record. run: its run.Run, if this board has had that.
 
     Notes in the schedule the seconds of the longest run that was done. Raises ClusterError.
@@ -48,7 +55,7 @@ async def update(schedule, run) -> None:
     schedule.longest_s = _longest_s(value)
 
 
-def _may_write(schedule, now_ms: int) -> bool:
+def _may_write(schedule: "Schedule", now_ms: int) -> bool:
     burst_ms = START_BURST_MS if schedule.record.result == "running" else BURST_MS
     if schedule.history_ms - now_ms >= burst_ms:
         return False
@@ -56,7 +63,7 @@ def _may_write(schedule, now_ms: int) -> bool:
     return True
 
 
-async def _read(job, key: bytes) -> memoryview:
+async def _read(job: "Job", key: bytes) -> memoryview:
     """The command that puts the present history, or zeros if there is none."""
     head = requests.put(key, b"")
     command = memoryview(bytearray(len(head) + SIZE))
@@ -76,7 +83,7 @@ def _note_missed(value: memoryview, total: int, times: tuple) -> None:
         _put_first(entries, True, count, _MISSED, 0, times[0], times[1], 0, b"")
 
 
-def _note_run(entries: memoryview, record, run, times: tuple) -> None:
+def _note_run(entries: memoryview, record: "Record", run: "Run | None", times: tuple) -> None:
     number, code, _, utc, stamp, seconds, reason = struct.unpack_from(ENTRY, entries)
     is_new = number != record.number or code <= _MISSED
     if run or is_new:
@@ -95,19 +102,19 @@ def _note_run(entries: memoryview, record, run, times: tuple) -> None:
     _put_first(entries, is_new, record.number, code, record.board, utc, stamp, seconds, reason)
 
 
-def _put_first(entries: memoryview, is_new: bool, *fields) -> None:
+def _put_first(entries: memoryview, is_new: bool, *fields: "int | bytes") -> None:
     """Insert a new entry before the first, or replace that one."""
     if is_new:
         entries[ENTRY_BYTES:] = entries[:-ENTRY_BYTES]
     entries[:ENTRY_BYTES] = struct.pack(ENTRY, *fields)
 
 
-def _lock_pause(record) -> bytes:
+def _lock_pause(record: "Record") -> bytes:
     is_cause = record.problem == "paused" and record.result in ("stopped", "skipped")
     return b"its lock was paused" if is_cause else b""
 
 
-def _reason(run, record) -> bytes:
+def _reason(run: "Run", record: "Record") -> bytes:
     usual = "it was resumed at %d s" % run.done_s if run.done_s and record.result == "done" else ""
     return (run.shortfall or (repr(run.error) if run.error else usual)).encode()
 

@@ -18,7 +18,9 @@ OVERLAP = "its sleeps overlap"
 
 async def replay_of(run) -> "Replay":
     """Cuts the run if the store can't tell its place."""
-    place = fields_in(await run.job.stored(PLACE_PREFIX + run.job.key, False), NO_PLACE)
+    place: "list | tuple | None" = fields_in(
+        await run.job.stored(PLACE_PREFIX + run.job.key, False), NO_PLACE
+    )
     if not (place and place[1] == run.number and place[4] - place[5] <= run.slept_ms):
         place = NO_PLACE  # before the first step
     if run.slept_ms - place[4] > 1000 * run.taking.ttl_s:

@@ -16,6 +16,16 @@ from raft.schedules.view import View
 from raft.values.padded import fields_in, padded
 from raft.wakeup import sleep_in, wake_all
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Awaitable, Callable
+
+    from raft._hints import Timing
+    from raft.daytime.clock import Clock
+    from raft.locks.job import Job
+    from raft.schedules.run import Run
+    from raft.schedules.sharing import Sharing
+
 UNSTARTED_S = 90  # after which a run that is due is a problem, on any board
 RETRY_MS = 200
 BENCHED_TURNS = 2
@@ -34,9 +44,17 @@ class Schedule:
     is_leading = False  # whether this board holds the lock, and hasn't decided to pass it on
     longest_s = history_ms = 0  # see recorder.py
     _unplanned_run = 0  # the last run that this board has left to others, for a bad setting
-    reported = None  # the outcome that the history has
+    reported: "tuple | None" = None  # the outcome that the history has
 
-    def __init__(self, job, when, timing, run_type, shared, ttl_s: int) -> None:
+    def __init__(
+        self,
+        job: "Job",
+        when: "tuple | float | Callable[[], float]",
+        timing: "Timing",
+        run_type: "type[Run]",
+        shared: "Sharing | None",
+        ttl_s: int,
+    ) -> None:
         self.job, self.when, self.timing, self.shared, self.ttl_s = job, when, timing, shared, ttl_s
         self.name = job.key.decode()
         self.view = View(job.node.id)
@@ -44,7 +62,7 @@ class Schedule:
         self.run_type = run_type
         self._sleepers: list = []
 
-    def __call__(self, function):
+    def __call__(self, function: "Callable[[Run], Awaitable]") -> "Callable[[Run], Awaitable]":
         """Decorate the coroutine function."""
         self._function, node = function, self.job.node
         node.beside(self.name, hold, node, self.job.key, self.ttl_s, self._work)
@@ -73,7 +91,7 @@ class Schedule:
         if run.error:
             raise run.error
 
-    def nap(self, ms: int):
+    def nap(self, ms: int) -> "Awaitable[None]":
         return sleep_in(self._sleepers, ms)
 
     def wake(self) -> None:
@@ -99,7 +117,7 @@ class Schedule:
                 self.is_leading = False
         await self.nap(pause_ms)
 
-    async def _observe(self):
+    async def _observe(self) -> "bytes | None":
         """Returns the record's value. The holds are read after it, since they are written first."""
         job, view = self.job, self.view
         value = await job.stored(PREFIX + job.key, not view.run)
@@ -113,10 +131,10 @@ class Schedule:
     def _tell_time(self) -> None:
         self.view.observe(self.record, self.job.clock_ms())
         if MAY_USE_CLOCK and self.timing.IS_DAILY:
-            clock = self.job.node.time_of_day
+            clock: Clock = self.job.node.time_of_day  # type: ignore[assignment]
             self.view.observe_clock(clock.is_settled and clock.utc() or 0, clock.stepped_ms // 1000)
 
-    async def _watch_run(self, run) -> None:
+    async def _watch_run(self, run: "Run") -> None:
         is_recorded = is_own(self.record, self.view)
         if not (run.has_locks() or run.note_overrun()):
             self.view.run = None  # The next holder resumes it, or records it as cut.
@@ -127,12 +145,12 @@ class Schedule:
         else:
             run.follow(self.record)
 
-    def _finish(self, run):
+    def _finish(self, run: "Run") -> "Awaitable[None]":
         from raft.schedules.transitions import finish_run
 
         return finish_run(self, run)
 
-    async def _lead(self, value) -> int:
+    async def _lead(self, value: "bytes | None") -> int:
         """Make one decision, and carry it out. Returns the ms until the next."""
         view, record = self.view, Record(value)
         await self._prepare(record)
@@ -150,9 +168,9 @@ class Schedule:
         wait_ms = self.timing.due_in_ms(record, view)
         self.due_s = None if record.problem in ("time", "setting") else wait_ms // 1000
         if has_ended:
-            await self._finish(run)
+            await self._finish(run)  # type: ignore[arg-type]
         elif was_own:
-            run.follow(record)
+            run.follow(record)  # type: ignore[union-attr]
         if record.outcome() != self.reported:
             from raft.schedules.transitions import report
 
@@ -163,7 +181,7 @@ class Schedule:
             return 0
         return wait_ms if 0 < wait_ms < POLL_MS else POLL_MS
 
-    async def _prepare(self, record) -> None:
+    async def _prepare(self, record: Record) -> None:
         """Complete the view and the settings."""
         job, view = self.job, self.view
         if not IS_CLIENT:
@@ -186,14 +204,14 @@ class Schedule:
         view.is_ready = not (view.run or is_resting or self.shared and self.shared.must_wait(self))
         reason = job.reason
         try:
-            self.timing.configure(self.when)
+            self.timing.configure(self.when)  # type: ignore[arg-type]
             job.explain("")
         except Exception as e:
             job.explain(e)
             if reason != job.reason:
                 job.node.events("schedule_stopped", name=self.name, reason=e)
 
-    async def store_record(self, value, record) -> bool:
+    async def store_record(self, value: "bytes | None", record: Record) -> bool:
         """Returns False if another write came first."""
         job, new, old = self.job, record.encoded(), self.record
         if MAY_USE_CLOCK and self.timing.IS_DAILY and record.memory != self._memory:

@@ -6,6 +6,13 @@ from raft.locks.job import POLL_MS
 from raft.locks.locking import LockLost
 from raft.schedules.schedule import UNSTARTED_S
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.locks.job import Job
+    from raft.schedules.ledger import Record
+    from raft.schedules.schedule import Schedule
+    from raft.schedules.view import View
+
 YIELD_MS = 1000  # after a run, in which a task that waits takes the lock
 EARLY_MS = 2000
 TIE_MS = 2000  # Boards may see two requests within that time in different orders.
@@ -14,7 +21,7 @@ CLOCK_MS = 120000  # after a board's start, for which an interrupted run may wai
 CLAIM_S = 3  # within which a holder records that its due run waits
 
 
-def waited_s(record, utc: int, late_s: int):
+def waited_s(record: "Record", utc: int, late_s: int) -> "int | None":
     """A schedule's place in the queue (rule 5); None if it doesn't want the lock.
 
     It depends on no board's own count, so that two holders never wait for each other.
@@ -28,7 +35,7 @@ def waited_s(record, utc: int, late_s: int):
     return utc - record.next_due if utc and 0 <= utc - record.next_due <= late_s else None
 
 
-def _can_start(schedule, utc: int) -> bool:
+def _can_start(schedule: "Schedule", utc: int) -> bool:
     """A schedule that lacks the time, or a holder after a failure, holds up others only briefly."""
     record = schedule.record
     if schedule.timing.IS_DAILY and not utc:
@@ -44,10 +51,10 @@ class Sharing:
     taking = None
     is_wanted = _lacks_proof = False
 
-    def __init__(self, job) -> None:
+    def __init__(self, job: "Job") -> None:
         self.job = job
 
-    async def take_turn(self, schedule) -> None:
+    async def take_turn(self, schedule: "Schedule") -> None:
         """Hold the lock for as long as it is wanted."""
         if not self.is_wanted:
             return await schedule.nap(POLL_MS)
@@ -71,18 +78,18 @@ class Sharing:
             self.job.forget_pause()  # A failed schedule has its own pause, and delays no other.
         await sleep_ms(YIELD_MS)
 
-    def note_pause(self, view) -> None:
+    def note_pause(self, view: "View") -> None:
         """The record names a pause of the lock, so that commands can refuse a request."""
         view.lock_problem = "paused" if self.job.paused_s else ""
         view.is_stopped |= self.job.paused_s > 0
 
-    def must_wait(self, schedule) -> bool:
+    def must_wait(self, schedule: "Schedule") -> bool:
         """Whether no run can start now."""
         if not (self.is_wanted and self.taking and self.taking.left_ms() > 0):
             return True
         return any([one.is_resting() for one in self.job.outputs]) or not self._is_next(schedule)
 
-    def update_need(self, schedule, is_waiting: bool, wait_ms: int) -> None:
+    def update_need(self, schedule: "Schedule", is_waiting: bool, wait_ms: int) -> None:
         """wait_ms: until the next run. The lock is taken early, since a rest counts from then."""
         job = self.job
         before, self._lacks_proof = self._lacks_proof, job.fault == "no_proof"
@@ -94,7 +101,7 @@ class Sharing:
         if job.state == "waiting" and job.reason:  # The lock can't be had, as in a full store.
             schedule.is_late |= -wait_ms > 1000 * UNSTARTED_S
 
-    def _is_next(self, schedule) -> bool:
+    def _is_next(self, schedule: "Schedule") -> bool:
         """Of runs that were due together, the one that the app has declared first goes first."""
         sharers, first, longest_s = self.job.sharers, schedule, -1
         utc = max([one.view.utc for one in sharers])

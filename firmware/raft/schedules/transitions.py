@@ -7,10 +7,16 @@ from raft.loader import keep, unload_idle
 from raft.locks.hold_format import SERIES_S
 from raft.requests import ClusterError
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.schedules.ledger import Record
+    from raft.schedules.run import Run
+    from raft.schedules.schedule import Schedule
+
 START_S = 7  # beside `late_s`, within which the record of a start is in time
 
 
-async def start_run(schedule, value, record) -> bool:
+async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record") -> bool:
     """Store the record that starts or resumes a run. Returns False if another write came first."""
     keep(__name__)  # Otherwise `announce` would load a second copy after the write.
     unload_idle()  # The code for the decision makes room for that of the run.
@@ -19,7 +25,7 @@ async def start_run(schedule, value, record) -> bool:
     if run.done_s:
         from raft.schedules.replay import replay_of
 
-        run.replay = await replay_of(run)
+        run.replay = await replay_of(run)  # type: ignore[attr-defined]
     is_stored = await schedule.store_record(value, record)
     keep(__name__, False)
     if not is_stored:
@@ -32,7 +38,7 @@ async def start_run(schedule, value, record) -> bool:
     return True
 
 
-async def finish_run(schedule, run) -> None:
+async def finish_run(schedule: "Schedule", run: "Run") -> None:
     """The run's function has ended, and so has this board's part in the record."""
     job = schedule.job
     if run.result == "cut":
@@ -50,7 +56,7 @@ async def finish_run(schedule, run) -> None:
     schedule.wake()
 
 
-def announce(schedule, old, record) -> None:
+def announce(schedule: "Schedule", old: "Record", record: "Record") -> None:
     """Report by events what this board has changed in the record."""
     events = schedule.job.node.events
     if old.result == "running" != record.result:
@@ -59,7 +65,7 @@ def announce(schedule, old, record) -> None:
         events("run_missed", name=schedule.name, count=record.missed - old.missed)
 
 
-async def report(schedule, record) -> None:
+async def report(schedule: "Schedule", record: "Record") -> None:
     """Bring the history up to that record."""
     run, schedule.reported = schedule.view.run, record.outcome()
     try:

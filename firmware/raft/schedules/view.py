@@ -4,7 +4,8 @@ from raft.daytime.timekeeper import JUMP_S
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Any
+    from raft.schedules.ledger import Record
+    from raft.schedules.run import Run
 
 
 class View:
@@ -18,7 +19,7 @@ class View:
     lock_problem = ""  # "paused" in the latter case
     is_new_holder = False  # until this board's first decision under the lock is stored
     is_ready = False  # whether this board could start a run now
-    run: "Any" = None  # this board's run.Run, until its end is recorded
+    run: "Run | None" = None  # this board's run, until its end is recorded
 
     # Set by `observe`. Times in ms are by the board's own steady clock.
     now_ms = 0
@@ -27,13 +28,13 @@ class View:
     ordered_ms = 0  # since when the record has its request or its pause
     has_seen_order = False  # whether that has appeared while this board was watching
     jump_s = 0  # of the time of day since the last run, unless the memory has that already
-    _run_id: "Any" = None
+    _run_id: "tuple[int, int] | None" = None
     _order = _steps_s = None
 
     def __init__(self, board: int) -> None:
         self.board = board
 
-    def observe(self, record, now_ms: int) -> None:
+    def observe(self, record: "Record", now_ms: int) -> None:
         """Call it with each record that is read, on every board."""
         self.now_ms = now_ms
         started_ms = now_ms - 1000 * (record.every_s - record.wait_s)

@@ -1,12 +1,16 @@
 """The counters of the flash and of UDP, for a status (status.py)."""
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.node import Node
 
-def named_fields(names: str, *values) -> dict:
+
+def named_fields(names: str, *values: object) -> dict:
     """One text of names takes less heap than one for each, and is freed with this module."""
     return dict(zip(names.split(), values))
 
 
-def flash_fields(node) -> dict:
+def flash_fields(node: "Node") -> dict:
     store = node.store
     flash = named_fields(
         "sectors used left_out snapshot snapshot_bytes written "
@@ -18,7 +22,7 @@ def flash_fields(node) -> dict:
     return {"flash": flash}
 
 
-def udp_fields(node) -> dict:
+def udp_fields(node: "Node") -> dict:
     peers, codec, gate, forged = node.endpoint, node.codec, node.gate, node.greeter.forged
     udp = named_fields(
         "received sent dropped errors forged repeated strangers limited",

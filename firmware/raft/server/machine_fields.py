@@ -4,8 +4,12 @@ import sys
 
 from raft.interpreter import IS_CPYTHON
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.node import Node
 
-def machine_fields(node) -> dict:
+
+def machine_fields(node: "Node") -> dict:
     """`machines`: whether one has a problem, the platform, and the checksum of all, or None."""
     guarded = [one for one in node.sessions.machine.each() if hasattr(one, "measure")]
     if not guarded or node.core.overfull_sectors:

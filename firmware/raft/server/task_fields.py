@@ -1,13 +1,17 @@
 """Names the tasks that keep failing, for a status. Loaded only after a task has failed."""
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.program import Node
+
 WITHIN_MS = 3600000  # for three failures
 SLACK_MS = 30000
 MAX_TASKS, NAME_CHARACTERS = 3, 20
 
 
-def task_fields(node) -> dict:
+def task_fields(node: "Node") -> dict:
     names, now_ms = [], node.events.uptime()
-    for task in node.runner._running:
+    for task in node.runner._running:  # type: ignore[union-attr]
         if len(task.failed_at) == 3 and _keeps_failing(now_ms, *task.failed_at):
             name, args = task.failed_call
             # A job's task has the job's key among its arguments, and job_fields.py reports on it.

@@ -6,10 +6,18 @@ from raft import requests
 from raft.interpreter import IS_CLIENT, MAY_USE_CLOCK
 from raft.settings.rules import DAYS, DEFAULT, FORMAT, FORMAT_KEY, NAME, PAGES, TIMES, TYPE
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Sequence
+
+    from raft.program import Node
+    from raft.settings.reading import Reading
+    from raft.settings.setting import Setting
+
 PAGE_BYTES = 400  # a longer row has a page to itself
 
 
-async def publish(node, settings: list) -> None:
+async def publish(node: "Node", settings: list) -> None:
     """Write only what the store lacks. Raises ClusterError."""
     if MAY_USE_CLOCK:
         note_schedules(node, settings)
@@ -17,7 +25,7 @@ async def publish(node, settings: list) -> None:
     await _write(node, FORMAT_KEY, FORMAT)
 
 
-async def write_pages(node, prefix: bytes, declared) -> None:
+async def write_pages(node: "Node", prefix: bytes, declared: "Sequence[Setting | Reading]") -> None:
     """declared: settings or readings."""
     pages = _pages(declared)
     key, number = prefix + b"%d/" % node.id, 0
@@ -28,7 +36,7 @@ async def write_pages(node, prefix: bytes, declared) -> None:
         number += 1
 
 
-def note_schedules(node, settings) -> None:
+def note_schedules(node: "Node", settings: "list[Setting]") -> None:
     """A text that is itself a schedule's `at=` or `days=` gets that type, whatever its default."""
     for job in (node.known_jobs or {}).values():
         when = job.schedule and job.schedule.when
@@ -42,7 +50,7 @@ def retyped(row: tuple, type_: str) -> tuple:
     return (row[NAME], type_) + row[DEFAULT:] if row[TYPE] == "text" else row
 
 
-def _pages(settings: list) -> list:
+def _pages(settings: "Sequence[Setting | Reading]") -> list:
     pages = [b""]
     for setting in settings:
         row = b"," + json.dumps(setting.row, separators=(",", ":")).encode()
@@ -52,7 +60,7 @@ def _pages(settings: list) -> list:
     return pages
 
 
-async def _write(node, key: bytes, value) -> bool:
+async def _write(node: "Node", key: bytes, value: "bytes | None") -> bool:
     """value: None deletes the key. Returns whether the store had something else."""
     if IS_CLIENT:
         old = requests.get_answer(await node.client().query(requests.get_query(key)))

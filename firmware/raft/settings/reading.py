@@ -14,6 +14,12 @@ from raft import requests
 from raft.interpreter import IS_CLIENT, draw, sleep_ms
 from raft.requests import ClusterError
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Awaitable
+
+    from raft.program import Node
+
 PREFIX = b"readings/"
 PAGES = b"_readings/"
 NAME, UNIT, MIN, MAX, MAX_AGE_S = 0, 1, 2, 3, 4
@@ -28,11 +34,11 @@ MAX_MISSING = 3  # that a status names
 NEVER_MS = -(1 << 29)
 
 
-def declare_reading(node, *arguments) -> "Reading":
+def declare_reading(node: "Node", *arguments: "str | float | None") -> "Reading":
     """arguments: see `reading_form.checked_row`. Raises ValueError."""
     from raft.settings.reading_form import checked_row, known_reading
 
-    row = checked_row(*arguments)
+    row = checked_row(*arguments)  # type: ignore[arg-type]
     reading = known_reading(node, row)
     if not reading:
         if not node.readings:
@@ -44,15 +50,15 @@ def declare_reading(node, *arguments) -> "Reading":
     return reading
 
 
-def fits(row, value) -> bool:
+def fits(row: tuple, value: object) -> bool:
     low, high = -LIMIT if row[MIN] is None else row[MIN], LIMIT if row[MAX] is None else row[MAX]
     return isinstance(value, (int, float)) and low <= value <= high
 
 
-def sample_in(row, stored) -> tuple:
+def sample_in(row: tuple, stored: "bytes | None") -> tuple:
     """(number, board, age in seconds) of a stored value. The number is None if it has none."""
     try:
-        number, board, _, age_s = json.loads(stored)
+        number, board, _, age_s = json.loads(stored)  # type: ignore[type-var, unused-ignore]
         if fits(row, number) and type(board) is type(age_s) is int and age_s >= 0:
             return number, board, age_s
     except (TypeError, ValueError, RuntimeError):
@@ -68,22 +74,23 @@ class Reading:
     # When the stored value was measured at the earliest, and when the copy was last known current
     _measured_ms = _current_ms = _written_ms = NEVER_MS
 
-    def __init__(self, node, row: tuple) -> None:
+    def __init__(self, node: "Node", row: tuple) -> None:
         self._node = node
         self.row = row
         if IS_CLIENT:
             node.follow(PREFIX)
 
     @property
-    def value(self):
+    def value(self) -> "float | None":
         """The latest number of any board; None if there is none, or if it may be too old."""
         age_ms = self._age_ms(self._measured_ms) + WRITE_MS
         return self._number if age_ms < 1000 * self.row[MAX_AGE_S] else None
 
-    def report(self, value) -> None:
+    def report(self, value: "float | None") -> None:
         """Share that number soon, if the declaration allows it. This neither waits nor raises."""
         if fits(self.row, value):
-            self._reported = value + 0, self._node.events.uptime()  # True becomes 1.
+            # The addition turns True into 1.
+            self._reported = value + 0, self._node.events.uptime()  # type: ignore[operator]
 
     def refresh(self) -> None:
         """Call it every POLL_MS. A new value was written after the copy was last current."""
@@ -118,7 +125,7 @@ class Reading:
             self._reported = self._number, self._measured_ms
         return True
 
-    async def _write(self, number, reported_ms: int) -> None:
+    async def _write(self, number: float, reported_ms: int) -> None:
         node, age_s = self._node, self._age_ms(reported_ms) // 1000
         ttl_s = self.row[MAX_AGE_S] - age_s
         if ttl_s > 0:
@@ -135,7 +142,7 @@ class Reading:
         return self._node.events.uptime() - since_ms
 
 
-async def _follow(node) -> None:
+async def _follow(node: "Node") -> None:
     """Keeps the readings current, and names those without a value in the status."""
     while True:
         missing, bits = [], 0
@@ -149,7 +156,7 @@ async def _follow(node) -> None:
         await sleep_ms(POLL_MS)
 
 
-async def _keep_published(node) -> None:
+async def _keep_published(node: "Node") -> None:
     pause_ms = RETRY_MS
     while True:
         await sleep_ms(pause_ms)
@@ -160,7 +167,7 @@ async def _keep_published(node) -> None:
             pass
 
 
-def _publish(node):
+def _publish(node: "Node") -> "Awaitable[None]":
     from raft.settings.publish import write_pages
 
     return write_pages(node, PAGES, node.readings)

@@ -2,13 +2,24 @@
 
 from raft.interpreter import IS_CLIENT
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.program import Node
+    from raft.settings.reading import Reading
+
 MAX_READINGS = 16  # of one app
 MAX_NAME, MAX_UNIT = 32, 16  # bytes
 MIN_AGE_S, MAX_AGE_S = 20, 86400
 MAX_BOUND = 10**9
 
 
-def checked_row(name, unit=None, low=None, high=None, max_age_s=120) -> tuple:
+def checked_row(
+    name: str,
+    unit: "str | None" = None,
+    low: "float | None" = None,
+    high: "float | None" = None,
+    max_age_s: int = 120,
+) -> tuple:
     """The declaration, as reading.py describes it. Raises ValueError."""
     if not _is_word(name, MAX_NAME) or "/" in name:
         raise ValueError("a reading's name has 1 to %d bytes, and no '/': %.40r" % (MAX_NAME, name))
@@ -21,7 +32,7 @@ def checked_row(name, unit=None, low=None, high=None, max_age_s=120) -> tuple:
     return name, unit or None, low, high, max_age_s
 
 
-def known_reading(node, row: tuple):
+def known_reading(node: "Node", row: tuple) -> "Reading | None":
     """The app's reading with that row, or None if it may be added. Raises ValueError."""
     if IS_CLIENT and node.sleeps:
         raise ValueError("a client that sleeps has no readings: set a dict's key with ttl_s")
@@ -35,11 +46,11 @@ def known_reading(node, row: tuple):
     return None
 
 
-def _is_range(low, high) -> bool:
+def _is_range(low: float, high: float) -> bool:
     are_numbers = type(low) in (int, float) and type(high) in (int, float)
     return are_numbers and -MAX_BOUND <= low < high <= MAX_BOUND
 
 
-def _is_word(text, max_bytes: int) -> bool:
+def _is_word(text: str, max_bytes: int) -> bool:
     is_short = type(text) is str and 0 < len(text.encode()) <= max_bytes
     return is_short and text == text.strip() and min(text) >= " "

@@ -15,11 +15,11 @@ EXCLUSIVE_NOW = 6  # LOCK_EX | LOCK_NB of flock(2)
 WOULD_BLOCK = 35 if sys.platform == "darwin" else 11
 WINDOWS_LOCK = "raft.lock"  # Windows can lock a file, but no folder
 
-_os: "Any" = os  # its functions differ between the interpreters
+_os: "Any" = os  # type: ignore[explicit-any]  # its functions differ between the interpreters
 _locked: set = set()  # the paths that this program has locked; a board has no other lock
 
 
-def libc() -> "Any":
+def libc() -> "Any":  # type: ignore[explicit-any]
     """The C library on MicroPython's Unix port, and None elsewhere."""
     try:
         return None if IS_CPYTHON else __import__("ffi").open(None)
@@ -61,7 +61,7 @@ class FolderLock:
 
     def __init__(self, path: str) -> None:
         self._path = path = path.rstrip("/") or path
-        self._handle: Any = None
+        self._handle: Any = None  # type: ignore[explicit-any]
         if path in _locked or self._is_refused():
             self._close_handle()
             raise StoreError("another node uses the log %s: give each node its own folder" % path)

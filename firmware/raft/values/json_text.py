@@ -7,13 +7,13 @@ and accepts much that isn't JSON. It loads this module only for such values (sha
 import json
 
 
-def write_value(value) -> bytes:
+def write_value(value: object) -> bytes:
     """Raises TypeError for what JSON can't say, and ValueError for bytes that are no text."""
     data = _written(value)
     return b"-NaN" if data == b"NaN" else data  # A bare word reads as text.
 
 
-def _written(value) -> bytes:
+def _written(value: object) -> bytes:
     if isinstance(value, dict):
         return b"{" + b", ".join([_key(key) + b": " + _written(value[key]) for key in value]) + b"}"
     if isinstance(value, (list, tuple)):
@@ -21,7 +21,7 @@ def _written(value) -> bytes:
     return _scalar(value)
 
 
-def _scalar(value) -> bytes:
+def _scalar(value: object) -> bytes:
     if isinstance(value, bytes):
         try:
             value = value.decode()
@@ -36,12 +36,12 @@ def _scalar(value) -> bytes:
     raise TypeError("JSON can't store a value of type %s" % type(value).__name__)
 
 
-def _key(key) -> bytes:
+def _key(key: object) -> bytes:
     data = _scalar(key)
     return data if data[:1] == b'"' else b'"' + data + b'"'
 
 
-def read_value(data: bytes):
+def read_value(data: bytes) -> object:
     """What the bytes say as JSON; if they are none, as text; or the bytes themselves."""
     try:
         default: "str | bytes" = data.decode()
@@ -93,7 +93,7 @@ def _container(data: bytes, at: int) -> tuple:
     return dict(items) if is_dict else items, at + 1
 
 
-def _word(word: str):
+def _word(word: str) -> "float | None":
     unsigned = word[1:] if word[:1] == "-" else word
     if unsigned in ("NaN", "nan", "Infinity", "inf"):  # as either interpreter has written them
         return float(word)
@@ -145,6 +145,6 @@ def _unit(data: bytes, at: int) -> tuple:
     return int(digits, 16), at + 6
 
 
-def _require(condition) -> None:
+def _require(condition: object) -> None:
     if not condition:
         raise ValueError

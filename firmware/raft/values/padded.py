@@ -2,13 +2,17 @@
 
 import json
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Sequence
 
-def padded(fields, size: int) -> bytes:
+
+def padded(fields: "Sequence[int | str]", size: int) -> bytes:
     text = json.dumps(fields).replace(" ", "")
     return (text + " " * (size - len(text))).encode()
 
 
-def fields_in(value: "bytes | None", blank: tuple):
+def fields_in(value: "bytes | None", blank: tuple) -> "list | None":
     """The list in that value; None unless it has the format and the types of `blank`."""
     try:
         fields = json.loads(value or b"")

@@ -2,11 +2,15 @@
 
 from raft.interpreter import MAY_ADD_MACHINE
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Mapping
+
 UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), (), ((), None, 0, 0)  # as a `summary`
 FOREIGN: tuple = ("foreign",) + UNREACHABLE[1:]
 
 
-def summary(status) -> tuple:
+def summary(status: "Mapping") -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
     Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
@@ -26,7 +30,7 @@ def summary(status) -> tuple:
     doubted = tuple(status.get("doubted", ())[:2])
     jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
     failing, readings = status.get("failing", ()), status.get("readings", status.get("unshown"))
-    unnamed = readings and bin(status.get("no_values", 0)).count("1") - len(readings)
+    unnamed: int = readings and bin(status.get("no_values", 0)).count("1") - len(readings)  # type: ignore[assignment]
     if readings and unnamed > 0:
         readings = readings + ["of %d more sensor%s" % (unnamed, "s" * (unnamed > 1))]
     app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
@@ -36,7 +40,7 @@ def summary(status) -> tuple:
     return found
 
 
-def standing(status) -> tuple:
+def standing(status: "Mapping") -> tuple:
     """What `foreign_among` needs of a status."""
     refused = status.get("foreign", [])
     return (
@@ -57,6 +61,6 @@ def foreign_among(standings: dict) -> list:
     return [node for node in refused if node in standings and standings[node][0]]
 
 
-def schedule_names(summaries) -> set:
+def schedule_names(summaries: dict[int, tuple]) -> set:
     """The schedules that these boards have. Records of any others are left over."""
     return {name for found in summaries.values() for name in found[3] if len(found[3][name]) > 3}

@@ -6,14 +6,20 @@ kept while they run, because they load further code, and hellos come in bursts.
 
 from raft.loader import keep
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Address
+    from raft.wire.handshake import Greeter
+    from raft.wire.seal import Key
 
-def send(greeter) -> None:
+
+def send(greeter: "Greeter") -> None:
     keep(__name__)
     greeter._ask_peers()
     keep(__name__, False)
 
 
-def receive(greeter, key, frame, sender) -> None:
+def receive(greeter: "Greeter", key: "Key", frame: bytes, sender: "Address") -> None:
     keep(__name__)
     greeter._take_hello(key, frame, sender)
     keep(__name__, False)
