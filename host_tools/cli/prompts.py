@@ -1,6 +1,6 @@
 """Questions before a board is written to: which kind it is, and whether its files may go."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +12,7 @@ from host_tools.config import boards
 from host_tools.config.boards import NO_PSRAM, Board
 from host_tools.device import backup, detect
 from host_tools.device.detect import Asked, Resetter, Silent
+from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
 from host_tools.terminal import is_somebody_there
@@ -56,8 +57,8 @@ def held(board: Asked) -> str:
 def notice(board: Asked) -> str:
     """For who is about to make it a node."""
     return (
-        f"{board.port} is no node, and holds {held(board)}. `raftctl up` asks before it "
-        "overwrites that; to keep it as it is, remove it from cluster.toml."
+        f"{board.port} ({board.mac}) is no node, and holds {held(board)}. `raftctl up` asks "
+        "before it overwrites that; to keep it as it is, remove it from cluster.toml."
     )
 
 
@@ -103,7 +104,7 @@ def _refusal(board: Asked, yes: bool, backup: Path | None, usual: Path) -> str:
     if backup:
         try:
             save(board.port, board.mac, backup)
-        except (PortError, ReplError, OSError) as e:
+        except (PortError, ReplError, FlashError, OSError) as e:
             return f"{board.port}: its files were not saved, and nothing was written to it: {e}"
     return ""
 
@@ -126,11 +127,16 @@ def save(port: str, mac: str, folder: Path) -> None:
         count += 1
         place = folder / f"{name}-{count}"
     click.echo(f"{port}: saving its files in {place}", err=True)
-    with Repl(port, reset=Resetter()) as repl:
-        there = detect.facts(repl).mac
-        if there != mac:
-            raise ReplError(f"{port} has the board {there} now, not {mac}: try again")
-        files = backup.save(repl, place)
+
+    def copy(repl: Repl) -> Sequence[backup.File]:
+        detect.check_mac(repl, mac)
+        return backup.save(repl, place)
+
+    with Repl(port, fresh=False, reset=Resetter()) as repl:
+        try:
+            files = repl.retrying(copy)
+        finally:
+            repl.reset()  # Its program runs on if the board is refused later.
     click.echo(
         f"{port}: saved {len(files)} files; this brings them back onto a board with MicroPython:\n"
         f"  mpremote connect {port} fs cp -r {place}/. :",

@@ -33,6 +33,10 @@ MAX_U16 = 0xFFFF
 
 NOT_ONE_LINE = "has a line end, a tab or the like in it: remove that character"
 HEAD = "# Never give this file away, nor add it to git.\n\n"
+NO_WIFI = (
+    "has no Wi-Fi for the boards: add a section [wifi] with the lines "
+    'ssid = "..." and password = "..."'
+)
 ABSENT = "copy it from where `raftctl init` wrote it; if it is lost, run `raftctl key new`"
 
 
@@ -163,6 +167,8 @@ def _check_needed(root: Table, section: str) -> None:
         raise SecretsError(
             f"{root.path} has no key of the cluster: create one with `raftctl key new`"
         )
+    if section == WIFI and WIFI not in root.values:
+        raise SecretsError(f"{root.path} {NO_WIFI}")
     root.table(section)
 
 

@@ -1,7 +1,7 @@
 """Turns the `cluster.toml` of local nodes into one for boards, with its settings and comments."""
 
 from collections.abc import Mapping, Sequence
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
@@ -18,15 +18,32 @@ def is_local(config: Cluster) -> bool:
     return all(not n.mac and n.host in (LOOPBACK, "localhost") for n in config.nodes.values())
 
 
+def ids_for(former: Sequence[int | None], desk: Cluster | None) -> list[int]:
+    """The node id for each board, given the id that it had as a node, if any.
+
+    A node keeps its id, because its log belongs to that. Other boards take the ids of the local
+    nodes in the order of the file, and then the lowest free ones.
+    """
+    taken = set(desk.clients if desk else ())
+    candidates = chain(desk.nodes if desk else (), count(1))
+    ids = []
+    for id in former:
+        if id is None or id in taken:
+            id = next(free for free in candidates if free not in taken and free not in former)
+        taken.add(id)
+        ids.append(id)
+    return ids
+
+
 def converted(desk: Cluster, boards: Cluster, tables: Mapping[str, Mapping[str, Any]]) -> str:
     """The text of the file of `desk`, with the nodes of `boards`. Raises ClusterFileError.
 
-    The boards take over the local nodes' ids and settings, in the order of the file.
+    Each board takes over the settings of the local node with its id.
     tables: further keys to set, by table.
     """
     text = cluster.read_text(desk.path).replace(HOW_ON_DESK, HOW_ON_BOARDS, 1)
     document: Any = tomlkit.parse(text.rstrip("\n") + "\n")
-    _replace_nodes(document["node"], desk, [*boards.nodes.values()])
+    _replace_nodes(document["node"], boards.nodes)
     # Timing that is slower than the boards need is the user's choice, and stays.
     required = {
         "heartbeat_ms": max(desk.heartbeat_ms, boards.heartbeat_ms),
@@ -50,17 +67,17 @@ def save(path: Path, text: str) -> Path:
     return copy
 
 
-def _replace_nodes(entries: Any, desk: Cluster, boards: Sequence[Member]) -> None:
+def _replace_nodes(entries: Any, boards: Mapping[int, Member]) -> None:
     following = _take_trailing(entries[-1])
-    while len(entries) > len(boards):
-        del entries[len(entries) - 1]
-    free_ids = (id for id in count(1) if id not in desk.everyone)
-    while len(entries) < len(boards):
-        entries.append({"id": next(free_ids)})
+    for id in sorted(boards.keys() - {entry["id"] for entry in entries}):
+        entries.append({"id": id})
         if isinstance(entries, tomlkit.items.AoT):
             entries[-1].trivia.indent = "\n"
-    for entry, board in zip(entries, boards, strict=True):
-        _update(entry, {key: getattr(board, key) for key in BOARD_KEYS})
+    for index in reversed(range(len(entries))):
+        if board := boards.get(entries[index]["id"]):
+            _update(entries[index], {key: getattr(board, key) for key in BOARD_KEYS})
+        else:
+            del entries[index]
     _take_trailing(entries[-1])
     for item in following:
         entries[-1].add(item)

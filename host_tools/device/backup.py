@@ -17,6 +17,8 @@ MOST = 500  # files that are listed to find out whose they are
 ON_BOARD = """
 import json, os
 
+os.chdir("/")  # The interrupted program may have changed the folder.
+
 def files(top="", most=1000000):
     for name, kind, *rest in os.ilistdir(top or "/"):
         path = top + "/" + name
@@ -51,6 +53,15 @@ def is_new_boot():
     except (OSError, ValueError):
         return False
 """
+SET_BOOT_ASIDE = """
+name = ""
+if "boot.py" in os.listdir() and not is_new_boot():
+    name = "boot.py.old"
+    while name in os.listdir():
+        name += ".old"
+    os.rename("boot.py", name)
+print(repr(name))
+"""
 PARTS = ("raft", "board", "apps")
 PART_ENDS = (".mpy", ".new", "/modules.bin")
 AT_ROOT = ("main.py.new", "raft-node.json.new", "raft-app.txt", "raft-app.txt.new")
@@ -69,6 +80,16 @@ def strange(repl: Repl) -> tuple[File, ...]:
     )
 
 
+def set_boot_aside(repl: Repl) -> tuple[str, ...]:
+    """Rename a boot.py that has code, which would run before the node. Raises ReplError.
+
+    Returns a warning with its new name, or nothing if there is no such file.
+    """
+    repl.run(ON_BOARD)
+    name = repl.value(SET_BOOT_ASIDE, size=0)
+    return (f"its boot.py would hold up the node, so it was renamed to {name}",) if name else ()
+
+
 def _files(repl: Repl, most: int) -> Sequence[File]:
     found: Sequence[File] = repl.value(f"print('[', end='')\nfiles(most={most})\nprint(']')")
     return found
@@ -85,7 +106,7 @@ def save(repl: Repl, folder: Path) -> Sequence[File]:
     repl.run("import machine\nmachine.WDT(timeout=3600000)")
     repl.run(ON_BOARD)
     files = _files(repl, 1_000_000)
-    folder.mkdir(parents=True)
+    folder.mkdir(parents=True, exist_ok=True)
     for path, _ in files:
         file = folder.joinpath(*map(compat.file_name, PurePosixPath(path).parts))
         file.parent.mkdir(parents=True, exist_ok=True)

@@ -1,14 +1,15 @@
 """The boards that are plugged in: which they are, and what runs on them.
 
-Who asks disturbs a board as little as can be: a running node answers Enter and goes on, one that
-starts is waited for, a REPL waits anyway, any other program is stopped and started again, and only
-a board is reset, by esptool, whose program can't be stopped, or that has no MicroPython.
+A running node replies to Enter and goes on, and a node that starts is waited for. Any other board
+is identified by its ROM loader, which works whatever its flash holds. If it has a prompt, its files
+are listed there first. A program that was stopped for this is started again.
 """
 
 import time
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any
 
 import click
@@ -50,12 +51,13 @@ MOST_HEARD = 4096  # bytes that are kept of what a board says
 AT_REPL, OTHER, NOTHING = "REPL", "another program", "no MicroPython"
 STUBBORN = "a program that can't be stopped"
 JOINING = "joining"  # a node that waits for its network (firmware/board/serial/console.py)
+UNLISTED = "MicroPython, with files that can't be listed"
 
-FACTS = """
-def facts():
-    import gc, sys, json, machine
-    from esp32 import HEAP_DATA, Partition, idf_heap_info
-    config, rom, mac = {}, 0, machine.unique_id()
+# This also runs on versions of MicroPython that are too old for a node.
+MAC = """
+def base_mac():
+    import machine
+    mac = machine.unique_id()
     if mac[3:5] == b"\\xff\\xfe":  # of eight bytes six, the same for a whole batch
         import network
         wlan = network.WLAN(network.STA_IF)
@@ -63,6 +65,13 @@ def facts():
         wlan.active(True)
         mac = wlan.config("mac")
         wlan.active(was_active)
+    return ":".join("%02x" % byte for byte in mac)
+"""
+FACTS = """
+def facts():
+    import gc, sys, json, machine
+    from esp32 import HEAP_DATA, Partition, idf_heap_info
+    config, rom = {}, 0
     try:
         import vfs
         if vfs.rom_ioctl(1):
@@ -85,7 +94,7 @@ def facts():
             pass
     print(repr({
         "chip": sys.implementation._machine.split(" ")[-1].replace("-", "").lower(),
-        "mac": mac.hex(),
+        "mac": base_mac(),
         "version": "%d.%d.%d" % sys.implementation.version[:3],
         "mpy": sys.implementation._mpy & 0xFF,
         "node": config.get("id"),
@@ -112,7 +121,7 @@ class Asked:
     if they have brought it to its REPL. files, program: what somebody has there that isn't ours,
     and would lose; the latter in place of MicroPython. refusal: why nothing may be written to it.
     psram: the types of PSRAM that it may have. is_released: whether Bluetooth's memory is; None
-    without MicroPython.
+    without MicroPython. needs_flashing: it lacks a usable prompt or a partition for the log.
     """
 
     port: str
@@ -130,6 +139,7 @@ class Asked:
     refusal: str = ""
     psram: tuple[str, ...] = ANY_PSRAM
     is_released: bool | None = None
+    needs_flashing: bool = False
 
     @property
     def bluetooth(self) -> str:
@@ -224,7 +234,7 @@ def ask_all(names: Iterable[str], may_reset: bool = True) -> list[Asked | Silent
 def ask(name: str, may_reset: bool = True) -> Asked:
     """The board at that port. Raises PortError, ReplError, FlashError.
 
-    may_reset: whether one that has no MicroPython, or whose program can't be stopped, is reset.
+    may_reset: whether a board that isn't ours is reset, to ask its ROM loader.
     """
     name = usb.pin(name)
     answer, heard = _greet(name)
@@ -240,39 +250,60 @@ def ask(name: str, may_reset: bool = True) -> Asked:
             is_released="released" in said,
         )  # fmt: skip
     reset = Resetter(bool(heard))
+    shown = None
     if not NOTHING_TO_START.search(heard):
         try:
-            return _at_repl(name, heard.endswith(PROMPT), reset if may_reset else None)
+            shown = _at_prompt(name, heard.endswith(PROMPT), reset if may_reset else None)
         except (ReplError, PortAbsent):  # the latter: a USB of its own comes and goes with resets
-            if heard.endswith(PROMPT) or not may_reset or reset.needs_hand:
+            if not may_reset or reset.needs_hand:
                 raise
+    if shown and shown.mac:
+        is_ours = not shown.files and (shown.node is not None or not shown.needs_flashing)
+        if not is_ours and may_reset and not reset.needs_hand:
+            with suppress(FlashError):  # A port without reset lines can't reach the loader.
+                return _by_loader(name, reset.board or flashing.ask(name), shown)
+        return shown
     if not may_reset:
-        raise ReplError(f"{name} has a board without MicroPython: `raftctl up` flashes it")
+        raise ReplError(f"{name} has a board without a usable MicroPython: `raftctl up` flashes it")
     board = reset.board or flashing.ask(name, may_ask=bool(heard))
-    runs = STUBBORN if reset.board and board.has_micropython else NOTHING
+    is_stubborn = not shown and not NOTHING_TO_START.search(heard) and board.has_micropython
+    runs = shown.runs if shown else STUBBORN if is_stubborn else NOTHING
     return Asked(
-        usb.current(name), board.chip, board.mac, "", None, runs, program=board.program,
-        psram=board.psram,
+        usb.current(name), board.chip, board.mac, "", None, runs,
+        files=shown.files if shown else (), program=board.program or UNLISTED * is_stubborn,
+        psram=board.psram, needs_flashing=True,
     )  # fmt: skip
 
 
-def _at_repl(name: str, is_at_prompt: bool, reset: "Resetter | None") -> Asked:
-    """What a board with MicroPython tells; what runs there runs again at last."""
+def _by_loader(name: str, board: flashing.Attached, shown: Asked) -> Asked:
+    """Correct what the prompt has shown: a vendor's MicroPython may give its chip any name."""
+    is_seen = NO_PSRAM not in shown.psram
+    psram = shown.psram if is_seen else tuple(p for p in shown.psram if p in board.psram)
+    return replace(
+        shown, port=usb.current(name), chip=board.chip, mac=board.mac, psram=psram or shown.psram
+    )
+
+
+def _at_prompt(name: str, is_at_prompt: bool, reset: "Resetter | None") -> Asked:
+    """What a board shows at its prompt. A program that was stopped is started again.
+
+    Only `runs` and `files` are known if its MicroPython is too old, or isn't for an ESP32.
+    """
     with Repl(name, fresh=False, reset=reset) as repl:
-        told = facts(repl)
+        runs = AT_REPL if is_at_prompt else OTHER
         try:
-            files = backup.strange(repl)
-        except BoardFailed:  # its program has left no memory
-            repl.renew()
-            files = backup.strange(repl)
-        # Nobody wants to press RESET for each look at a board.
-        stays = is_at_prompt or (reset is not None and reset.needs_hand)
-        if not stays:
-            repl.restart()
+            files = repl.retrying(backup.strange)
+            try:
+                told = repl.retrying(facts)
+            except BoardFailed:
+                return Asked(repl.port, "", "", "", None, runs, files=files)
+        finally:
+            if not is_at_prompt:
+                repl.restart()
     return Asked(
-        repl.port, told.chip, told.mac, told.version, told.node, AT_REPL if stays else OTHER,
-        told.deployed, ends=told.ends if is_at_prompt else NO_ENDS, files=files, psram=told.psram,
-        is_released=told.is_released,
+        repl.port, told.chip, told.mac, told.version, told.node, runs, told.deployed,
+        ends=told.ends if is_at_prompt else NO_ENDS, files=files, psram=told.psram,
+        is_released=told.is_released, needs_flashing=not told.has_raft,
     )  # fmt: skip
 
 
@@ -336,16 +367,23 @@ def resting(names: Iterable[str]) -> list[Asked]:
 
 def facts(repl: Repl) -> Facts:
     """Raises ReplError."""
-    told: dict[str, Any] = repl.value(FACTS)
+    told: dict[str, Any] = repl.value(MAC + FACTS)
     parts = [
         Partition(label, kind, subtype, offset, size)
         for kind, subtype, offset, size, label in told.pop("partitions")
     ]
-    mac, chip = with_colons(told.pop("mac")), chip_of(told.pop("chip"))
+    chip = chip_of(told.pop("chip"))
     told["is_released"] = bluetooth_memory.REGION_BYTES in told.pop("regions")
     ends = Ends.of(told.pop("lives"))
     partitions = tuple(sorted(parts, key=lambda p: p.offset))
-    return Facts(chip=chip, mac=mac, ends=ends, partitions=partitions, **told)
+    return Facts(chip=chip, ends=ends, partitions=partitions, **told)
+
+
+def check_mac(repl: Repl, mac: str) -> None:
+    """Raises ReplError if the port has another board, as after a hub was plugged in again."""
+    there = repl.value(MAC + "print(repr(base_mac()))")
+    if there != mac:
+        raise ReplError(f"{repl.port} has the board {there} now: `raftctl up` again")
 
 
 def chip_of(machine: str) -> str:

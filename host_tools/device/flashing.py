@@ -30,6 +30,10 @@ FILES = "file system"  # an empty one, where it can't stay
 Report = Callable[[str, float | None], None]
 
 
+class InUse(FlashError):
+    """The board holds other software, and nobody has allowed overwriting that."""
+
+
 @dataclass(frozen=True)
 class Attached:
     """A board as it has answered.
@@ -47,6 +51,7 @@ class Attached:
     program: str = ""
     psram: tuple[str, ...] = ANY_PSRAM
     may_wait: bool = False
+    warnings: tuple[str, ...] = ()  # from esptool
 
     @property
     def has_other_program(self) -> bool:
@@ -123,52 +128,59 @@ def kinds_for(attached: Attached, kinds: Sequence[Board]) -> list[Board]:
 def flash(
     port: str,
     firmware: Path | Callable[[Attached], Path],
-    board: Board | None,
+    board: Board | Callable[[Attached], Board | None] | None,
     wipe: bool,
     baud: int,
     report: Report,
     claim: bool = False,
     mac: str = "",
     release: Callable[[Attached], bool] = lambda attached: False,
+    erase_files: bool = False,
 ) -> Flashed:
     """Write what differs, after all has been checked, and start it.
 
-    firmware: the file, or what chooses it for the board. board: None for the one that fits board
-    and firmware. wipe: erase the raft log, nothing else. claim: do that as well if the board had
-    another program, which knew of no raft log. mac: of the board that is meant, if that is known:
-    ports get other numbers. release: whether to release that board's memory for Bluetooth, if the
-    image allows it. Raises PortError, FlashError, BoardFileError.
+    firmware, board: each may be a function that chooses it for the board. board: None for the one
+    that fits board and firmware. wipe: erase the raft log, nothing else. claim: do that as well if
+    the board had another program, which knew of no raft log. mac: of the board that is meant, if
+    that is known: ports get other numbers. release: whether to release that board's memory for
+    Bluetooth, if the image allows it. erase_files: empty the file system even if it could stay.
+    Raises PortError, FlashError, BoardFileError.
     """
-    if isinstance(firmware, Path):
-        _candidates(firmware, board)  # a wrong file is refused before the board is reset
+    if isinstance(firmware, Path):  # A wrong file is refused before the board is reset.
+        _candidates(firmware, None if callable(board) else board)
+
+    def attempt(port: str, baud: int) -> Flashed:
+        return _flash(port, firmware, board, wipe, baud, report, claim, mac, release, erase_files)
+
     report("asking the board", None)
     try:
-        return _flash(port, firmware, board, wipe, baud, report, claim, mac, release)
+        return attempt(port, baud)
     except Garbled:
         if baud <= ports.BAUD:
             raise
     # Some USB bridges, such as the M5 Atom's, take a rate that they can't keep.
     report(f"trying again at {ports.BAUD:,} baud", None)
-    return _flash(usb.current(port), firmware, board, wipe, ports.BAUD, report, claim, mac, release)
+    return attempt(usb.current(port), ports.BAUD)
 
 
 def _flash(
     port: str,
     firmware: Path | Callable[[Attached], Path],
-    board: Board | None,
+    board: Board | Callable[[Attached], Board | None] | None,
     wipe: bool,
     baud: int,
     report: Report,
     claim: bool,
     mac: str,
     release: Callable[[Attached], bool],
+    erase_files: bool,
 ) -> Flashed:
     with Loader(port, baud, may_ask=True) as loader:
         attached = _attached(loader)
         if mac and attached.mac != mac:
             raise FlashError(f"{port} has the board {attached.mac} now: `raftctl up` again")
         file = firmware if isinstance(firmware, Path) else firmware(attached)
-        data, kinds = _candidates(file, board)
+        data, kinds = _candidates(file, board(attached) if callable(board) else board)
         board = _one_of(kinds, attached, file, data)
         pieces = _pieces(file, data, board, release(attached))
         wipe = wipe or (claim and attached.has_other_program)
@@ -178,9 +190,9 @@ def _flash(
             log = board.partition(RAFT)
             loader.erase(log.offset, log.size)
         files = board.partition(VFS)
-        if files not in (attached.partitions or ()):
+        if erase_files or files not in (attached.partitions or ()):
             report("looking for a file system", None)
-            if not _can_have_files(loader, files):
+            if erase_files or not _can_have_files(loader, files):
                 # First: with the new table in place, an interrupted run wouldn't look here again.
                 pieces.insert(0, _Piece(FILES, files.offset, NO_FILES))
         written = _write(loader, pieces, board.flash_bytes, report)
@@ -199,7 +211,7 @@ def _attached(loader: Loader) -> Attached:
     table = loader.read(partition_table.OFFSET, partition_table.TABLE_BYTES)
     attached = Attached(
         loader.chip, loader.mac, loader.flash_bytes, partition_table.decode(table),
-        psram=psram_of(loader.chip, loader.features),
+        psram=psram_of(loader.chip, loader.features), warnings=tuple(loader.warnings),
     )  # fmt: skip
     if attached.has_other_program:
         return replace(attached, program=_program(loader, attached.partitions or ()))
@@ -379,7 +391,7 @@ def _check(attached: Attached, board: Board, port: str, wipe: bool) -> None:
         what = f"its raft log at {log.offset:#x}" if log else "no raft log yet"
         if attached.program:
             what += f", but {attached.program}, which would be lost with its files"
-        raise FlashError(
+        raise (FlashError if log else InUse)(
             f"{port} has {what}: what lies from {raft.offset:#x} to {raft.end:#x}, where "
             f"{board.name} has its log, would be taken for one; erase it with --wipe"
         )

@@ -26,6 +26,12 @@ RESETS = DEFAULT_CONNECT_ATTEMPTS  # esptool varies the timing of DTR and RTS be
 RETURNS = 3  # how often a board may leave the bus while it is being reset
 REOPEN_S = 3.0  # a port that has just come back can't be opened at once
 PRESS_S = 30.0  # for a person to press BOOT and RESET
+MUTE_FLASH = "communicate with the flash chip"  # in esptool's warning
+CHECK_CABLE = "try again, with a shorter cable and without a hub"
+CHECK_PINS = (
+    "disconnect what is wired to the board's strapping pins (`raftctl manual wiring`), and try "
+    "again"
+)
 
 
 class FlashError(Exception):
@@ -59,8 +65,11 @@ class Loader:
         self._is_lost = False  # the port, in the last attempt to connect
         self._has_written = False
         self._has_stopped = False  # what ran on the board
+        self._connect_error = ""  # esptool's reason why a reset didn't reach the loader
+        self.warnings: list[str] = []  # from esptool, a line each
 
     def __enter__(self) -> Self:
+        _listener.warnings = self.warnings
         try:
             self._stop()
             self._connect()
@@ -160,7 +169,8 @@ class Loader:
         if not self.was_waiting:
             raise FlashError(
                 f"{self.port} has no board that answers: hold its BOOT button, press RESET, and "
-                "try again, on a terminal if possible; or the cable carries no data"
+                "try again, on a terminal if possible; or the cable carries no data, or something "
+                f"is wired to a strapping pin{_quoted(self._connect_error, *self.warnings)}"
             )
 
     def _is_pressed(self, baud: int) -> bool:
@@ -184,6 +194,8 @@ class Loader:
             self._is_lost = _is_disconnect(e)
             self._has_left |= self._is_lost
             self._close()
+            if resets:
+                self._connect_error = _first_line(e)
             if "Failed to autodetect" in str(e):
                 raise FlashError(
                     f"{self.port} has a chip that esptool doesn't know: upgrade esptool, or use "
@@ -269,17 +281,27 @@ class Loader:
         except Exception as e:  # on a garbled reply, esptool raises more than its FatalError
             if _is_disconnect(e):
                 raise FlashError(self._gone()) from e
-            why = str(e).strip().partition("\n")[0] or type(e).__name__
+            is_mute = any(MUTE_FLASH in warning for warning in self.warnings)
             raise Garbled(
-                f"{self.port}: esptool failed ({why}): try again, with a shorter cable and without "
-                "a hub"
+                f"{self.port}: esptool failed ({_first_line(e)}): "
+                f"{CHECK_PINS if is_mute else CHECK_CABLE}{_quoted(*self.warnings)}"
             ) from e
 
     def _gone(self) -> str:
         return (
             f"{self.port} has gone away in the middle: check the cable, plug the board in again, "
-            "and try again"
+            f"and try again{_quoted(*self.warnings)}"
         )
+
+
+def _first_line(error: Exception) -> str:
+    return str(error).strip().partition("\n")[0] or type(error).__name__
+
+
+def _quoted(*messages: str) -> str:
+    """The end of an error that repeats esptool's messages; empty if there are none."""
+    text = " ".join(dict.fromkeys(filter(None, messages)))
+    return f". esptool said: {text}" if text else ""
 
 
 def _is_disconnect(error: Exception) -> bool:
@@ -291,10 +313,11 @@ class _Listener(threading.local):
     """esptool has one logger, and each board is flashed in a thread of its own."""
 
     progress: Callable[[int], None] | None = None
+    warnings: list[str] | None = None
 
 
 class _Logger(TemplateLogger):  # type: ignore[misc]
-    """Silences esptool, and passes on how far it has written."""
+    """Silences esptool, and passes on its warnings and how far it has written."""
 
     def progress_bar(
         self, cur_iter: int, total_iters: int, prefix: str = "", *args: object, **kwargs: object
@@ -303,10 +326,14 @@ class _Logger(TemplateLogger):  # type: ignore[misc]
         if address and _listener.progress:
             _listener.progress(int(address[1], 16))
 
+    def warning(self, message: str) -> None:
+        if _listener.warnings is not None:
+            _listener.warnings.append(" ".join(message.split()))
+
     def print(self, *args: object, **kwargs: object) -> None:
         pass
 
-    note = warning = error = stage = set_verbosity = print
+    note = error = stage = set_verbosity = print
 
 
 _listener = _Listener()

@@ -11,6 +11,7 @@ from contextlib import suppress
 
 import serial
 from serial.tools import list_ports
+from serial.tools.list_ports_common import ListPortInfo
 
 from host_tools.compat import IS_WINDOWS
 
@@ -25,6 +26,11 @@ DENIED = (errno.EACCES, errno.EPERM)
 # Windows' error codes: no such file or path, access denied (to a port that is open), shared file
 WINDOWS_ERRORS = {2: errno.ENOENT, 3: errno.ENOENT, 5: errno.EBUSY, 32: errno.EBUSY}
 SILICON_LABS = 0x10C4  # the USB vendor of CP210x bridges
+ESPRESSIF = 0x303A
+# An ESP32 appears with its own USB or behind a serial bridge. These vendors make such bridges:
+# FTDI, Cypress, Exar, Microchip, Prolific, Silicon Labs and WCH, which has two ids.
+ESP32_VENDORS = {ESPRESSIF, 0x0403, 0x04B4, 0x04E2, 0x04D8, 0x067B, SILICON_LABS, 0x1A86, 0x4348}
+NANO_ESP32 = {(0x2341, 0x0070), (0x2341, 0x056B)}  # with an Arduino sketch, and with MicroPython
 
 
 class PortError(Exception):
@@ -40,8 +46,34 @@ class PortInUse(PortError):
 
 
 def found() -> list[str]:
-    """The ports that a board may be at: those on USB. A PC's own have none."""
-    return sorted(port.device for port in list_ports.comports() if port.vid is not None)
+    """The USB ports that may have an ESP32. Any other port is opened only if the user names it."""
+    return sorted(port.device for port in list_ports.comports() if _may_be_esp32(port))
+
+
+def left_alone() -> str:
+    """A sentence that names the USB ports that `found` omits; empty if there are none."""
+    others = [
+        f"{port.device} ({port.vid:04x}:{port.pid or 0:04x})"
+        for port in list_ports.comports()
+        if port.vid is not None and not _may_be_esp32(port)
+    ]
+    if not others:
+        return ""
+    return (
+        f"Left alone, because no ESP32 is known to have such a USB id: {', '.join(sorted(others))}."
+        " To use one, name it with --port PORT"
+    )
+
+
+def _may_be_esp32(port: ListPortInfo) -> bool:
+    if port.vid is None:
+        return False
+    # Makers such as Adafruit and Seeed use one vendor id for boards with any chip.
+    return (
+        port.vid in ESP32_VENDORS
+        or (port.vid, port.pid) in NANO_ESP32
+        or "esp32" in f"{port.product} {port.description}".lower()
+    )
 
 
 def description(name: str) -> str:
@@ -54,6 +86,8 @@ def description(name: str) -> str:
 def candidates() -> list[str]:
     """The same; raises PortError if there are none."""
     names = found()
+    if not names and (others := left_alone()):
+        raise PortError(f"no board was found on USB. {others}")
     if not names:
         raise PortError(
             "no serial port was found: plug a board in, with a cable that carries data, or name "

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 import serial
 from mpremote import transport_serial
@@ -37,6 +37,7 @@ CTRL_B, CTRL_C, CTRL_D = b"\x02", b"\x03", b"\x04"
 # `except:` catches the first; the next comes before it has gone on to its `try`. At last, out of a
 # raw REPL.
 STORM = 20 * CTRL_C + CTRL_B
+MISSING = "ImportError", "AttributeError"  # errors of a MicroPython that lacks a feature
 NO_SPACE = 28  # ENOSPC, as MicroPython's OSError tells it
 
 # Each board has a thread, and CPython 3.11 can raise SystemError if two of them parse at once.
@@ -70,6 +71,7 @@ class BoardFailed(ReplError):
 # Resets the board at that port, and tells for how long MicroPython may take from then on to start
 # (s); 0 if there is none.
 Reset = Callable[[str], float]
+T = TypeVar("T")
 
 
 class Repl:
@@ -77,6 +79,7 @@ class Repl:
 
     What runs there is stopped; then, if `fresh`, a soft reset gives all of the heap back. What
     can't be stopped is reset, if that is given, and stopped while it starts.
+    has_stopped_boot: boot.py, which a soft reset runs, didn't end in time and was interrupted.
     Raises PortError, ReplError, and what `reset` does.
     """
 
@@ -84,6 +87,7 @@ class Repl:
         self.port = port
         self._fresh = fresh
         self._reset = reset
+        self.has_stopped_boot = False
 
     def __enter__(self) -> Self:
         try:
@@ -106,8 +110,8 @@ class Repl:
                 self._open(partial(self._storm, start_s))
                 return True
         raise Unstoppable(
-            f"{self.port} runs a program that can't be stopped, not even after a reset: `raftctl "
-            f"erase --port {self.port}` erases it with all its files, and says how to go on"
+            f"{self.port} runs a program that can't be stopped, not even after a reset: "
+            "`raftctl up` overwrites it through the ROM loader"
         )
 
     def _open(self, stop: Callable[[], None]) -> None:
@@ -115,7 +119,9 @@ class Repl:
         self._transport = _opened(self.port)
         try:
             self._call(stop)
-            self._call(self._transport.enter_raw_repl, self._fresh, ENTER_S)
+            self._call(self._transport.enter_raw_repl, False, ENTER_S)
+            if self._fresh:
+                self.renew()
         except ReplError:
             ports.close(self._transport.serial)
             raise
@@ -132,7 +138,25 @@ class Repl:
 
     def renew(self) -> None:
         """A soft reset: the heap is empty again."""
-        self._call(self._transport.enter_raw_repl, True, ENTER_S)
+        try:
+            self._call(self._transport.enter_raw_repl, True, ENTER_S)
+        except Unstoppable:
+            self._call(self._storm, STORM_S)
+            self._call(self._transport.enter_raw_repl, False, ENTER_S)
+            self.has_stopped_boot = True
+
+    def retrying(self, work: Callable[["Repl"], T]) -> T:
+        """Call `work`, and once more after a soft reset if it fails.
+
+        A program that was only interrupted may have left a full heap, or a timer that prints.
+        """
+        try:
+            return work(self)
+        except ReplError as e:
+            if isinstance(e, BoardFailed) and e.error.startswith(MISSING):
+                raise
+            self.renew()
+            return work(self)
 
     def run(self, code: str, size: int | None = None) -> str:
         """What it prints. Raises ReplError; BoardFailed for an exception there.
@@ -196,6 +220,13 @@ class Repl:
         port: serial.Serial = self._transport.serial
         port.timeout = 0  # as `ports.read` wants it
         return port
+
+    def reset(self) -> None:
+        """A hard reset, which unlike `restart` also stops the watchdog."""
+        self._transport.in_raw_repl = False
+        with suppress(ReplError):  # Native USB leaves the bus.
+            self._call(self._transport.exec_raw_no_follow, "import machine\nmachine.reset()")
+            self._call(self._sees_prompt, b"", STOP_S)
 
     def _stop(self) -> None:
         # Before mpremote does the same: what it sends next is for the REPL, and must not come

@@ -11,8 +11,8 @@ from serial.tools import list_ports
 from serial.tools.list_ports_common import ListPortInfo
 
 from host_tools.device import ports
+from host_tools.device.ports import ESPRESSIF
 
-ESPRESSIF = 0x303A  # vendor ID
 MAC_DIGITS = 12
 RETURN_S = 10.0  # for a board to come back; Windows installs a driver the first time
 POLL_S = 0.05

@@ -114,6 +114,11 @@ def note_run(folder: Path, node: int) -> None:
         _write(folder, node, content | {"has_run": True})
 
 
+def was_deployed(folder: Path, node: int) -> bool:
+    """Whether that board was ever deployed to from this folder."""
+    return bool(_read(folder, node))
+
+
 def has_run(folder: Path, node: int, deployed: str) -> bool:
     """Whether the program of that deployment has run, as far as it is known here."""
     content = _read(folder, node)

@@ -21,9 +21,9 @@ from host_tools.ui import tables
 def boards(names: tuple[str, ...], as_json: bool) -> None:
     """List the boards that are plugged in, and what runs on them.
 
-    Running nodes aren't disturbed; a node that is starting gets up to 20 seconds. Other software is
-    stopped and restarted. A board is reset if its software can't be stopped, or if it has no
-    MicroPython.
+    Running nodes aren't disturbed; a node that is starting gets up to 20 seconds. Any other board
+    is reset, and its software starts again. A device whose USB id can't be an ESP32's is left
+    alone, unless its port is named.
 
     The exit status is 1 if no board answers.
     """
@@ -41,6 +41,8 @@ def boards(names: tuple[str, ...], as_json: bool) -> None:
         for board in found:
             if isinstance(board, Silent):
                 click.echo(board.problem)
+        if not names and (others := ports.left_alone()):
+            click.echo(others, err=True)
     if not any(isinstance(board, Asked) for board in found):
         raise SystemExit(NEGATIVE)
 

@@ -48,6 +48,8 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
         which = f"{port}: {board.chip} {board.mac}"
         holds = f", with {board.program}" if board.program else ""
         click.echo(f"{which}, {board.flash_bytes >> 20} MB of flash{holds}")
+        for warning in dict.fromkeys(board.warnings):
+            click.echo(f"warning: esptool said: {warning}", err=True)
         click.echo(LOST)
         if not yes:
             click.confirm("Erase it?", abort=True)

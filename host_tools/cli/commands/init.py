@@ -1,7 +1,6 @@
 """`raftctl init`"""
 
-import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -10,7 +9,7 @@ import click
 from click.core import ParameterSource
 
 from host_tools import starter
-from host_tools.cli import completion, prompts
+from host_tools.cli import completion, one_cable, prompts, wifi_prompt
 from host_tools.cli.options import (
     NOT_POSSIBLE,
     Failure,
@@ -18,20 +17,25 @@ from host_tools.cli.options import (
     ports_option,
     tell_openness,
 )
+from host_tools.cli.wifi_prompt import PASSWORD_VARIABLE
 from host_tools.config import boards, cluster, keys, secrets_file, to_boards
 from host_tools.config.boards import Board
 from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import CHANNEL, ESPNOW, LINKS, MAX_CHANNEL, WIFI
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.device import detect, ports
-from host_tools.device.detect import NOTHING, Asked, Silent
+from host_tools.device import ports
+from host_tools.device.detect import Asked
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
 from host_tools.virtual.hardware.specs import Spec
 
 MAX_NODES = 9
 DEFAULT_NODES = 3
-PASSWORD_VARIABLE = "RAFTCTL_WIFI_PASSWORD"
+ONE_BOARD = (
+    "warning: a cluster of one board survives no failure. If you have more boards but one cable, "
+    "run `raftctl init --force` on a terminal, which collects them one after another. It "
+    "overwrites cluster.toml, so repeat your options."
+)
 STARTER_STEPS = """\
 Wrote the app {} and its test {}; .gitignore keeps the secrets out of git.
 Try it without boards:
@@ -52,7 +56,8 @@ Try it without boards:
     default=DEFAULT_NODES,
     show_default=True,
     metavar="N",
-    help="Number of local nodes; an even number survives no more failures than one less.",
+    help="Number of local nodes, or of boards to ask for on a terminal; an even number survives "
+    "no more failures than one less.",
 )
 @ports_option
 @click.option(
@@ -107,10 +112,15 @@ def init(
     which only you can read, along with a new cluster key unless the file has one. Keep a backup of
     it; a .gitignore keeps it out of git. Without boards, the nodes are processes on this machine.
 
+    With fewer cables than boards, run it on a terminal: it asks for one board after another. A
+    board that is a node already keeps its id.
+
     If cluster.toml has only local nodes, the boards take their places. The app, your settings and
     your comments stay, and the old file is kept as cluster-desk.toml.
     """
-    names = () if desk else names or tuple(ports.found())
+    named, names = names, () if desk else names or tuple(ports.found())
+    if not named and not desk and (others := ports.left_alone()):
+        click.echo(others, err=True)
     is_kept = cluster_file.exists() and not force
     local = _local_project(cluster_file, names, desk) if is_kept else None
     if has_starter and (files := starter.existing(cluster_file.parent)):
@@ -123,18 +133,21 @@ def init(
         )
     try:
         if names:
-            _for_boards(cluster_file, name, names, kind, ssid, link, channel, has_starter, local)
+            found = _collected(named, nodes, local)
+            _for_boards(cluster_file, name, found, kind, ssid, link, channel, has_starter, local)
         else:
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
         raise Failure(f"{e.filename} can't be written: {e.strerror}", NOT_POSSIBLE) from e
-    count = len(cluster.load(cluster_file).nodes)
-    if count % 2 == 0:
-        survived = (count - 1) // 2
-        what = f"as many failures as {count - 1} do" if survived else "no failure"
+    size = len(cluster.load(cluster_file).nodes)
+    if size == 1 and names and nodes != 1:
+        click.echo(ONE_BOARD, err=True)
+    if size % 2 == 0:
+        survived = (size - 1) // 2
+        what = f"as many failures as {size - 1} do" if survived else "no failure"
         click.echo(
-            f"warning: {count} nodes survive {what}, because a majority of them is "
-            f"{count // 2 + 1}: use {count + 1}",
+            f"warning: {size} nodes survive {what}, because a majority of them is "
+            f"{size // 2 + 1}: use {size + 1}",
             err=True,
         )
     if has_starter:
@@ -177,7 +190,7 @@ def _move(local: Cluster, described: Cluster, has_starter: bool) -> None:
         "The boards replace the local nodes. The app and your settings stay; stored keys and "
         f"values aren't copied. The old file is now {copy}."
     )
-    for id in [*local.nodes][len(described.nodes) :]:
+    for id in sorted(local.nodes.keys() - described.nodes.keys()):
         click.echo(f"There is no board for node {id}, so it is left out.")
 
 
@@ -205,10 +218,31 @@ def _for_desk(file: Path, name: str, nodes: int, is_wanted: bool, has_starter: b
     click.echo(f"{wrote}.{how}")
 
 
+def _collected(named: Sequence[str], nodes: int, local: Cluster | None) -> dict[int, Asked]:
+    """The boards of the cluster, by node id. Raises Failure."""
+    if not _given(nodes=nodes):  # A list of ports is taken for complete.
+        nodes = 0 if len(named) > 1 else len(local.nodes) if local else nodes
+    clients = {client.mac for client in local.clients.values()} if local else set()
+    answered, silent = one_cable.collect(named, nodes if is_somebody_there() else 0, clients)
+    if not 1 <= len(answered) <= MAX_NODES:
+        raise Failure(
+            f"{len(answered)} boards have answered, and 1 to {MAX_NODES} make a cluster: choose "
+            "them with --port",
+            NOT_POSSIBLE,
+        )
+    if silent:
+        click.echo(
+            f"warning: only {len(answered)} of {len(answered) + len(silent)} boards have answered, "
+            f"so the cluster goes without {', '.join(board.port for board in silent)}",
+            err=True,
+        )
+    return dict(zip(to_boards.ids_for([b.node for b in answered], local), answered, strict=True))
+
+
 def _for_boards(
     file: Path,
     name: str,
-    names: Sequence[str],
+    found: Mapping[int, Asked],
     kind: str | None,
     ssid: str | None,
     link: str,
@@ -216,24 +250,12 @@ def _for_boards(
     has_starter: bool,
     local: Cluster | None,
 ) -> None:
-    click.echo(f"Asking the boards at {', '.join(names)} ...")
-    found = detect.ask_all(names)
-    for board in found:
-        if isinstance(board, Silent):
-            click.echo(board.problem, err=True)
-    clients = {client.mac for client in local.clients.values()} if local else set()
-    answered = [board for board in found if isinstance(board, Asked) and board.mac not in clients]
-    if not 1 <= len(answered) <= MAX_NODES:
-        raise Failure(
-            f"{len(answered)} boards have answered, and 1 to {MAX_NODES} make a cluster: choose "
-            "them with --port",
-            NOT_POSSIBLE,
-        )
+    answered = [*found.values()]
     found_kinds = [prompts.kind_of(board, kind, file.parent) for board in answered]
     secrets = secrets_file.path_beside(file)
     is_known = secrets.exists() and secrets_file.load(secrets).wifi is not None
-    wifi = None if (is_known or link == ESPNOW) and ssid is None else _asked_wifi(ssid)
-    described = replace(_described(file, name, answered, found_kinds), link=link, channel=channel)
+    wifi = None if (is_known or link == ESPNOW) and ssid is None else wifi_prompt.ask(ssid)
+    described = replace(_described(file, name, found, found_kinds), link=link, channel=channel)
     wrote = _with_key(file, local.name if local and not _given(name=name) else name, wifi)
     if local:
         _move(local, described, has_starter)
@@ -241,14 +263,20 @@ def _for_boards(
         _save(described, has_starter)
     described = cluster.load(file)
     rows = tables.plain_table("node", "board", "MAC", "now at", left=("board", "MAC", "now at"))
-    for member, board in zip(described.nodes.values(), answered, strict=True):
-        rows.add_row(str(member.id), member.board, member.mac, board.port)
+    for id, board in found.items():
+        rows.add_row(str(id), described.nodes[id].board, board.mac, board.port)
     tables.console().print(rows)
-    for board in answered:
-        if board.node is not None:
+    for id, board in found.items():
+        if board.node == id:
             click.echo(
-                f"{board.port} was node {board.node} of a cluster, and its raft log will carry "
-                "over into this one: to prevent that, `raftctl erase` that board first."
+                f"{board.mac} was node {id} of a cluster, and keeps that id. Its raft log will "
+                "carry over into this one: to prevent that, `raftctl erase` that board first."
+            )
+        elif board.node is not None:
+            click.echo(
+                f"warning: {board.mac} was node {board.node} of a cluster, but another board has "
+                f"that id. Its raft log can't serve node {id}: `raftctl erase {id}` first.",
+                err=True,
             )
         if prompts.is_strange(board):
             click.echo(prompts.notice(board))
@@ -260,7 +288,7 @@ def _for_boards(
     if described.link == WIFI:
         click.echo('With link = "both" in the file, the cluster goes on when its router fails.')
     click.echo(f"{wrote}. Then")
-    if any(board.runs == NOTHING for board in answered):
+    if any(board.needs_flashing for board in answered):
         click.echo(
             "  raftctl firmware    downloads MicroPython; or use `raftctl up --firmware FILE`"
         )
@@ -280,47 +308,18 @@ def _with_key(file: Path, name: str, wifi: Wifi | None) -> str:
     return f"Wrote {file}; {secrets} {'keeps' if wifi else 'was there, with'} its key"
 
 
-def _described(file: Path, name: str, answered: Sequence[Asked], types: Sequence[Board]) -> Cluster:
+def _described(
+    file: Path, name: str, found: Mapping[int, Asked], types: Sequence[Board]
+) -> Cluster:
     members = [
         Member(id, AUTO, PORT, CLIENT_PORT, board.mac, kind.name)
-        for id, (board, kind) in enumerate(zip(answered, types, strict=True), 1)
+        for (id, board), kind in zip(found.items(), types, strict=True)
     ]
     return Cluster(
         file,
         name,
-        {member.id: member for member in members},
+        {member.id: member for member in sorted(members, key=lambda member: member.id)},
         # The slowest board sets the pace.
         max(kind.heartbeat_ms for kind in types),
         max(kind.election_ms for kind in types),
     )
-
-
-def _asked_wifi(ssid: str | None) -> Wifi:
-    """Raises Failure where nobody can be asked."""
-    password = os.environ.get(PASSWORD_VARIABLE)
-    if not is_somebody_there() and (ssid is None or password is None):
-        raise Failure(
-            f"the boards' Wi-Fi isn't known: pass --ssid, and set {PASSWORD_VARIABLE}", NOT_POSSIBLE
-        )
-    if ssid is None:
-        ssid = click.prompt("Wi-Fi name (2.4 GHz)", value_proc=_checked_ssid)
-    if password is None:
-        password = click.prompt(
-            "Its password (none: Enter)", default="", show_default=False, hide_input=True,
-            value_proc=_checked_password,
-        )  # fmt: skip
-    return Wifi(_checked_ssid(ssid), _checked_password(password))
-
-
-def _checked_ssid(ssid: str) -> str:
-    problem = secrets_file.wrong_ssid(ssid)
-    if problem:
-        raise click.BadParameter(f"the name {problem}")
-    return ssid
-
-
-def _checked_password(password: str) -> str:
-    problem = secrets_file.wrong_password(password)
-    if problem:
-        raise click.BadParameter(f"the password {problem}")
-    return password

@@ -6,6 +6,7 @@ from pathlib import Path
 import click
 
 from host_tools import text
+from host_tools.cli import wifi_prompt
 from host_tools.cli.commands.values import connected
 from host_tools.cli.options import (
     NOT_COMMITTED,
@@ -20,8 +21,10 @@ from host_tools.client import Client, busy
 from host_tools.config import cluster, keys, secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.keys import label
+from host_tools.config.model import ESPNOW
 from host_tools.ops import client_boards, key_rotation
 from host_tools.ops.key_rotation import Rotation
+from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
 
 ANEW = "Then clients with a credential need a new one: `raftctl credential`."
@@ -88,6 +91,11 @@ def new(cluster_file: Path) -> None:
             NOT_POSSIBLE,
         )
     tell_openness(secrets)
+    if described.has_boards and described.link != ESPNOW and not secrets_file.load(secrets).wifi:
+        if is_somebody_there():
+            secrets_file.save(secrets, secrets_file.Secrets(wifi=wifi_prompt.ask(None)))
+        else:
+            click.echo(f"{secrets} {secrets_file.NO_WIFI}.")
     click.echo(f"{secrets} has a new key, {label(keys.numbers(described)[0])}. All nodes need it:")
     _tell_restart(described, list(described.nodes), at_once=True)
 

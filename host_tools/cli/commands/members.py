@@ -20,7 +20,7 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
-from host_tools.client import NotCommitted
+from host_tools.client import Client, NotCommitted
 from host_tools.client.busy import explained
 from host_tools.client.membership import Known, Membership
 from host_tools.client.resolver import Names
@@ -31,6 +31,7 @@ from host_tools.device.detect import Asked
 from host_tools.ops import members as procedures
 from host_tools.ops import quorum
 from host_tools.text import UNTOLD, duration
+from host_tools.toolchain import symbols
 from host_tools.ui import tables
 
 LOOK_UP_S = 2.0  # for the name of a new member
@@ -132,7 +133,7 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
     refused.
     """
     with _written(cluster_file, node, facts) as member, connected(cluster_file, timeout) as client:
-        unlisted = _unlisted(quorum.membership(client), client.cluster)
+        unlisted = _unlisted(_membership_for(member, client), client.cluster)
         was_in = procedures.add(client, member)
     if wait:
         _tell_waiting(member)
@@ -233,6 +234,29 @@ def promote(node: int, cluster_file: Path, timeout: float) -> None:
     click.echo(f"Node {node} {is_voter}.")
 
 
+def _membership_for(new: Member, client: Client) -> Membership:
+    """The members that a node is about to join. Raises NotCommitted.
+
+    If none replies, the usual reason is that the new board has taken a member's cable.
+    """
+    try:
+        return quorum.membership(client)
+    except NotCommitted as e:
+        described = client.cluster
+        if not new.mac or client.busy_nodes:
+            raise
+        advice = (
+            "no node answers, and only a running cluster can add one: power its boards, and run "
+            f"`raftctl add {new.id} --mac {new.mac} --board {new.board}`, which needs no cable. "
+        )
+        if any(symbols.was_deployed(described.folder, node) for node in described.nodes):
+            raise NotCommitted(advice + "If they have power, see `raftctl status`") from e
+        raise NotCommitted(
+            advice + "If the cluster never ran, `raftctl init --force` on a terminal writes a new "
+            "cluster.toml for all its boards, also with one cable"
+        ) from e
+
+
 # What cluster.toml says of a node
 
 
@@ -273,7 +297,7 @@ def _described(cluster_file: Path, node: int, facts: dict[str, Any]) -> Member:
         if described.has_boards and "host" not in told and not told.get("mac"):
             told["mac"], told["board"] = _new_board(described, told.get("board", ""))
         edit.add_node(cluster_file, procedures.new_member(node, told))
-    elif told:
+    elif any(getattr(described.nodes[node], key) != value for key, value in told.items()):
         raise Failure(
             f"{cluster_file} describes node {node} already: edit it there, then run "
             f"`raftctl add {node}`",
@@ -293,6 +317,9 @@ def _new_board(described: Cluster, kind: str) -> tuple[str, str]:
             NOT_POSSIBLE,
         ) from e
     found = [board for board in plugged_in if isinstance(board, Asked) and board.mac not in known]
+    for board in plugged_in:
+        if not isinstance(board, Asked):
+            click.echo(board.problem, err=True)
     if len(found) != 1:
         which = f", one of {', '.join(board.mac for board in found)}" if found else ""
         raise Failure(

@@ -9,7 +9,7 @@ from typing import Any
 import click
 from rich.table import Table
 
-from host_tools.cli import completion, prompts, targets
+from host_tools.cli import completion, one_cable, prompts, targets
 from host_tools.cli.commands import check
 from host_tools.cli.options import (
     NOT_POSSIBLE,
@@ -211,6 +211,10 @@ def _roll_out(
         silent = [board.problem for board in found if isinstance(board, Silent) and failed]
         for line in [*map(_told, failed), *silent]:
             click.echo(line, err=True)
+        on_cable = [job for job in jobs if job.asked]
+        if firmwares is not None and on_cable and not any(job.problem for job in on_cable):
+            if line := one_cable.next_step(described, found):
+                click.echo(line)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
 
@@ -294,6 +298,8 @@ def _done(job: Job) -> str:
         return "nothing: it was up" + next_step
     done = ["MicroPython flashed"] if job.flashed else []
     done += ["raft log wiped"] if job.wiped else []
+    if job.problem and not job.asked and not job.reached and job.was_tried:
+        return "not found"
     if job.problem:
         failed = "its app fails" if job.failure else "failed" if job.was_tried else "not tried"
         return ", ".join([*done, failed])

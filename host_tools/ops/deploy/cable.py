@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from host_tools.device import detect, romfs
+from host_tools.device import backup, detect, romfs
 from host_tools.device.detect import Facts
 from host_tools.device.flashing import Report
 from host_tools.device.repl import Repl
@@ -74,11 +74,14 @@ def deploy(
             facts = detect.facts(repl)
             _check(repl.port, facts, mac, files(config, folder))
             _check_use(repl, facts, CLIENT in config["board"])
+            notes = backup.set_boot_aside(repl) if repl.has_stopped_boot else ()
+            if notes:
+                repl.renew()
             config = refit(repl, facts) if refit else config
             if not force and (why := too_large(config, folder, facts.rom > 0)):
                 raise ProgramError(why)
             absent = libraries.absent(repl, built(config, folder).missing)
-            notes = check_imports(port, config, absent, folder)
+            notes += check_imports(port, config, absent, folder)
             written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
         except DeployError:
             repl.restart()  # what has run may run on
@@ -143,12 +146,16 @@ def _check(port: str, facts: Facts, mac: str, wanted: Mapping[str, bytes]) -> No
     check_format(port, f"MicroPython {facts.version}", facts.mpy, wanted)
 
 
+def no_partition(port: str) -> DeployError:
+    return DeployError(
+        f"{port} has no partition for the raft log: flash it first, with `raftctl flash`"
+    )
+
+
 def _check_use(repl: Repl, facts: Facts, is_client: bool) -> None:
     """Whether it can be a node, or a client board."""
     if not is_client and not facts.has_raft:
-        raise DeployError(
-            f"{repl.port} has no partition for the raft log: flash it first, with `raftctl flash`"
-        )
+        raise no_partition(repl.port)
     # A file system keeps what is overwritten, until it needs the room.
     if is_client and facts.node is not None and not repl.value(WAS_CLIENT):
         raise DeployError(

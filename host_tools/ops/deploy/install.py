@@ -7,8 +7,8 @@ from pathlib import Path
 from host_tools.config import boards
 from host_tools.config.boards import Board
 from host_tools.config.partitions import APP, RAFT
-from host_tools.device import detect, firmware_image, flashing, romfs
-from host_tools.device.detect import NOTHING
+from host_tools.device import backup, detect, firmware_image, flashing, romfs
+from host_tools.device.detect import STUBBORN
 from host_tools.device.flashing import Report
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
@@ -97,13 +97,10 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     has_romfs = romfs.FUNCTION in image
     too_large = plan.too_large(job.config, job.project, has_romfs) if is_bounded else ""
     lacking = _lacking(job, image)
-    if job.asked.runs != NOTHING:
+    if not job.asked.needs_flashing:
         report("comparing MicroPython", None)
         with Repl(job.port, reset=detect.Resetter()) as repl:
-            there = detect.facts(repl).mac
-            if there != job.member.mac:
-                repl.restart()
-                raise NotUp(f"{job.port} has the board {there} now: `raftctl up` again")
+            _check_mac(repl, job)
             is_complete = has_all(repl, board, job.image, job.releases)
             if job.releases and not is_complete and repl.value(BOOT_USES_BLUETOOTH):
                 repl.restart()
@@ -123,12 +120,36 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     plan.check_imports(job.port, job.config, lacking, job.project)
     done = flashing.flash(
         job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
-        release=lambda attached: job.releases,
+        release=lambda attached: job.releases, erase_files=job.asked.runs == STUBBORN,
     )  # fmt: skip
     job.flashed, job.wiped = done.written, done.wiped
     report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
     job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
     report("waiting for its turn", None)
+
+
+def take_over(job: Job, is_flashing: bool) -> None:
+    """Keep another program's boot.py from running again, on a board whose files will stay.
+
+    Raises PortError, ReplError, FlashError.
+    """
+    if not job.asked or not job.asked.files:
+        return
+    # Flashing replaces the file system of such a board. Without it, only a client can run there.
+    if job.asked.needs_flashing and (is_flashing or not job.member.is_client):
+        return
+    with Repl(job.port, fresh=False, reset=detect.Resetter()) as repl:
+        _check_mac(repl, job)
+        job.notes += repl.retrying(backup.set_boot_aside)
+        repl.restart()
+
+
+def _check_mac(repl: Repl, job: Job) -> None:
+    try:
+        repl.retrying(lambda repl: detect.check_mac(repl, job.member.mac))
+    except ReplError:
+        repl.restart()
+        raise
 
 
 def no_image(port: str, board: Board) -> NotUp:

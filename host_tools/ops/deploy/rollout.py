@@ -315,6 +315,7 @@ class Rollout:
         return gap.has_waited
 
     def _install(self, job: Job) -> None:
+        install.take_over(job, is_flashing=self._firmwares is not None)
         if self._firmwares is not None:
             install.install(job, self._force, self._baud, self._reporter(job))
 

@@ -9,9 +9,9 @@ from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device import bluetooth_memory, downloads, flashing, heaps
-from host_tools.device.detect import NOTHING, Asked
+from host_tools.device.detect import Asked
 from host_tools.ops import board_setup
-from host_tools.ops.deploy import install, measure, plan
+from host_tools.ops.deploy import cable, install, measure, plan
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.toolchain import symbols
 
@@ -50,8 +50,10 @@ def check_board(job: Job, described: Cluster, firmwares: Sequence[Path] | None) 
         # A node keeps the variant of MicroPython that uses its PSRAM.
         kind = heaps.kind_of(described, member) if asked.node else board
         job.image = downloads.fitting(kind, firmwares)
-        if job.image is None and asked.runs == NOTHING:
+        if job.image is None and asked.needs_flashing:
             raise install.no_image(asked.port, board)
+    elif asked.needs_flashing and not member.is_client:
+        raise cable.no_partition(asked.port)
     if job.image:
         is_wanted = board_setup.wants_release(described, member, board)
         application = flashing.application(job.image, board, is_wanted)
@@ -68,6 +70,11 @@ def _checked(job: Job, described: Cluster) -> Asked:
         raise NotUp(
             f"node {member.id} of {described.path} has no mac: set it to its board's MAC "
             f"address (`raftctl boards`); on a computer `raftctl node --id {member.id}` runs it"
+        )
+    if asked is None and symbols.was_deployed(described.folder, member.id):
+        raise NotUp(
+            f"the board {member.mac} was not found, and keeps what it got earlier: to update it, "
+            "plug it in, or power it and use `raftctl deploy`"
         )
     if asked is None:
         raise NotUp(

@@ -93,8 +93,9 @@ def test_an_app_that_uses_bluetooth_gets_a_clear_error_and_up_gives_it_back(tmp_
         assert not desk.up()[0]["released"] and "as on a stock board" in desk.boards[0].text
 
 
-def test_a_board_whose_boot_file_uses_bluetooth_is_not_converted(tmp_path):
+def test_a_node_whose_boot_file_uses_bluetooth_is_not_converted(tmp_path):
     with desk_with(tmp_path, 1) as desk:
+        desk.told("deploy", *desk.ports)
         with Repl(str(desk.boards[0].port)) as repl:
             repl.write("boot.py", b"def pair():\n    import bluetooth\n", lambda size: None)
 

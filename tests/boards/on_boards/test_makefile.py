@@ -45,9 +45,13 @@ def test_the_readme_leads_from_blank_flash_to_an_election_in_the_monitor(desk, t
     said = without_warning(make(init, "ARGS=--ssid home"))
     assert f"  make {firmware} " in said and f"  make {up}\n" in said
     desk.keep_to_loopback()
-    assert "choose one with PORT=" in make("flash", "FIRMWARE=firmware.bin", status=2)
-    # A test downloads no MicroPython, so `up` is given an image.
-    assert without_warning(make(up, "FIRMWARE=firmware.bin")).count("MicroPython flashed") == 3
+    # A test downloads no MicroPython, so it passes an image.
+    assert make("flash", "FIRMWARE=firmware.bin").count("written and verified") == 3
+    said = without_warning(make(up, "FIRMWARE=firmware.bin"))
+    assert said.count("files written") == 3 and "MicroPython flashed" not in said
+    sessions = [board.sessions for board in desk.boards]
+    assert make("flash", "FIRMWARE=firmware.bin").count("all is there already") == 3
+    assert [board.sessions for board in desk.boards] == sessions
     until(lambda: make(status, "--ignore-errors").startswith("Healthy."))
 
     with running([*MAKE, monitor], tmp_path) as until_shown:

@@ -12,7 +12,7 @@ from host_tools.cli import main
 from host_tools.cli.options import NEGATIVE
 from host_tools.device import detect
 from host_tools.device.detect import OTHER, Resetter
-from host_tools.device.repl import Repl, Unstoppable
+from host_tools.device.repl import Repl
 from tests.boards.board import PROMPT, Board, flashed
 from tests.boards.images import STOCK_TABLE
 from tests.boards.tools import hasty, mpremote
@@ -99,17 +99,3 @@ def test_where_the_port_can_not_reset_it_a_hand_is_asked_for(
     with hasty(tmp_path):
         (told,) = detect.ask_all([str(board.port)])
     assert isinstance(told, detect.Asked) and told.micropython
-
-
-def test_where_nothing_helps_the_last_resort_is_named(board: Board) -> None:
-    """Its boot.py is started by each soft reset."""
-    install(board, CATCHES)
-    move = "import os; os.remove('boot.py'); os.rename('main.py', 'boot.py')"
-    with Repl(str(board.port), reset=Resetter()) as repl:
-        repl.run(move)
-
-    with (
-        pytest.raises(Unstoppable, match="`raftctl erase --port"),
-        Repl(str(board.port), reset=Resetter()),
-    ):
-        pass

@@ -120,7 +120,7 @@ def test_what_is_needed_and_missing_is_told_with_its_remedy(tmp_path: Path) -> N
 
     file.unlink()
     secrets_file.save(file, Secrets((KEY,)))
-    with pytest.raises(SecretsError, match=r"wifi is missing: add a section \[wifi\]"):
+    with pytest.raises(SecretsError, match=r"no Wi-Fi for the boards: add a section \[wifi\]"):
         secrets_file.load(file, CLUSTER, WIFI)
 
     file.unlink()

@@ -31,7 +31,7 @@ def file(tmp_path):
 def move(file, count, **keys):
     nodes = {
         id: Member(id, AUTO, 7100, 7200, f"24:0a:c4:00:00:0{id}", "esp32_generic")
-        for id in range(1, count + 1)
+        for id in to_boards.ids_for([None] * count, cluster.load(file))
     }
     boards = Cluster(file, "other", nodes, 100, (400, 800))
     to_boards.save(file, to_boards.converted(cluster.load(file), boards, {"cluster": keys}))
@@ -69,6 +69,14 @@ def test_other_spellings_of_tables(file, nodes):
 
     assert [*moved.nodes] == [7, 1, 2]
     assert moved.nodes[7].app == {"name": "lock"} and moved.nodes[7].mac
+
+
+@pytest.mark.parametrize(
+    "former, ids",
+    [([3, None, 1], [3, 2, 1]), ([None, 7, 1], [2, 7, 1]), ([2, 2, 4, None], [2, 1, 3, 5])],
+)
+def test_a_node_keeps_its_id_unless_another_board_has_it(file, former, ids):
+    assert to_boards.ids_for(former, cluster.load(file)) == ids
 
 
 def test_no_file_is_lost(file):

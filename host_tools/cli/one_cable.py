@@ -1,0 +1,63 @@
+"""Guides a user who has fewer cables than boards through `init`, `flash` and `up`."""
+
+from collections.abc import Collection, Sequence
+
+import click
+
+from host_tools.config.cluster import Cluster
+from host_tools.device import detect, ports
+from host_tools.device.detect import Asked, Silent
+from host_tools.ops import ota
+from host_tools.toolchain import symbols
+
+
+def collect(
+    named: Sequence[str], wanted: int, ignored: Collection[str]
+) -> tuple[list[Asked], list[Silent]]:
+    """Identify boards, and prompt for the next one until there are `wanted` or the user is done.
+
+    named: their ports; empty for all on USB. ignored: the MACs of boards that don't count.
+    Returns the boards, and the ports that didn't reply when they were last tried.
+    """
+    boards: dict[str, Asked] = {}
+    silent: dict[str, Silent] = {}
+    while True:
+        count = len(boards)
+        if names := named or ports.found():
+            click.echo(f"Asking the boards at {', '.join(names)} ...")
+        for board in detect.ask_all(names):
+            if isinstance(board, Silent):
+                silent[board.port] = board
+                click.echo(board.problem, err=True)
+            elif board.mac not in ignored:
+                silent.pop(board.port, None)
+                boards.setdefault(board.mac, board)
+        if len(boards) >= wanted:
+            break
+        news = ", ".join([*boards][count:]) or "no new board"
+        click.echo(f"Found {news}. That makes {len(boards)} of {wanted}.")
+        click.echo("Plug in the next board. You can take the cable of one that was found.")
+        if not click.confirm("Look for it now? Answer n if you have no more", default=True):
+            break
+    return [*boards.values()], [*silent.values()]
+
+
+def next_step(described: Cluster, found: Sequence[Asked | Silent]) -> str:
+    """Name the next board that is neither plugged in nor set up; empty if there is none."""
+    plugged_in = {board.mac for board in found if isinstance(board, Asked)}
+    absent = [
+        member
+        for member in described.everyone.values()
+        if member.mac not in ("", *plugged_in)
+        and not symbols.was_deployed(described.folder, member.id)
+    ]
+    # A node may have been set up from another computer.
+    nodes = [member.id for member in absent if not member.is_client]
+    running = ota.reach(described, nodes) if nodes else {}
+    for member in absent:
+        if member.id not in running:
+            return (
+                f"Next is {member.title} ({member.mac}): plug it in, and run `raftctl up "
+                f"{member.id}`. Finished boards need only power."
+            )
+    return ""
