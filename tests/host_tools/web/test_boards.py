@@ -97,6 +97,15 @@ def test_the_view_says_how_to_get_nodes_until_one_answers(tmp_path, monkeypatch)
         browser.wait(lambda: browser.leader() and "--desk" not in browser.text("aside"))
 
 
+def test_the_owners_page_says_how_to_set_up_boards_that_do_not_answer(tmp_path):
+    with several(tmp_path, 1, CHIP) as boards:
+        Desk(tmp_path, boards).init("--starter")
+
+    with opened() as browser, viewed(tmp_path) as address:
+        browser.driver.get(address)
+        browser.wait(lambda: "`raftctl up`" in browser.text("#verdict"))
+
+
 def test_a_board_of_another_cluster_is_no_part_of_the_picture(tmp_path: Path) -> None:
     cluster = free_cluster(tmp_path / "cluster.toml", 1)
     member = replace(cluster.nodes[1], mac="30:83:98:00:00:01")
