@@ -203,7 +203,7 @@ class Board:
         else:
             from board.opening import open_node
 
-            open_node(node, tasks)  # while the radio joins
+            open_node(node)  # while the radio joins
         if MAY_USE_ESPNOW and "espnow" in board:
             from board.radio.setup import second_link
 

@@ -112,9 +112,6 @@ class Node(Lifecycle):
             self.pass_time()
             taken += 1
             if self.codec.decode(frame, m):
-                if self.codec.divert:
-                    self.codec.divert(m)
-                    continue
                 if m.kind == APPEND:
                     self._is_batched = len(m.entries) > 1
                     if self.core.silence_ms < AWAKE_MS:

@@ -8,7 +8,6 @@ class Durability:
         self._run = run
         self._written = {}  # by id: what the store had after its last whole write
         self._is_writing = {}
-        self._stores = {}  # by id: of its last start
 
     def forget(self, board):
         """Its flash was erased, or damaged beyond repair."""
@@ -18,9 +17,6 @@ class Durability:
         """Call when the node has been opened."""
         store, run = node.store, self._run
         before, now = self._written.get(board.id), _contents(store)
-        earlier = self._stores.get(board.id)
-        if before and earlier.damage is not None and not earlier.bytes and now[2] > before[2]:
-            before = (before[0], *now[1:])  # a postponed repair has brought its log back
         if before and board.id in run.damaged and store.base <= store.snapshot.index:
             before = (*before[:4], now[4])  # it may do without a damaged snapshot
         if before and not (board.id in run.damaged and store.doubt):
@@ -28,7 +24,6 @@ class Durability:
             if now[0] < before[0] if self._is_writing[board.id] else now != before:
                 run.fail(f"node {board.id} had written {before}, and has recovered {now}")
         self._written[board.id], self._is_writing[board.id] = now, False
-        self._stores[board.id] = store
         self._watch_writes(board, store, "write")
         self._watch_writes(board, node.compaction, "step")
         self._watch_messages(node)

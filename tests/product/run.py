@@ -190,10 +190,7 @@ class Run:
         what = event and event.what
         if what == "start":  # a pin keeps its level through a reset
             self.runs.holdups.append((board.id, time - RESTART_MS, time))
-        # A restart for a repair counts when it is ordered: the node may be trusted before its end.
-        needs_damage = what in AFTER_DAMAGE and " restarted after=flash " not in line
-        needs_damage |= what == "heal" and event.facts["cause"] == "flash"
-        if what in TROUBLE or needs_damage and board.id not in self.damaged:
+        if what in TROUBLE or what in AFTER_DAMAGE and board.id not in self.damaged:
             self.fail(f"board {board.id} says: {line}")
         elif what == "leader":
             self.count("elections")

@@ -140,7 +140,7 @@ def test_a_flipped_bit_in_a_long_value_of_every_node_loses_nothing(nodes):
             board.flash.data[board.flash.data.rindex(b"0007" * 20)] ^= 4
 
         def has_values():
-            """Nodes with peers wait half a minute for a leader's copy before they repair it."""
+            """A node restarts when it reads the damaged value."""
             for _ in range(8):
                 with suppress(ClusterError):
                     return scene.has_values()
@@ -149,8 +149,7 @@ def test_a_flipped_bit_in_a_long_value_of_every_node_loses_nothing(nodes):
         scene.outage()
 
         assert has_values()
-        repair = " repaired " if nodes == 1 else " restarted after=flash "
-        assert sum(repair in line for line in scene.lines) > nodes // 2
+        assert sum(" repaired " in line for line in scene.lines) > nodes // 2
         assert any(re.search(" crash .*damaged", line) for line in scene.lines)
 
 

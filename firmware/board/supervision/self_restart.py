@@ -13,12 +13,11 @@ from raft.interpreter import IS_CLIENT
 MAX_COUNT = 255
 
 
-def restart(tasks, node, cause: str, futile: int, at_last=None) -> None:
+def restart(tasks, node, cause: str, futile: int) -> None:
     """End the jobs, give their locks back, and reset the board.
 
     futile: how many such restarts in a row haven't helped. The caller has to call again later,
     because a deployment is completed first, and a leader first transfers its leadership.
-    at_last: called when no other code will run before the reset.
     """
     if _is_deploying(tasks) or _hands_over(node, cause):
         return
@@ -27,8 +26,6 @@ def restart(tasks, node, cause: str, futile: int, at_last=None) -> None:
     mark = bytes((SELF_RESTART, min(futile + 1, MAX_COUNT))) + cause.encode()
 
     def reset() -> None:
-        if at_last:
-            at_last()
         tasks.lives.note_running(mark)
         machine.reset()
 

@@ -8,7 +8,6 @@ from raft.founding.claims import (
     Claim,
     has_joined,
     own_claim,
-    record_of,
 )
 from raft.members import MAX_MEMBERS
 
@@ -50,10 +49,7 @@ def note_present(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
 
         own.absent, own.joined = absent, sorted(joined)
         stage = own.stage if own.stage < WRITTEN else LATE
-        if node.codec.divert:  # A write would cost it a repair, so its next snapshot saves this.
-            node.store.founding = record_of(own, stage)
-        else:
-            save(node, own, stage)
+        save(node, own, stage)
 
 
 def note_foreign(node: "Wiring", own: Claim, peer: int, stage: int) -> None:

@@ -112,12 +112,12 @@ class Wiring:
         self._is_stopped = False
         self._reserve_attributes()
 
-    def open(self, partition, memory=None, postponed=None):
+    def open(self, partition, memory=None):
         """Read the flash log, and open the sockets.
 
         partition: its block device. memory: a second place for the identity of the flash, with
         `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
-        isn't recognised. postponed: see storage/repair.py. Raises ConfigError, StoreError, OSError.
+        isn't recognised. Raises ConfigError, StoreError, OSError.
         """
         from raft.storage.recovery import identify, needs_mending, tell  # a board unloads it
 
@@ -135,8 +135,7 @@ class Wiring:
         if needs_mending(self.store):
             from raft.storage.mending import mend
 
-            postponed = postponed if len(peers) > 1 else None
-            mended = mend(self.store, partition, "trial" not in self.about, postponed)
+            mended = mend(self.store, partition, "trial" not in self.about)
         stranger = identify(self.store, memory, self.draw) if memory else None
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)

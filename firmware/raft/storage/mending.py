@@ -5,24 +5,23 @@ Each step changes the flash behind the store's back, so the store is recovered a
 
 from raft.storage.journal import Journal
 from raft.storage.recovery import has_broken_snapshot, is_broken, is_short_of_room, journal_in
-from raft.storage.ring import StoreError
 from raft.storage.sector import NONE
 from raft.storage.store import Store
 
 MAX_REPAIRS = 8
 
 
-def mend(store, device, may_repair: bool, postponed=None) -> tuple:
+def mend(store, device, may_repair: bool) -> tuple:
     """(the bits that were repaired, the sectors that were reclaimed). Raises StoreError, OSError.
 
     may_repair: False if an earlier version may start next. A repair of the newest sector erases it
-    for a moment, and such a version wouldn't notice that. postponed: see `repair`.
+    for a moment, and such a version wouldn't notice that.
     """
     spare = journal_in(store)
     if spare >= 0:
         Journal(store, device, spare).resume()
         _recover(store, device)
-    repaired = _repair(store, device, postponed) if may_repair and is_broken(store) else 0
+    repaired = _repair(store, device) if may_repair and is_broken(store) else 0
     newest = store.newest
     if has_broken_snapshot(store):
         _reclaim(store, device, store.coming.first)
@@ -31,34 +30,14 @@ def mend(store, device, may_repair: bool, postponed=None) -> tuple:
     return repaired, newest - store.newest
 
 
-def _repair(store, device, postponed) -> int:
+def _repair(store, device) -> int:
     from raft.storage.repair import repair
 
     repaired = 0
-    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device, postponed):
+    while repaired < MAX_REPAIRS and is_broken(store) and repair(store, device):
         repaired += 1
         _recover(store, device)
-    if postponed and store.doubt == store.ALL:
-        _bound_doubt(store, device, postponed[0])
     return repaired
-
-
-def _bound_doubt(store, device, guess) -> None:
-    """If the guess makes the log whole, only a long record is damaged, and none holds a vote.
-
-    The node then needs just a majority to be trusted again. The guessed data aren't used.
-    """
-    store.reader._device = guess
-    try:
-        _recover(store, device)
-        is_whole = not is_broken(store)
-    except StoreError:  # A wrong guess can make an impossible log.
-        is_whole = False
-    term, doubt = store.term, max(store.doubt, store.last)
-    store.reader._device = device
-    _recover(store, device)
-    if is_whole and term == store.term:
-        store.doubt = max(doubt, store.damage)
 
 
 def _reclaim(store, device, first: int) -> None:

@@ -214,9 +214,6 @@ class Codec:
     """
 
     blobs: Blobs = None  # type: ignore[assignment]
-    # A function that gets the decoded messages instead of the core (supervision/last_repair.py).
-    # It isn't an attribute of the node, because a full heap has no block to enlarge that dict.
-    divert = None
 
     def __init__(self, node, sessions):
         self.node = node
