@@ -31,7 +31,16 @@ from raft.interpreter import (
     on_stopped_clock,
     sleep_ms,
 )
-from raft.loader import BEFORE_OPEN, BEFORE_RUN, before_load, end_stage
+from raft.loader import (
+    BEFORE_OPEN,
+    BEFORE_RUN,
+    NODE_START_CODE,
+    PREPARATION_CODE,
+    START_CODE,
+    before_load,
+    end_stage,
+    free_code,
+)
 from raft.server.events import Events
 
 if IS_CLIENT:
@@ -163,7 +172,8 @@ class Board:
             await self._tasks.stop()
 
     async def _open(self, node, has_app):
-        forget_preparation()
+        free_code(PREPARATION_CODE)
+        end_stage(BEFORE_OPEN)
         settings, events, tasks = self.config, self._events, self._tasks
         board, counts = self._around, self._lives.facts
         node.events = events
@@ -252,7 +262,7 @@ class Board:
             node.begin(tasks)
         settings.clear()
         self._around = None
-        forget_start([tasks, node] + parts + ([wifi] if wifi else []))
+        end_start()
         if IS_CLIENT:
             follow_again(node, tasks)
 
@@ -338,30 +348,10 @@ def main(folder="", state=0, other="", mark=""):
         board.live(folder)
 
 
-def forget_preparation() -> None:
-    """Free the code that has prepared the board: opening the log takes the most heap of a start."""
-    global is_halted, prepared
-
-    is_halted = prepared = Board.__init__ = Board.make_output = None  # type: ignore[assignment,method-assign]
-    end_stage(BEFORE_OPEN)
-
-
-def forget_start(objects):  # noqa: F811
-    """The node is open: forget what only a start needs, some KB of heap.
-
-    objects: that are the only ones of their classes.
-    """
-    global forget_start, forget_preparation, recall_failure
-
+def end_start() -> None:
+    """Free the code that only a start needs, which is some KB of heap."""
     end_stage(BEFORE_RUN)
     setattr(sys.modules["board"], "callback", before_load)  # noqa: B010 (archive.py isn't linked)
     if not IS_CLIENT:
-        from raft.node import Node
-        from raft.runtime import wiring
-
-        wiring.forget_start(Node)
-    forget_preparation = recall_failure = None  # type: ignore[assignment]
-    Board._open = None  # type: ignore[assignment,method-assign]
-    for one in objects:
-        type(one).__init__ = None
-    forget_start = None  # type: ignore[assignment]
+        free_code(NODE_START_CODE)
+    free_code(START_CODE)

@@ -7,8 +7,9 @@ Firmware loads code with a plain import inside a function. The tables below say 
 - A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
   is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
   a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
+- A function or method that only a start needs is set to None afterwards, in a heap of any size.
 
-A large heap unloads nothing. Each table is one string, with a space after each name, because a
+A large heap keeps modules. Each table is one string, with a space after each name, because a
 tuple of names would take twice the heap. Only the last part of a name is compared, so the linker
 leaves out the packages.
 """
@@ -73,6 +74,45 @@ ON_DEMAND = (
     "raft.wire.client_codec raft.wire.hellos "
 )
 
+# The tables for `free_code`. The linker finds them by the end of their names.
+# This code has prepared the board. It goes before the log is opened, which takes the most heap.
+PREPARATION_CODE = (
+    "board.start:is_halted board.start:prepared "
+    "board.start:Board.__init__ board.start:Board.make_output "
+)
+# This code goes once the node or the client is open.
+START_CODE = (
+    "board.start:Board._open board.start:end_start board.start:recall_failure "
+    "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
+    "board.app.outputs:Output.__init__ "
+    "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
+    "board.radio.link:Link.__init__ board.radio.wifi:Wifi.__init__ "
+    "board.serial.console:Console.__init__ "
+    "board.supervision.tasks:Tasks.__init__ "
+    "board.supervision.watchdog:Watchdog.__init__ "
+    "raft.program:Node.__init__ raft.remote.driver:Driver.__init__ "
+)
+# A node frees this too. A client board still makes some of these objects later.
+NODE_START_CODE = (
+    "raft.node:Node.__init__ raft.node:Node.open raft.node:Node._use_blobs "
+    "raft.consensus.core:Core.__init__ raft.consensus.core:Ready.__init__ "
+    "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
+    "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
+    "raft.kv:KeyValue.__init__ "
+    "raft.server.reporter:Teller.__init__ raft.server.service:Service.__init__ "
+    "raft.storage.compaction:Compaction.__init__ "
+    "raft.storage.log:Log.__init__ raft.storage.log:Log.configurations "
+    "raft.storage.ring:Snapshot.copy "
+    "raft.storage.sector:Reader.__init__ raft.storage.sector:Reader.before "
+    "raft.storage.sector:Reader.numbers "
+    "raft.storage.store:Store.__init__ "
+    "raft.values.blobs:Blobs.__init__ "
+    "raft.wire.access:Gate.__init__ raft.wire.handshake:Greeter.__init__ "
+    "raft.wire.messages:Codec.__init__ raft.wire.seal:Key.__init__ raft.wire.seal:Seal.__init__ "
+)
+# This code goes once the guard of the outputs feeds the watchdog.
+WATCHDOG_CODE = "board.supervision.watchdog:Watchdog.step "
+
 KEEP_MS = 3000
 
 _kept: dict = {}  # by the name of a module: the ticks of the last call of `keep`
@@ -121,6 +161,19 @@ def end_stage(table: str) -> None:
     _remove(ON_DEMAND, forget)
     if SMALL_HEAP:
         gc.collect()  # so that what comes next fills their place, and leaves no holes
+
+
+def free_code(table: str) -> None:
+    """Set the table's functions and methods to None, as far as their modules are loaded.
+
+    Only unlinked firmware runs this. The linker replaces each call by those assignments.
+    """
+    for entry in table.split():
+        module, _, path = entry.partition(":")
+        if module in sys.modules:
+            owner, _, name = path.rpartition(".")
+            loaded = sys.modules[module]
+            setattr(getattr(loaded, owner) if owner else loaded, name, None)
 
 
 def _is_listed(name: str, table: str) -> bool:

@@ -47,6 +47,7 @@ ROUNDING = 1023  # by which a loan in whole KB may leave less than the full rese
 # Of the reserve, a node gives this up before it takes more than the usual loan, or less room for
 # keys. It then keeps fewer channels of clients (firmware/board/memory/heap.py).
 YIELDED = 9 * limits.CHANNEL_BYTES
+ERROR = 2_048  # of the estimate; within it, an app gets a warning and no refusal
 ROAMING = 2_000  # more with `link = "both"`: its code for outages, less forgotten clients
 COUNTING = 300  # more with locks or counters, beside their code, which is a part of the node
 GUARDING = 2_000  # more with a guarded output: its timer, and the tasks of a lock that is held
@@ -197,7 +198,7 @@ class Budget:
     @property
     def missing(self) -> int:
         """0 if it fits."""
-        least = RESERVE - ROUNDING - YIELDED if self.max_loan else CLIENT_RESERVE
+        least = RESERVE - ROUNDING - YIELDED - ERROR if self.max_loan else CLIENT_RESERVE
         return max(0, least + self.roaming + self.counting - self.reserve - self.running)
 
     def config(self) -> dict[str, int]:

@@ -2,6 +2,9 @@
 
 import ast
 import gc
+import re
+from importlib import import_module
+from operator import attrgetter
 from types import FunctionType
 
 import pytest
@@ -12,6 +15,8 @@ from host_tools.folders import FIRMWARE
 from host_tools.simulation.boot import Boot
 from host_tools.testing import Project
 from host_tools.testing.runs import Call
+from host_tools.toolchain import linker
+from host_tools.toolchain.firmware.linked_firmware import FREED
 from raft import loader
 
 ON_DEMAND = loader.ON_DEMAND.split()
@@ -32,6 +37,37 @@ def test_no_resident_module_shares_its_last_name_with_a_listed_one():
     matched = {name for name in names if loader._is_listed(name.removesuffix(".__init__"), tables)}
 
     assert matched == {*ON_DEMAND, *FOR_START}
+
+
+def test_only_the_loader_frees_methods():
+    freeing = re.compile(r"(\b[A-Z]\w+|\btype\(.*\))\.\w+ = (.* = )?None|\.__init__ = ")
+
+    assert [
+        file for file in FIRMWARE.rglob("*.py") if freeing.search(file.read_text("utf-8"))
+    ] == []
+
+
+def test_each_freed_function_exists():
+    for entry in " ".join(FREED.values()).split():
+        module, _, path = entry.partition(":")
+        if module.startswith("raft."):
+            assert attrgetter(path)(import_module(module))
+        else:  # It would import the hardware.
+            source = (FIRMWARE / f"{module.replace('.', '/')}.py").read_text("utf-8")
+            assert all(re.search(rf"(class|def) {name}\b", source) for name in path.split(".")), (
+                entry
+            )
+
+
+def test_the_linker_refuses_a_later_call_of_a_freed_constructor(tmp_path):
+    pump = "class Pump:\n    def __init__(self):\n        pass\n"
+    start = "def start():\n    free_code(CODE)\n    from rare import pump\n"
+    (tmp_path / "main.py").write_text(pump + start)
+    (tmp_path / "rare.py").write_text("from main import Pump\npump = Pump()\n")
+    freed = {"CODE": "main:Pump.__init__"}
+
+    with pytest.raises(linker.LinkError, match="rare calls main:Pump after the start"):
+        linker.link([tmp_path], {"main": ["main"]}, (), freed=freed, on_demand=["rare"])
 
 
 @pytest.fixture

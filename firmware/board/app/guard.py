@@ -12,9 +12,9 @@ So that even the third is in time, a guarded lock counts as lost SPARE_MS before
 
 import machine
 
-from board.app.outputs import Output
-from board.supervision.watchdog import START_MS, Watchdog
+from board.supervision.watchdog import START_MS
 from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
+from raft.loader import WATCHDOG_CODE, free_code
 from raft.locks.locking import RENEWALS, Taking
 
 RESTART_MS = 3000  # at most, from the watchdog's bite until levels.restore() has run
@@ -120,9 +120,7 @@ class Guard:
             # Only once: on MicroPython 1.26 to 1.28 the 255th call stops the clock.
             self._tick = self._fed
             self._timer.init(period=TIMER_MS, callback=self._on_timer)
-            # No more outputs are made, and the board's own watchdog is replaced: free that code.
-            Guard.add_proof = Output.__init__ = None
-            Watchdog.step = Watchdog.__init__ = None
+            free_code(WATCHDOG_CODE)
         self.enforce()
 
     def _on_timer(self, timer) -> None:

@@ -1,19 +1,23 @@
 """The first life of a version that came by the network: whether it is any good.
 
-It is when the node has known a leader, and nothing beside it has failed, for WELL_S. Or else the
-board starts anew, and takes the version before (board/versions.py). Loaded for that time, and what
-it needs at its end only then: a heap may be nearly full.
+It is good when the node has known a leader, and nothing beside it has failed, for WELL_S, and the
+heap then has room for a further update. Otherwise the board restarts with the previous version
+(board/versions.py). The code for the trial's end is loaded only then: a heap may be nearly full.
 """
 
 import os
 import sys
 
+from board.radio.health import measure_radio
 from board.record import FAILURE_FILE, HAS_APP
 from board.supervision import safe_mode
-from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
+from raft.interpreter import IS_CLIENT, free_heap, ticks_diff, ticks_ms
 
 WELL_S = 20
 MOST_S = 120  # for all of that: the network and the other nodes may take their time
+LOW_HEAP_S = 5  # A heap may be low for so long, as during a snapshot.
+# An update needs about 4,000 free bytes to start. The end of the trial frees the other half.
+MIN_FREE_BYTES = 2000
 
 
 class Trial:
@@ -51,7 +55,7 @@ class Trial:
             self._well_since = now
         self._was_well = bool(is_well)
         if ticks_diff(now, self._well_since) >= 1000 * WELL_S:
-            self._end()
+            self._measure(ticks_diff(now, self._well_since) >= 1000 * (WELL_S + LOW_HEAP_S))
         elif ticks_diff(now, self._began) >= 1000 * MOST_S:
             why = "its node hears of no leader"
             if self.wifi and not self.wifi.is_up:
@@ -84,6 +88,21 @@ class Trial:
             halt.end_well()  # what comes now is no failure of the version before
             safe_mode.restart()
 
+    def _measure(self, is_final: bool) -> None:
+        """Accept the version, unless only a cable could replace it."""
+        from board.serial.introduction import memory
+
+        heap, facts = memory(self.node), self._lives.facts
+        is_low = free_heap() is not None and heap[0] < MIN_FREE_BYTES
+        if not (measure_radio(facts) or is_low):
+            self.node.about["start_heap"] = heap
+            self._end()
+        elif is_final:
+            self.fail(
+                "too little memory for a further update: the heap has %d bytes free, and the radio "
+                "%d; make the app smaller, or lower room_kb" % (heap[0], facts["idf_free"])
+            )
+
     def _end(self):
         from board import versions
 
@@ -100,6 +119,3 @@ class Trial:
         self._lives.record[HAS_APP] = self.has_app
         self._lives.note_running(b"")
         self.tasks.parts.remove(self)
-        from board.serial.introduction import memory
-
-        self.node.about["start_heap"] = memory(self.node)

@@ -34,12 +34,12 @@ class Health:
         # Checks in a row without a working network, and with a driver that is out of resources
         self._offline_checks = self._faulty_checks = 0
         self._received = self.deaf_minutes = self.well_minutes = 0
-        self._measure()
+        measure_radio(tasks.lives.facts)
 
     def step(self) -> None:
         wifi = self.wifi
         self._listen()
-        self._measure()
+        measure_radio(self.tasks.lives.facts)
         is_offline = self.is_alone or not wifi.is_up or wifi.ip == "0.0.0.0"
         is_faulty = self.tasks.lives.facts["idf_free"] < RADIO_BYTES
         if MAY_USE_ESPNOW and self.link:
@@ -72,29 +72,28 @@ class Health:
             node.events("alone", heard=0, of=expected, **self.wifi.facts)
             self.check_memory()
 
-    def _measure(self) -> bool:
-        """Put ESP-IDF's heap into the status. Returns whether Python's has taken a part of it."""
-        free = largest = lowest = 0
-        for region in esp32.idf_heap_info(INTERNAL_DATA):
-            free += region[1]
-            largest = max(largest, region[2])
-            lowest += region[3]
-        facts = self.tasks.lives.facts
-        facts["idf_free"], facts["idf_min"] = free, lowest
-        # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
-        taken = SMALL_HEAP and WAKES_LATE and gc.mem_free() - largest - free_heap()
-        if taken > GROWTH_BYTES:
-            facts["idf_taken"] = taken
-        else:  # MicroPython returns an area of its heap when that is empty again
-            facts.pop("idf_taken", None)
-        return taken > GROWTH_BYTES
-
     def check_memory(self) -> None:
         """End the node if Python's heap has taken what the radio needs, and still holds it."""
-        has_grown = self._measure()
-        left = self.tasks.lives.facts["idf_free"]
-        if has_grown and left < RADIO_BYTES:
+        facts = self.tasks.lives.facts
+        if measure_radio(facts):
             self.node.failed("wifi", MemoryError(
                 "Wi-Fi has %d bytes left, too few to send: the app or the store is too "
-                "large for this board (room_kb)" % left
+                "large for this board (room_kb)" % facts["idf_free"]
             ))  # fmt: skip
+
+
+def measure_radio(facts: dict) -> bool:
+    """Put ESP-IDF's heap into those fields. Returns whether Python's heap has starved the radio."""
+    free = largest = lowest = 0
+    for region in esp32.idf_heap_info(INTERNAL_DATA):
+        free += region[1]
+        largest = max(largest, region[2])
+        lowest += region[3]
+    facts["idf_free"], facts["idf_min"] = free, lowest
+    # `mem_free` counts the whole heap and that block, and `free_heap` only the planned heap.
+    taken = SMALL_HEAP and WAKES_LATE and gc.mem_free() - largest - free_heap()
+    if taken > GROWTH_BYTES:
+        facts["idf_taken"] = taken
+    else:  # MicroPython returns an area of its heap when that is empty again
+        facts.pop("idf_taken", None)
+    return taken > GROWTH_BYTES and free < RADIO_BYTES

@@ -11,7 +11,6 @@ def second_link(node, settings, wifi):
     """The link, which is a part for the board's beat."""
     channel = settings["board"]["espnow"]
     link = Link(node, settings["nodes"][str(node.id)]["port"], wifi)
-    type(link.radio).__init__ = None  # type: ignore[method-assign, assignment] # for the heap
     if "offline" in settings["board"]:
         wifi.stay(channel)
     elif MAY_JOIN:

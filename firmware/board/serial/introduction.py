@@ -5,6 +5,7 @@ import sys
 
 import machine
 
+from board.radio.health import measure_radio
 from raft.interpreter import IS_CLIENT, free_heap
 from raft.interpreter import NAME as INTERPRETER
 from raft.loader import keep, unload_idle
@@ -14,6 +15,9 @@ def introduce(node, events, deployed, wifi, counts):
     """Tell a `board` event. For the arguments see console.Console."""
     # An ESP32-C6's or C5's unique_id is another one, and the same for a whole batch.
     facts = link(wifi) if wifi else {"mac": machine.unique_id().hex()}
+    heap, room = memory(node)
+    if "idf_free" in counts:
+        measure_radio(counts)  # A deployment is judged by this, so it has to be recent.
     facts.update(counts)
     if node:
         core = node.core
@@ -22,7 +26,6 @@ def introduce(node, events, deployed, wifi, counts):
             facts["gone_back"] = node.about["gone_back"]
     if not node or wifi and not (wifi.has_joined or node.core.leader):
         facts["role"] = "joining"
-    heap, room = memory(node)
     events(
         "board",
         # such as "Generic ESP32S3 module with ESP32-S3" (ports/esp32/mpconfigport.h)

@@ -1,7 +1,7 @@
 """Builds a node's parts from its configuration, and connects them."""
 
 from raft import interpreter, version
-from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core, Ready
+from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
 from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
@@ -13,15 +13,13 @@ from raft.server.reporter import Teller
 from raft.server.service import Service
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
-from raft.storage.ring import Snapshot
-from raft.storage.sector import Reader
 from raft.storage.store import Store
 from raft.values.blobs import Blobs
 from raft.wire import messages
 from raft.wire.access import Gate
 from raft.wire.handshake import Greeter
 from raft.wire.messages import Codec, Message
-from raft.wire.seal import Key, Seal
+from raft.wire.seal import Seal
 from raft.wire.udp import ANY, BROADCAST, LOOPBACK, Endpoint, loopback_of, resolve
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -251,19 +249,3 @@ class Wiring:
             return False
         self._is_amid = True
         return True
-
-
-def forget_start(node_class):  # noqa: F811
-    """Forget what only makes a node: some KB of heap for who has made the only one."""
-    global forget_start
-    for made in (
-        node_class, Store, Seal, Key, Codec, Gate, Core, Log, Compaction, Greeter, Service,
-        Sessions, Machines, KeyValue, Teller, Ready, Reader, Blobs,
-    ):  # fmt: skip
-        made.__init__ = None  # type: ignore[method-assign]
-    node_class.open = node_class._use_blobs = None
-    Snapshot.copy = None  # type: ignore[assignment, method-assign]
-    Reader.numbers = Reader.before = None  # type: ignore[assignment, method-assign]
-    Log.configurations = None  # type: ignore[assignment, method-assign]
-    Sessions.max_bytes = Machines.max_bytes = None  # type: ignore[assignment, method-assign]
-    forget_start = None  # type: ignore[assignment]

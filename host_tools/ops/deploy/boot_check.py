@@ -243,5 +243,5 @@ def _heap(console: _Console) -> Heap | None:
         while time.monotonic() < end:
             for item in console.read():
                 if item.what == "board":
-                    return Heap(int(item.facts["heap"]), int(item.facts["room"]))
+                    return Heap.of(item.facts)
     return None

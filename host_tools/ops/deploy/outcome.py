@@ -1,8 +1,10 @@
 """What a deployment to one board ends with, whether by cable or over the network."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from host_tools.raftlib import limits
 from host_tools.toolchain.budget import LEAST_RESERVE
 
 
@@ -15,14 +17,29 @@ class ProgramError(DeployError):
 
 
 class Heap(NamedTuple):
-    """As a board has measured it, in bytes. room: what more keys and values may take of `free`."""
+    """As a board has measured it, in bytes. room: what more keys and values may take of `free`.
+
+    radio: what the radio has left, if the heap has grown beyond its plan.
+    """
 
     free: int
     room: int
+    radio: int | None = None
+
+    @classmethod
+    def of(cls, fields: Mapping[str, Any]) -> "Heap":
+        """From a `board` event. Raises KeyError, ValueError."""
+        radio = int(fields["idf_free"]) if "idf_taken" in fields else None
+        return cls(int(fields["heap"]), int(fields["room"]), radio)
 
     @property
     def failure(self) -> str:
         """Empty unless the heap has grown into the memory that the radio needs."""
+        if self.radio is not None and self.radio < limits.RADIO_BYTES and self.free >= 0:
+            return (
+                f"its heap has grown into the radio's memory, and left {self.radio:,} bytes of "
+                f"the {limits.RADIO_BYTES:,} that Wi-Fi needs: the app is too large for this board"
+            )
         if self.free >= 0:
             return ""
         return (

@@ -1,4 +1,4 @@
-"""Keeps linked firmware in the user's cache folder: linking takes ten seconds, loading none."""
+"""Keeps linked firmware in the user's cache folder, because linking is slow."""
 
 import gc
 import hashlib
@@ -26,7 +26,8 @@ INDEX = "index.json"
 # All that the result depends on, beside the arguments
 INPUTS = (
     (FIRMWARE, ("main.py", "raft/**/*.py", "board/**/*.py")),
-    (PACKAGE, ("toolchain/**/*.py", "toolchain/linker/names.txt")),
+    (PACKAGE / "toolchain", ("firmware/*.py", "mpy/*.py", "symbols.py")),
+    (PACKAGE / "toolchain" / "linker", ("**/*.py", "names.txt")),
 )
 
 

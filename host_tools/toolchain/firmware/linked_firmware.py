@@ -35,6 +35,7 @@ LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
 JOINING = "board.radio.channels", "raft.schedules.leads"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
+FREED = {name: table for name, table in vars(loader).items() if name.endswith("_CODE")}
 
 # What main.py, node.py by its name, and raftctl ask for
 CLIENT_ROOTS = (f"{START}:main", "board.versions:enter", "board.versions:now")
@@ -161,6 +162,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
         if CLIENT not in board and COUNTING_PARTS & set(features.parts):
             found[NODE].append(COUNTERS)
         modules = [PARTS[part].module for part in features.parts]
+        modules += ["board.app.outputs"] * ("output" in features.parts)
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
@@ -197,7 +199,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
-        seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START,
+        seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START, freed=FREED,
+        on_demand=loader.ON_DEMAND.split(),
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)

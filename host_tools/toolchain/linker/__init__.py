@@ -86,6 +86,8 @@ def link(
     outside: Outside | None = None,
     joining: Container[str] = (),
     at_start: Container[str] = (),
+    freed: Mapping[str, str] | None = None,
+    on_demand: Iterable[str] = (),
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
@@ -94,10 +96,12 @@ def link(
     references.py. told: modules whose errors keep their texts. names: in the firmware's ROM.
     seldom: modules, and methods ("Class.name"), whose calls may take a piece of heap.
     outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
-    Raises LinkError.
+    freed, on_demand: see `program.Program`. Raises LinkError.
     """
     outside = outside or Outside()
-    program = Program(folders, heads, known, dict(exports or {}), outside.imports, joining)
+    program = Program(
+        folders, heads, known, dict(exports or {}), outside.imports, joining, freed, on_demand
+    )
     roots = {*roots, *map(program.symbol, outside.roots)}
     asked = outside.attributes
     error_codes.keep(program, told)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
 
-from host_tools.toolchain.linker import origins, parser
+from host_tools.toolchain.linker import freeing, origins, parser
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.scopes import Binder, Imports
 from host_tools.toolchain.linker.traversal import walk
@@ -37,6 +37,7 @@ class Program:
     has beside what they import. Whatever is only imported within functions is a piece of its own.
     known: see `parser.read`. exports: see `scopes.Imports`. imported: modules that others import.
     joining: modules that become part of the first lazy piece that imports them.
+    freed: the tables of freeing.py. on_demand: modules that may not call what those list.
     Raises LinkError.
     """
 
@@ -48,6 +49,8 @@ class Program:
         exports: dict[tuple[str, str], str],
         imported: Iterable[str],
         joining: Container[str] = (),
+        freed: Mapping[str, str] | None = None,
+        on_demand: Iterable[str] = (),
     ) -> None:
         self._joining = joining
         self._folders = folders
@@ -66,10 +69,22 @@ class Program:
         for module in sorted(imported):
             self._take_alone(module)
         self._add_lazy()
+        if freed:
+            self._free(freed, on_demand)
         self.modules = {name: self._bound(name) for piece in self.pieces for name in piece.modules}
         trees = [module.tree for module in self.modules.values()]
         nodes = [node for tree in trees for node in walk(tree) if isinstance(node, ast.Nonlocal)]
         self.shared = {name for node in nodes for name in node.names}  # local variables
+
+    def _free(self, tables: Mapping[str, str], on_demand: Iterable[str]) -> None:
+        pieces = {name: p.name for p in self.pieces if not p.is_lazy for name in p.modules}
+        freed: set[str] = set()
+        for module in self.home:
+            expander = freeing.Expander(tables, module, pieces)
+            expander.visit(self._tree(module))
+            freed |= expander.freed
+        for module in sorted(self.home.keys() & on_demand):
+            freeing.refuse_calls(module, self._tree(module), freed)
 
     def is_ours(self, module: str) -> bool:
         return self._path(module) is not None

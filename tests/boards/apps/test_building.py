@@ -10,7 +10,7 @@ from host_tools.cli import main
 from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.device.log_parser import Item
-from host_tools.raftlib import FIRMWARE
+from host_tools.raftlib import FIRMWARE, limits
 from host_tools.toolchain import budget, building
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, linked_firmware
@@ -74,7 +74,7 @@ def test_an_app_without_a_schedule_gets_no_code_for_one(build):
     assert not [path for path, data in plain.files.items() if re.search(b"_jobs/|sntp_", data)]
 
 
-def test_a_scheduled_pump_with_a_setting_fits_even_a_stock_esp32(build):
+def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_path):
     app = """
     seconds = node.setting("seconds", 30, min=1, max=300, unit="s")
     relay = node.output(26, lock="pump", max_on_s=330)
@@ -87,6 +87,12 @@ def test_a_scheduled_pump_with_a_setting_fits_even_a_stock_esp32(build):
     """
 
     assert not build(app).budget.missing
+    with running.board(tmp_path / "apps") as board:
+        running.until_printed(board, "waters for 30")
+        board.world.timeline.run_until(board.world.timeline.now + 35_000)
+
+        assert not board.ends and "Error" not in board.log.read_text()
+        assert board.memory.left >= limits.RADIO_BYTES
 
 
 def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):

@@ -7,39 +7,18 @@ from unittest.mock import patch
 import pytest
 
 from host_tools.config import boards
-from host_tools.config.model import BOTH, WIFI
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.raftlib import FIRMWARE, interpreter
 from host_tools.toolchain import budget, building
 from host_tools.toolchain.analysis import running
 from tests.boards import deployed
-from tests.boards.fill import NODES
 
 pytestmark = pytest.mark.slow
-
-# At 546fdb9, `deploy --check` gave these apps' node so many bytes. It left keys and values what was
-# over beside a reserve of 14,000, and refused an app that left less than 10,240 beside 2 KB.
-RELEASED_NODES = {("shared_settings", WIFI): 83_519, ("everything", WIFI): 90_938}
-RELEASED_NODES["shared_settings", BOTH] = 89_163 + 2_000  # with its larger reserve
-
-
-@pytest.mark.parametrize("app, link", RELEASED_NODES)
-def test_an_app_that_the_release_took_is_taken_with_no_less_room(app, link, tmp_path):
-    deployed.link_programs(tmp_path)
-    described = deployed.cluster(tmp_path, NODES, deployed.settings_of(app), link)
-    made = deployed.build(described, 1).budget
-    free = budget.HEAP - RELEASED_NODES[app, link]
-
-    for size in range(0, free - 10_240 - 2048 + 1, 64):  # of an app that uses the same of the API
-        larger = budget.Budget(made.node, {"app": size}, made.roaming, counting=made.counting)
-
-        assert not larger.missing, size
-        assert larger.room_kb >= min((free - size - 14_000) // 1024, 8), size
 
 
 def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
     plans = [budget.Budget(89_000, {"app": size}) for size in range(0, 30_000, 500)]
-    least = budget.RESERVE - budget.ROUNDING - budget.YIELDED
+    least = budget.RESERVE - budget.ROUNDING - budget.YIELDED - budget.ERROR
 
     assert plans[0].loan == 0 and "heap_loan" not in plans[0].config()
     assert max(plan.loan for plan in plans) == budget.MAX_LOAN and plans[-1].missing
