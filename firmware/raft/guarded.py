@@ -6,7 +6,7 @@ manual/state-machines.md has the contract, and says what follows from each mista
 import asyncio
 
 from raft.fsm.sessions import MAX_RESULT
-from raft.interpreter import IS_CPYTHON, print_exception
+from raft.interpreter import print_exception
 from raft.kv import KeyValue
 from raft.limits import MAX_SESSIONS
 from raft.refusals import Busy
@@ -116,13 +116,16 @@ class Guarded:
             except _ERRORS as e:
                 self._halt("restore", e)
 
-    def measure(self, chunks: "list[bytes] | None" = None) -> "int | None":
-        """Take a snapshot, and add it to `chunks` if given. Returns its checksum, or None."""
+    def measure(self, chunks: "list[bytes] | None" = None, is_summed: bool = False) -> "int | None":
+        """Take a snapshot, and add it to `chunks` if given. Returns None if that fails.
+
+        is_summed: whether the result must be its checksum, which is too slow for a write's path.
+        """
         node = self._node
         if self._is_halted or not node.compaction.restored:
             return None
         expected, self._restored_sum, self._unmeasured = self._restored_sum, 0, 0
-        checksum = self._call("snapshot", lambda: self._read(chunks))
+        checksum = self._call("snapshot", lambda: self._read(chunks, is_summed or expected > 0))
         self.problem = self._reported if checksum is None else ""
         if checksum is not None and expected and checksum != expected:
             self._report("restore", ValueError("snapshot() differs from what was restored"))
@@ -138,7 +141,7 @@ class Guarded:
                 node.compaction.reserve(total)
         return checksum
 
-    def _read(self, chunks: "list[bytes] | None") -> int:
+    def _read(self, chunks: "list[bytes] | None", is_summed: bool) -> int:
         size = checksum = 0
         store = self._node.store
         taken = self.machine.snapshot()
@@ -151,7 +154,7 @@ class Guarded:
             # The second condition ends an endless iterator.
             if len(chunk) > MAX_CARRIED_CHUNK or sectors_needed(size // 2) > store.sectors:
                 raise ValueError("a chunk or the snapshot is too long")
-            checksum += _checksum(chunk)
+            checksum += _checksum(chunk) if is_summed else 0
             if chunks is not None:
                 chunks.append(chunk)
         self.used = size
@@ -184,13 +187,9 @@ class Guarded:
 
 
 def _checksum(chunk: bytes) -> int:
-    """It ignores the order of chunks and of their bytes, because equal dicts differ in theirs."""
-    if IS_CPYTHON and chunk.isascii() and chunk.decode().isprintable():
-        import re
+    from raft.fsm.checksum import chunk_checksum
 
-        # A computer has the time to tell 19 from 91 as well.
-        return sum(chunk) + sum(map(int, re.findall(rb"\d{1,6}", chunk)))  # type: ignore[attr-defined, unused-ignore]
-    return sum(chunk)
+    return chunk_checksum(chunk)
 
 
 def _reply(value: object) -> "bytes | None":

@@ -10,8 +10,10 @@ from raft.requests import NotCommitted
 from raft.schedules.ledger import PREFIX, Record
 from raft.server.memory import make_room
 from raft.values.summaries import (
+    CHECKSUM_ROUNDS,
     FOREIGN,
     UNREACHABLE,
+    are_compared,
     foreign_among,
     schedule_names,
     standing,
@@ -44,12 +46,12 @@ async def survey(node) -> dict:
         pending = node.others() + [node.id]
     members: dict = {"index": -1, "voters": [], "standby": [], "learners": [], "dead": []}
     if not SMALL_HEAP and not node.supervisor:  # a computer has the sockets to ask all at once
-        statuses = await asyncio.gather(*[member_status(node, member) for member in pending])
+        statuses = await _all_statuses(node, pending)
         requests.require_running(node)
     summaries, busy, standings, terms, known, last = {}, {}, {}, {0: (0, 0)}, (False, -1), 0
     for member in pending:
         if not SMALL_HEAP and not node.supervisor:
-            status = statuses.pop(0)
+            status = statuses.get(member)
         else:
             status = await member_status(node, member)
         if isinstance(status, str):
@@ -84,6 +86,18 @@ async def survey(node) -> dict:
     from raft.verdict import judge
 
     return judge(members, leader, last, summaries, runs, clients)
+
+
+async def _all_statuses(node, members: list) -> dict:
+    """By id. While the cluster takes writes, one round may not find its nodes at one index."""
+    statuses: dict = {}
+    for _ in range(CHECKSUM_ROUNDS):
+        replies = await asyncio.gather(*[member_status(node, member) for member in members])
+        statuses.update(zip(members, replies))
+        if are_compared(replies):
+            break
+        members = [member for member in members if statuses[member]]
+    return statuses
 
 
 def _add_heard(core, summaries: dict) -> None:

@@ -21,6 +21,7 @@ PHRASES = {
     "lagging": "doesn't keep up",
     "disabled": "has disabled its app or a task",
     "machine": "has a faulty state machine",
+    "inconsistent": "differ in their keys and values",
     "diverged": "differ in their state machines",
     "no_holder": "has no holder",
     "failed": "has failed",
@@ -94,8 +95,7 @@ def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
     for board in sorted(summaries):
         if summaries[board][0] == "foreign" and board not in member_ids(members):
             problems.append(("node %d" % board, "foreign"))
-    if MAY_ADD_MACHINE:
-        problems += _machine_problems(summaries)
+    problems += _replica_problems(summaries)
     needed = len(voters) // 2 + 1
     if voting < needed or not leader:
         # No job can run then, so the jobs' own problems would add nothing.
@@ -140,18 +140,23 @@ def _missing(users: list, type_: str) -> list:
     return problems
 
 
-def _machine_problems(summaries) -> list:
-    """Snapshots are compared only within a platform, since others may spell a state differently."""
+def _replica_problems(summaries: dict) -> list:
+    """Checksums are compared at equal indexes, and those of machines only within a platform."""
     problems = []
     first: dict = {}
     for board in sorted(summaries):
-        for applied, has_problem, platform, checksum in summaries[board][8:]:
-            if has_problem:
-                problems.append(("node %d" % board, "machine"))
-            elif checksum is not None:
-                other, expected = first.setdefault((applied, platform), (board, checksum))
-                if checksum != expected:
-                    problems.append(("nodes %d and %d" % (other, board), "diverged"))
+        store = summaries[board][8]
+        sums = [("inconsistent", store[0], store[1])] if store else []
+        if MAY_ADD_MACHINE:
+            for applied, has_problem, platform, checksum in summaries[board][9:]:
+                if has_problem:
+                    problems.append(("node %d" % board, "machine"))
+                elif checksum is not None:
+                    sums.append(("diverged", (applied, platform), checksum))
+        for type_, point, checksum in sums:
+            other, expected = first.setdefault(point, (board, checksum))
+            if checksum != expected:
+                problems.append(("nodes %d and %d" % (other, board), type_))
     return problems
 
 

@@ -34,7 +34,11 @@ TABLE = {
         "disabled": "see why with `raftctl logs BOARD`",
         "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
     },
-    "two nodes": {"diverged": f"make the machine deterministic {MACHINE_MANUAL}"},
+    "two nodes": {
+        "inconsistent": "stop the one that differs from most nodes, and give it an empty log; "
+        'see "Replicas that differ" in `raftctl manual health`',
+        "diverged": f"make the machine and its snapshot deterministic {MACHINE_MANUAL}",
+    },
     "job": {
         "no_holder": "correct what each board reports of it in `raftctl status`",
         "failed": "`raftctl logs BOARD` shows the traceback",

@@ -16,7 +16,9 @@ from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
 from host_tools.ops.jobs import title
 from host_tools.ops.verdict import Verdict, judge, leader_among, unlisted
-from host_tools.raftlib import hold_format
+from host_tools.raftlib import hold_format, summaries
+
+REPEAT_S = 1.0  # for all further rounds of statuses
 
 
 @dataclass
@@ -95,6 +97,7 @@ def steps(
             if others:
                 deadline = asks.now() + (wait_s or asks.timeout)
                 nodes = {**nodes, **(yield from operations.statuses(asks, others, deadline))}
+    nodes = yield from _at_one_index(asks, nodes)
     busy = {node: short for node, short in asks.short_statuses.items() if node not in nodes}
     expected = client_boards.expected(asks.cluster)
     found = Survey(asks.cluster, nodes, busy, clients, expected, membership, records=None)
@@ -102,6 +105,16 @@ def steps(
         with suppress(ClusterError):
             yield from _read_store(asks, found, lists_store)
     return found
+
+
+def _at_one_index(asks: Exchange, nodes: Statuses) -> Steps[Statuses]:
+    """Repeat the round while writes keep the nodes' checksums from being compared."""
+    deadline = asks.now() + REPEAT_S
+    for _ in range(summaries.CHECKSUM_ROUNDS - 1):
+        if summaries.are_compared(rightful(nodes).values()) or asks.now() >= deadline:
+            break
+        nodes = {**nodes, **(yield from operations.statuses(asks, nodes, deadline))}
+    return nodes
 
 
 def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]:

@@ -2,6 +2,7 @@
 
 from contextlib import contextmanager
 
+from host_tools.ops import survey
 from host_tools.testing import Project
 from tests.support import projects
 
@@ -54,3 +55,12 @@ def test_a_flipped_bit_on_every_board_does_not_stop_the_cluster(tmp_path):
         project.wait_for(lambda: all(has_said(board, "copy: x .") for board in boards), 20)
         assert all(has_said(board, " repaired ") for board in boards)
         assert project.get("settings/later") == 2
+
+
+def test_the_verdict_shows_a_wrong_repair(tmp_path):
+    with with_table(tmp_path) as project:
+        flip(project, project.boards[3], MISLEADING_BITS)
+        project.run(10)
+
+        with project._simulation.computer().client() as client:
+            assert survey.take(client, 2).verdict.problems == [("nodes 1 and 3", "inconsistent")]

@@ -3,6 +3,7 @@
 import sys
 
 from raft.interpreter import IS_CPYTHON
+from raft.server.store_fields import PRIME
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -14,7 +15,8 @@ def machine_fields(node: "Node") -> dict:
     guarded = [one for one in node.sessions.machine.each() if hasattr(one, "measure")]
     if not guarded or node.core.overfull_sectors:
         return {}
-    sums = [one.measure() for one in guarded]
-    platform = "cpython" if IS_CPYTHON else sys.platform
+    sums = [one.measure(None, True) for one in guarded]
+    # The suffix keeps this checksum from being compared with the byte sum of version 0.5.0.
+    platform = ("cpython" if IS_CPYTHON else sys.platform) + "/2"
     has_problem = any([one.problem for one in guarded])
-    return {"machines": [has_problem, platform, None if None in sums else sum(sums)]}
+    return {"machines": [has_problem, platform, None if None in sums else sum(sums) % PRIME]}

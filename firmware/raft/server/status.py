@@ -10,6 +10,7 @@ from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
 from raft.server.io_fields import flash_fields, named_fields, udp_fields
 from raft.server.job_fields import job_fields
+from raft.server.store_fields import store_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
@@ -21,7 +22,8 @@ LEADER_ITSELF = 255
 SPARABLE = (
     "hosts", "silent", "active", "long_values", "state_version", "repaired",
     "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
-    "healed", "idf_min", "idf_free", "last_failure", "clock", "jobs", "outputs", "settings",
+    "healed", "idf_min", "idf_free", "last_failure", "checksum",
+    "clock", "jobs", "outputs", "settings",
     "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "unshown", "machines",
 )  # fmt: skip
 
@@ -45,7 +47,7 @@ def parts(node) -> list:
     """The same as a list of dicts."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep(__name__)  # whoever requests a status usually polls
-    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, _trouble
+    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, store_fields, _trouble
     found = [make(node) for make in makers]
     if MAY_DECLARE and getattr(node, "declared", None):
         found.append(node.declared.status_fields())

@@ -4,18 +4,19 @@ from raft.interpreter import MAY_ADD_MACHINE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Mapping
+    from typing import Iterable, Mapping
 
-UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), (), ((), None, 0, 0)  # as a `summary`
+UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), (), ((), None, 0, 0), ()  # as a `summary`
 FOREIGN: tuple = ("foreign",) + UNREACHABLE[1:]
+CHECKSUM_ROUNDS = 8  # of statuses at most, until `are_compared`
 
 
 def summary(status: "Mapping") -> tuple:
     """What `judge` needs of a status: a board has no room for several whole ones.
 
     Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit, the sources of time that disagree, its jobs' troubles, and
-    what `verdict._app_problems` needs).
+    settings whose values don't fit, the sources of time that disagree, its jobs' troubles,
+    what `verdict._app_problems` needs, and its store's checksum).
     """
     fault = ""
     if status.get("doubt"):
@@ -34,10 +35,21 @@ def summary(status: "Mapping") -> tuple:
     if readings and unnamed > 0:
         readings = readings + ["of %d more sensor%s" % (unnamed, "s" * (unnamed > 1))]
     app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
-    found = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles, app
+    found: tuple = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
+    found += app, status.get("checksum", ())
     if MAY_ADD_MACHINE and "machines" in status:
         return found + ([status["applied"]] + status["machines"],)
     return found
+
+
+def are_compared(statuses: "Iterable") -> bool:
+    """Whether the checksums of the nodes that keep up are of one index, or show a difference."""
+    sums = {
+        tuple(one["checksum"])
+        for one in statuses
+        if isinstance(one, dict) and "checksum" in one and one["leader"] and not summary(one)[0]
+    }
+    return len(sums) < 2 and () not in sums or len({one[:1] for one in sums}) < len(sums)
 
 
 def standing(status: "Mapping") -> tuple:

@@ -38,6 +38,7 @@ CASES = {
     "lagging": {2: {"leader": 0}},
     "disabled": {2: {"left_out": "app", "blamed": "app"}},
     "machine": {2: {"machines": [True, "", None]}},
+    "inconsistent": {node: {"checksum": [5, node]} for node in (1, 2)},
     "diverged": {node: {"machines": [False, "", node]} for node in (1, 2)},
     "no_holder": {2: {"jobs": {"pump": ["done", 0, ""]}}},
     "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0]}}},
@@ -103,7 +104,7 @@ def test_all_tools_agree(tmp_path, monkeypatch, type_):
 
     verdict = json.loads(run(file, "status", "--json").stdout)["health"]
     status, examined = run(file, "status"), run(file, "doctor", "--json", "--port", "any")
-    with closing(Owner(file, lambda board: None)) as owner:
+    with closing(Owner(file, lambda board: None, lambda: "")) as owner:
         viewed = {row[0]: row[1] for row in owner.reply("state", "", "")}
 
     subject, found = verdict["problems"][0]
