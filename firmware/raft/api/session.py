@@ -46,7 +46,9 @@ async def _submit(node: "Node", limit_ms: int) -> int:
     """Submit the request like any command. Returns the session, or 0 if none was opened in time."""
     sessions = node.sessions
     life_s = sessions.life(sessions.time, node.service.session_s) or RETRIES_S
-    wanted = command(0, draw(1, MAX_NUMBER), b"")
+    # Random numbers may repeat. The id tells boards apart, and the index tells their starts apart.
+    number = (draw(1, MAX_NUMBER) + node.core.log.last) & 0xFFFFFF
+    wanted = command(0, number << 8 | node.id, b"")
     sessions.wanted[wanted] = passed_ms = due_ms = 0
     begun = ticks_ms()
     try:

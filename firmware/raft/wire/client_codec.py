@@ -25,7 +25,8 @@ _REQUEST = "<BBBBHHI"
 def caller_of(node):
     """The client that a node itself is: a `Caller` that writes into the codec's buffer."""
     own = [credential(key, OWNER, ADMIN) for key in node.seal.keys]
-    return Caller(own, draw, node.is_secret, node.codec.buf)
+    # All nodes have this credential, so the id keeps their channels, and so their sessions, apart.
+    return Caller(own, lambda *span: draw(*span) & ~255 | node.id, node.is_secret, node.codec.buf)
 
 
 class _Node:

@@ -62,6 +62,10 @@ def right(kind):
     """Nodes answer as they should."""
 
 
+class Log(list):
+    last = property(lambda self: len(self) - 1)
+
+
 class World:
     """A leader's log, what the client's own node 3 has heard of it, and a clock.
 
@@ -84,9 +88,10 @@ class World:
         self.submitted = []  # (when, data)
         self.asked = []  # (when, node): by datagrams of clients
         self.opened = 0  # sessions
-        self.log = [b""]  # the data of all entries, from index 0 on
+        self.log = Log([b""])  # the data of all entries, from index 0 on
         self.lag_ms = TRAVEL_MS  # until node 3 hears of an entry
         self.applied = self.commit = 0
+        self.id = 1
         self.done = []  # commands, as often as they had an effect
         self.later = []  # (due, function, argument)
         self.endpoints = []
