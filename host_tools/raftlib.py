@@ -16,6 +16,7 @@ from raft.fsm.machines import EXPIRING, Machines
 from raft.interpreter import draw, sync, sync_folder
 from raft.locks import hold_format, locking
 from raft.locks import holds as hold_review
+from raft.refusals import StoreError
 from raft.schedules import control, history, interval, leads, ledger
 from raft.server import admin, capacity, watchers
 from raft.settings import entry as setting_entry
@@ -23,7 +24,8 @@ from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
 from raft.settings import reading, reading_form
 from raft.settings import rules as setting_rules
-from raft.storage import sector
+from raft.storage import file_damage, sector
+from raft.storage import files as log_files
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
@@ -44,6 +46,7 @@ __all__ = [
     "Log",
     "Machines",
     "Store",
+    "StoreError",
     "access",
     "admin",
     "capacity",
@@ -53,6 +56,7 @@ __all__ = [
     "counters",
     "draw",
     "expiry",
+    "file_damage",
     "handshake",
     "history",
     "hold_format",
@@ -66,6 +70,7 @@ __all__ = [
     "listing",
     "loader",
     "locking",
+    "log_files",
     "machines",
     "members",
     "messages",

@@ -38,6 +38,18 @@ def test_the_only_node_is_salvaged_into_a_new_cluster(tmp_path):
         assert values_of(nodes.client) == AWKWARD
 
 
+def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1)
+        nodes.client.put("last", "acknowledged")
+        nodes.kill(1)
+        flash = state_folder(nodes.cluster, 1) / FLASH_FILE
+        flash.write_bytes(flash.read_bytes().replace(b"acknowledged", bytes(12)))
+        nodes.run(1)
+
+        assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
+
+
 def test_a_damaged_majority_is_recovered_from_the_intact_node(tmp_path):
     with cluster_of(3, folder=tmp_path, sources=tmp_path) as nodes:
         nodes.run(1, 2, 3)

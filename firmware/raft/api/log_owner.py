@@ -5,8 +5,8 @@ import os
 
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
+from raft.storage.file_damage import damaged_sectors, record_damage
 from raft.storage.files import COUNT, OWNER_FILE, FileDevice
-from raft.storage.recovery import _VOTE_UNKNOWN
 from raft.storage.store import Store
 
 
@@ -36,7 +36,7 @@ class Owner:
         self._sectors = stored["sectors"]  # 0 in log folder 1, whose files may be short
 
     def check_files(self, files: FileDevice) -> list:
-        """Call it before the log is opened. Returns the sectors whose files have been cut short.
+        """Call it before the log is opened. Returns the sectors whose files are damaged.
 
         Those may have held entries and a vote, so the node is untrusted then. Raises StoreError.
         """
@@ -46,9 +46,11 @@ class Owner:
         short = [sector for sector, _ in files.short_files()]
         # Without an owner, a log has only whole files, or in log folder 1 only short ones.
         lost = short if was_whole or not self._identity and len(short) < sectors else []
+        store = Store(files, self._fields["id"])
+        if not short:
+            lost = damaged_sectors(store, files.reached)
         if lost:
-            store = Store(files, self._fields["id"])
-            store.append(True, store.term, store.vote or _VOTE_UNKNOWN, 0, (), store.ALL)
+            record_damage(store)
         if lost or not was_whole:
             files.extend_files()
         self._sectors = sectors

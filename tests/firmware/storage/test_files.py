@@ -4,7 +4,6 @@ import os
 import sys
 
 from raft.api.log_owner import Owner
-from raft.interpreter import IS_CPYTHON
 from raft.refusals import StoreError
 from raft.storage.files import FileDevice
 from raft.storage.folder import FolderLock, make_folder
@@ -146,6 +145,37 @@ def test_a_node_whose_newest_file_was_cut_short_stays_untrusted():
             assert Store(device, 1).doubt == Store.ALL
 
 
+def overwrite(path, at, data):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        file.write(data)
+
+
+def test_a_newest_file_that_was_overwritten_is_damage():
+    for fill in b"\0", b"\xff", b"U":
+        for at, size in (0, 4096), (0, 512), (100, 3996), (600, 8):
+            with Folder() as folder:
+                Store(written(folder), 1).append(False, 7, 2, 2, [(7, COMMAND, b"b" * 1000)] * 4)
+                overwrite(folder + "/0/1", at, fill * size)
+                if fill != b"\xff":  # as in a log of version 0.5.0
+                    os.remove(folder + "/raft.newest")
+                elif at == 100:
+                    continue  # A card's torn write looks like this.
+
+                assert owner_of(folder).check_files(opened(folder, SECTORS)) == [1], (fill, at)
+                assert owner_of(folder).check_files(opened(folder, SECTORS)) == []
+                assert Store(opened(folder, SECTORS), 1).doubt == Store.ALL
+
+
+def test_a_flipped_bit_and_an_erase_by_the_node_are_no_damage():
+    with Folder() as folder:
+        device = written(folder)
+        overwrite(folder + "/0/0", 100, b"c")
+        assert owner_of(folder).check_files(device) == []
+        device.ioctl(6, 0)
+        assert owner_of(folder).check_files(opened(folder, SECTORS)) == []
+
+
 def test_the_short_files_of_log_folder_1_are_no_damage():
     with Folder() as folder:
         device = written(folder)
@@ -197,6 +227,5 @@ def test_no_write_succeeds_after_the_folder_is_deleted():
         device.writeblocks(0, b"a", 0)
         if sys.platform != "win32":  # which deletes no open file
             remove(folder + "/log")
-            # MicroPython notices it only when it opens the next file.
-            raises(StoreError, device.writeblocks, 0 if IS_CPYTHON else 1, b"b", 1)
+            raises(StoreError, device.writeblocks, 0, b"b", 1)
         device.close()
