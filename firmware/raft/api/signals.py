@@ -24,6 +24,24 @@ class _Handled:
                     self._replaced[number] = signal.signal(number, self._note)
                 except ValueError:
                     pass  # only the main thread gets signals
+        if hasattr(signal, "pthread_sigmask"):  # Windows doesn't fork.
+            self._masks: dict = {}  # by thread, during its fork
+            __import__("os").register_at_fork(
+                before=self._block, after_in_parent=self._unblock, after_in_child=self._in_child
+            )
+
+    def _block(self) -> None:
+        """A child would lose a signal that came before its handlers are restored."""
+        mask = self._signal.pthread_sigmask(self._signal.SIG_BLOCK, self._replaced)
+        self._masks[__import__("_thread").get_ident()] = mask
+
+    def _unblock(self) -> None:
+        mask = self._masks.pop(__import__("_thread").get_ident())
+        self._signal.pthread_sigmask(self._signal.SIG_SETMASK, mask)
+
+    def _in_child(self) -> None:
+        self.stop_deferring()
+        self._unblock()
 
     def _note(self, number: int, frame: object) -> None:
         self._number = number
