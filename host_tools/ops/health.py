@@ -12,6 +12,7 @@ from host_tools.client.status import _fullest, foreign_of, members_of, rightful,
 from host_tools.device import app_failures
 from host_tools.ops import foundings, jobs, majority, verdict
 from host_tools.ops.problems import REMEDIES, Trouble, problem
+from host_tools.ops.script_advice import adapted
 from host_tools.ops.survey import Survey
 from host_tools.raftlib import Store, limits
 from host_tools.text import duration, reason, size
@@ -29,13 +30,14 @@ def troubles(survey: Survey) -> list[Trouble]:
     for where, type_ in survey.verdict.problems:
         if (where, type_) not in explained:
             found.append(problem(where, type_, board=_board_of(survey, where, type_)))
-    return found
+    return [adapted(one, survey.nodes) for one in found]
 
 
 def job_summaries(survey: Survey) -> Iterator[Trouble]:
     free = [name for name, lock in survey.locks.items() if schedules.is_free(lock)]
     holders = survey.busy_holders if survey.busy else None
-    return jobs.summaries(survey.boards, free, holders, survey.holds)
+    summaries = jobs.summaries(survey.boards, free, holders, survey.holds)
+    return (adapted(one, survey.nodes) for one in summaries)
 
 
 def _board_of(survey: Survey, where: str, type_: str) -> int | None:
@@ -164,4 +166,5 @@ def notes(statuses: Statuses) -> Iterator[Trouble]:
         if member in foreign_of(statuses):
             continue  # No upgrade would help it.
         what = f"it holds the cluster at version {lowest} of the replicated state, instead of {own}"
-        yield Trouble(f"node {member}", what, "start it, and upgrade it with `raftctl deploy`")
+        remedy = "start it, and upgrade it with `raftctl deploy`"
+        yield adapted(Trouble(f"node {member}", what, remedy), statuses)

@@ -377,6 +377,47 @@ def test_sigterm_gives_the_locks_back(tmp_path, interpreter):
         assert status == 0 and "Traceback" not in str(process.lines)
 
 
+@pytest.mark.slow
+def test_a_lost_majority_is_salvaged_and_recovered_as_advised(tmp_path):
+    nodes = Nodes(tmp_path, command_in(tmp_path, None))
+    try:
+        nodes.start(1, 2, 3)
+        until(lambda: len(nodes.numbers(VISIT)) > 6)
+        nodes.kill(2, 3)
+        (tmp_path / "raft-log-2" / "1" / "5").unlink()
+        assert "visits" in CliRunner().invoke(main, ["salvage", f"{tmp_path}/raft-log-2"]).stdout
+
+        recover = ["recover", "--yes", "--cluster", f"{tmp_path}/cluster.toml", "--timeout", "3"]
+        until(lambda: "raft.key" in CliRunner().invoke(main, recover).output)
+        nodes.kill(1)
+        key = re.search("[0-9a-f]{64}", (tmp_path / "secrets.toml").read_text("utf-8"))[0]
+        (tmp_path / "raft.key").write_text(key, "utf-8")
+        nodes.start(1)
+
+        assert int(nodes.raftctl("get", "visits").output) >= 3
+    finally:
+        nodes.kill(*nodes.running)
+
+
+def test_sigterm_ends_a_forked_worker_however_soon(tmp_path):
+    program = """
+    import multiprocessing, time
+    node = Node.from_addresses(1, ADDRESSES, KEY)
+
+    @node.task
+    async def job():
+        worker = multiprocessing.get_context("fork").Process(target=time.sleep, args=(5,))
+        worker.start()
+        worker.terminate()
+        worker.join()
+        print("ended with", worker.exitcode)
+        node.stop()
+
+    node.run()
+    """
+    assert "ended with -15" in output_of(tmp_path, program)
+
+
 MISTAKES = {
     "Node.from_addresses(1, ['pi:7000'], KEY)": "a dict by id",
     "Node.from_addresses(1, {1: '[::1]:7000'}, KEY)": "no IPv4 address",

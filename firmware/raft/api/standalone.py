@@ -113,6 +113,7 @@ async def _serve(node, serve) -> None:
                 lock = FolderLock(path)
                 files = FileDevice(path, _sectors(node))
             node.open(files or node.log_device, files and _owner(node, files))
+        node.about["library"] = True
         node.begin(runner)
         runner.start("hints", _print_hints, node)
         await serve()
@@ -218,7 +219,7 @@ def _owner(node, files: FileDevice) -> Owner:
     if files.is_new:
         node.events("log_created", path=files.path)
     if lost := owner.check_files(files):
-        warn(node, "The log %s is damaged: %d of its files are short." % (files.path, len(lost)))
+        warn(node, "The log %s is damaged in %d of its files." % (files.path, len(lost)))
     return owner
 
 

@@ -339,7 +339,7 @@ def _start(member: Member) -> str:
 def _farewell(member: Member) -> str:
     if member.mac:
         return "If its board still works, `raftctl erase` removes the cluster key and data from it."
-    return f"If it still runs, stop it. Its data is in state/node-{member.id}."
+    return f"If it still runs, stop it. Its data is in state/node-{member.id}, or its script's log."
 
 
 def _tell_waiting(member: Member) -> None:

@@ -21,6 +21,7 @@ from host_tools.client.status import leader_of
 from host_tools.config import edit, keys
 from host_tools.ops import foundings, key_rotation, majority, quorum
 from host_tools.ops.problems import problem
+from host_tools.ops.script_advice import NEW_KEY
 from host_tools.terminal import is_somebody_there
 from host_tools.text import listed
 from host_tools.ui import tables
@@ -77,6 +78,8 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
     click.echo("The cluster has another key, which those left out don't have. Now")
     for line in key_rotation.restart(survivors, client.cluster, at_once=True):
         click.echo(f"  {line}")
+    if any("deployed" not in statuses[node] for node in survivors):
+        click.echo(NEW_KEY)
     click.echo("Until then raftctl can't reach them.")
 
 

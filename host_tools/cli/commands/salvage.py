@@ -1,5 +1,7 @@
 """`raftctl salvage`"""
 
+import re
+from itertools import product
 from pathlib import Path
 
 import click
@@ -14,7 +16,8 @@ from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
 from host_tools.local.launcher import FLASH_FILE
 from host_tools.ops.salvage import replay, report
-from host_tools.ops.salvage.records import NoLog
+from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
+from host_tools.raftlib import log_files
 
 
 @click.command()
@@ -39,8 +42,8 @@ from host_tools.ops.salvage.records import NoLog
 def salvage(flash: Path | None, port: str | None, output: str, unverified: bool) -> None:
     """Save the intact keys of a node with a damaged flash.
 
-    It reads a board on a cable, or FLASH: a stopped local node's raft.flash or its folder. It needs
-    no majority, and doesn't change the flash. A board's node is stopped meanwhile.
+    It reads a board on a cable, or FLASH: a stopped node's raft.flash or its log's folder. It
+    needs no majority, and doesn't change the flash. A board's node is stopped meanwhile.
 
     The result is a file for `raftctl import`. Keys that are lost or may be stale are named on
     stderr. If no key is left, nothing is written, and the exit status is 1.
@@ -66,11 +69,28 @@ def salvage(flash: Path | None, port: str | None, output: str, unverified: bool)
 
 
 def _of_file(path: Path) -> bytes:
+    if path.is_dir() and not (path / FLASH_FILE).exists():
+        return _of_sector_files(path)
     path = path / FLASH_FILE if path.is_dir() else path
     try:
         return path.read_bytes()
     except OSError as e:
         raise Failure(f"{path} can't be read: {e.strerror}", NOT_POSSIBLE) from e
+
+
+def _of_sector_files(folder: Path) -> bytes:
+    """The log of a script's node. Files that are missing or can't be read count as damaged."""
+    groups = [int(one.name) for one in folder.glob("*") if re.fullmatch(r"[0-9]{1,4}", one.name)]
+    if not groups:
+        raise NoLog(f"it has neither {FLASH_FILE} nor the numbered folders of a script's log")
+    image = bytearray()
+    for group, number in product(range(max(groups) + 1), range(log_files.GROUP)):
+        try:
+            data = (folder / str(group) / str(number)).read_bytes()
+        except OSError:
+            data = bytes(SECTOR_BYTES)
+        image += data[:SECTOR_BYTES].ljust(SECTOR_BYTES, b"\xff")
+    return bytes(image)
 
 
 def _of_board(name: str) -> bytes:

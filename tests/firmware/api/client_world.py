@@ -91,7 +91,7 @@ class World:
         self.log = Log([b""])  # the data of all entries, from index 0 on
         self.lag_ms = TRAVEL_MS  # until node 3 hears of an entry
         self.applied = self.commit = 0
-        self.id = 1
+        self.id = 3
         self.done = []  # commands, as often as they had an effect
         self.later = []  # (due, function, argument)
         self.endpoints = []

@@ -15,6 +15,7 @@ from host_tools.cli.commands import doctor
 from host_tools.client import NotCommitted, operations
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import problems
+from host_tools.ops.script_advice import adapted
 from host_tools.raftlib import hold_format, limits, messages
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import answers_status, run
@@ -95,6 +96,13 @@ async def bridged(file):
         health = Health(client, topics, "presence")
         await health.update(await client.statuses())
     return health.states[topics.health("text")].decode()
+
+
+@pytest.mark.parametrize("type_", problems.PHRASES)
+def test_no_remedy_for_a_script_needs_a_board(type_):
+    remedy = adapted(problems.problem("node 2", type_, board=2), {2: {"library": True}}).remedy
+
+    assert not re.search(r"`(raftctl )?(logs|erase|up|deploy)\b|cluster.toml", remedy)
 
 
 @pytest.mark.parametrize("type_", problems.PHRASES)
