@@ -1,6 +1,6 @@
 """Guides a user who has fewer cables than boards through `init`, `flash` and `up`."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import click
 
@@ -42,14 +42,28 @@ def collect(
     return [*boards.values()], [*silent.values()]
 
 
+def first_step(found: Mapping[int, Asked], is_named: bool) -> str:
+    """The command that follows `init`. is_named: the user has named the boards' ports."""
+    # One cable gives its boards the same port, or ports that vanish when it is moved.
+    seen = {board.port for board in found.values()}
+    present = seen if is_named else seen & {*ports.found()}
+    if len(present) == len(found):
+        return "raftctl up"
+    first = min(found)
+    return f"raftctl up {first:<7}  with {found[first].mac} plugged in; it names the next board"
+
+
 def next_step(described: Cluster, found: Sequence[Asked | Silent]) -> str:
     """Name the next board that is neither plugged in nor set up; empty if there is none."""
     plugged_in = {board.mac for board in found if isinstance(board, Asked)}
+    last = max((m.id for m in described.everyone.values() if m.mac in plugged_in), default=0)
+    # Deployments are recorded by id, so the record of a later node may be that of a former board.
+    later = {id for id in described.nodes if id > last}
     absent = [
         member
         for member in described.everyone.values()
         if member.mac not in ("", *plugged_in)
-        and not symbols.was_deployed(described.folder, member.id)
+        and (member.id in later or not symbols.was_deployed(described.folder, member.id))
     ]
     # A node may have been set up from another computer.
     nodes = [member.id for member in absent if not member.is_client]

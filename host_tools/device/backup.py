@@ -9,14 +9,20 @@ from host_tools.device.repl import Repl
 File = tuple[str, int]  # path on the board, and bytes
 MOST = 500  # files that are listed to find out whose they are
 
+# Many programs have a config.json, and some have an `id` or `nodes` in it.
+IS_OUR_CONFIG = """
+def is_our_config(config):
+    keys = ("id", int), ("cluster", str), ("nodes", dict)
+    return type(config) is dict and all(type(config.get(key)) is kind for key, kind in keys)
+"""
 # files(top, most) tells each file below `top` and its size, one by one, for a list may not fit into
 # the heap. What else is mounted there, a card or ROMFS, is no part of the flash's files.
 #
 # Whose they are: the main.py of each version of ours begins alike, and a node that has lost it has
-# a configuration with nodes in it. A new MicroPython has a boot.py of comments alone.
-ON_BOARD = """
+# its configuration. A new MicroPython has a boot.py of comments alone.
+ON_BOARD = f"""
 import json, os
-
+{IS_OUR_CONFIG}
 os.chdir("/")  # The interrupted program may have changed the folder.
 
 def files(top="", most=1000000):
@@ -42,7 +48,7 @@ def is_ours():
     if main:
         return "A board's entry" in main
     try:
-        return "nodes" in json.loads(text("raft-node.json") or text("config.json"))
+        return is_our_config(json.loads(text("raft-node.json") or text("config.json")))
     except (ValueError, TypeError, MemoryError):
         return False
 
@@ -80,13 +86,22 @@ def strange(repl: Repl) -> tuple[File, ...]:
     )
 
 
-def set_boot_aside(repl: Repl) -> tuple[str, ...]:
+def set_boot_aside(repl: Repl) -> str:
     """Rename a boot.py that has code, which would run before the node. Raises ReplError.
 
-    Returns a warning with its new name, or nothing if there is no such file.
+    Returns its new name, which is empty if there is no such file.
     """
     repl.run(ON_BOARD)
-    name = repl.value(SET_BOOT_ASIDE, size=0)
+    return str(repl.value(SET_BOOT_ASIDE, size=0))
+
+
+def put_boot_back(repl: Repl, name: str) -> None:
+    """Undo `set_boot_aside`. Raises ReplError."""
+    repl.run(f"import os\nos.rename({'/' + name!r}, '/boot.py')", size=0)
+
+
+def boot_warnings(name: str) -> tuple[str, ...]:
+    """What the user is told about a result of `set_boot_aside`."""
     return (f"its boot.py would hold up the node, so it was renamed to {name}",) if name else ()
 
 

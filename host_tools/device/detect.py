@@ -87,7 +87,7 @@ def facts():
         try:
             with open(name) as f:
                 found = json.load(f)
-            if type(found) is dict and type(found.get("id")) is int:  # else another program's
+            if is_our_config(found):
                 config = found
                 break
         except (OSError, ValueError, MemoryError):
@@ -298,7 +298,7 @@ def _at_prompt(name: str, is_at_prompt: bool, reset: "Resetter | None") -> Asked
             except BoardFailed:
                 return Asked(repl.port, "", "", "", None, runs, files=files)
         finally:
-            if not is_at_prompt:
+            if not is_at_prompt or repl.was_renewed:
                 repl.restart()
     return Asked(
         repl.port, told.chip, told.mac, told.version, told.node, runs, told.deployed,
@@ -367,7 +367,7 @@ def resting(names: Iterable[str]) -> list[Asked]:
 
 def facts(repl: Repl) -> Facts:
     """Raises ReplError."""
-    told: dict[str, Any] = repl.value(MAC + FACTS)
+    told: dict[str, Any] = repl.value(MAC + backup.IS_OUR_CONFIG + FACTS)
     parts = [
         Partition(label, kind, subtype, offset, size)
         for kind, subtype, offset, size, label in told.pop("partitions")

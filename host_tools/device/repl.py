@@ -38,6 +38,7 @@ CTRL_B, CTRL_C, CTRL_D = b"\x02", b"\x03", b"\x04"
 # raw REPL.
 STORM = 20 * CTRL_C + CTRL_B
 MISSING = "ImportError", "AttributeError"  # errors of a MicroPython that lacks a feature
+ISOLATED = "import builtins\nbuiltins.exec({!r}, builtins.globals().setdefault('_raftctl', {{}}))"
 NO_SPACE = 28  # ENOSPC, as MicroPython's OSError tells it
 
 # Each board has a thread, and CPython 3.11 can raise SystemError if two of them parse at once.
@@ -74,12 +75,25 @@ Reset = Callable[[str], float]
 T = TypeVar("T")
 
 
+class _Transport(SerialTransport):  # type: ignore[misc]
+    """Runs commands in a namespace of their own while a program's globals are on the board.
+
+    Otherwise they would overwrite its variables, and call its `open` in place of the builtin.
+    """
+
+    is_fresh = False
+
+    def exec_raw_no_follow(self, command: str) -> None:
+        super().exec_raw_no_follow(command if self.is_fresh else ISOLATED.format(command))
+
+
 class Repl:
     """The raw REPL of the board at `port`; a context manager that leaves it at its prompt.
 
     What runs there is stopped; then, if `fresh`, a soft reset gives all of the heap back. What
     can't be stopped is reset, if that is given, and stopped while it starts.
     has_stopped_boot: boot.py, which a soft reset runs, didn't end in time and was interrupted.
+    was_renewed: there was a soft reset, which also ends a program's timers and threads.
     Raises PortError, ReplError, and what `reset` does.
     """
 
@@ -88,6 +102,7 @@ class Repl:
         self._fresh = fresh
         self._reset = reset
         self.has_stopped_boot = False
+        self.was_renewed = False
 
     def __enter__(self) -> Self:
         try:
@@ -138,8 +153,10 @@ class Repl:
 
     def renew(self) -> None:
         """A soft reset: the heap is empty again."""
+        self.was_renewed = True
         try:
             self._call(self._transport.enter_raw_repl, True, ENTER_S)
+            self._transport.is_fresh = self._fresh
         except Unstoppable:
             self._call(self._storm, STORM_S)
             self._call(self._transport.enter_raw_repl, False, ENTER_S)
@@ -295,9 +312,9 @@ class Repl:
             ) from e
 
 
-def _opened(name: str) -> SerialTransport:
+def _opened(name: str) -> _Transport:
     try:
-        transport = SerialTransport(ports.plain(name), timeout=READ_S)
+        transport = _Transport(ports.plain(name), timeout=READ_S)
     except TransportError as e:
         ports.close(ports.open_port(name))  # which says why, unless the reason has gone
         raise ReplError(f"{name} could not be opened a moment ago: try again") from e

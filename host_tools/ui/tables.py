@@ -26,6 +26,7 @@ ROLE_STYLES = {
 GONE = "gone"  # for the role of a board whose port is
 SILENT = "silent"  # in place of the role of a board that has stopped reporting
 MAX_NAME = 12  # characters of a port
+MAX_ADDRESS = len("255.255.255.255:65535")
 SPARABLE = "last", "applied", "interpreter", "flash", "deployed", "version"  # in this order
 MANY_YEARS = 1000
 UNREACHABLE = "unreachable"
@@ -171,7 +172,13 @@ def _role_or_silence(row: Row) -> str:
 
 
 def short(port: str) -> str:
-    """Its name in few letters: ttyUSB0 of /dev/ttyUSB0."""
+    """Its name in few letters: ttyUSB0 of /dev/ttyUSB0.
+
+    A part of a network address would read as another address, so any cut in one is marked.
+    """
+    if "://" in port:
+        address = port.partition("?")[0].rstrip("/").rsplit("/", 1)[-1]
+        return address if len(address) <= MAX_ADDRESS else f"{address[:10]}...{address[-8:]}"
     return port.rstrip("/").rsplit("/", 1)[-1][-MAX_NAME:]
 
 

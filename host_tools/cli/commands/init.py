@@ -135,6 +135,7 @@ def init(
         if names:
             found = _collected(named, nodes, local)
             _for_boards(cluster_file, name, found, kind, ssid, link, channel, has_starter, local)
+            click.echo(f"  {one_cable.first_step(found, bool(named))}")
         else:
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
@@ -262,7 +263,7 @@ def _for_boards(
     else:
         _save(described, has_starter)
     described = cluster.load(file)
-    rows = tables.plain_table("node", "board", "MAC", "now at", left=("board", "MAC", "now at"))
+    rows = tables.plain_table("node", "board", "MAC", "seen at", left=("board", "MAC", "seen at"))
     for id, board in found.items():
         rows.add_row(str(id), described.nodes[id].board, board.mac, board.port)
     tables.console().print(rows)
@@ -292,7 +293,6 @@ def _for_boards(
         click.echo(
             "  raftctl firmware    downloads MicroPython; or use `raftctl up --firmware FILE`"
         )
-    click.echo("  raftctl up")
 
 
 def _with_key(file: Path, name: str, wifi: Wifi | None) -> str:

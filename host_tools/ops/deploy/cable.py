@@ -68,22 +68,24 @@ def deploy(
     configuration for it. Raises PortError, ReplError, DeployError.
     """
     report("stopping what runs", None)
+    old_boot = ""
     with Repl(port, reset=detect.Resetter()) as repl:
         try:
             repl.run(LOOSEN)
             facts = detect.facts(repl)
             _check(repl.port, facts, mac, files(config, folder))
             _check_use(repl, facts, CLIENT in config["board"])
-            notes = backup.set_boot_aside(repl) if repl.has_stopped_boot else ()
-            if notes:
+            if repl.has_stopped_boot and (old_boot := backup.set_boot_aside(repl)):
                 repl.renew()
             config = refit(repl, facts) if refit else config
             if not force and (why := too_large(config, folder, facts.rom > 0)):
                 raise ProgramError(why)
             absent = libraries.absent(repl, built(config, folder).missing)
-            notes += check_imports(port, config, absent, folder)
+            notes = backup.boot_warnings(old_boot) + check_imports(port, config, absent, folder)
             written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
         except DeployError:
+            if old_boot:
+                backup.put_boot_back(repl, old_boot)
             repl.restart()  # what has run may run on
             raise
         report("starting the node", None)

@@ -140,7 +140,7 @@ def take_over(job: Job, is_flashing: bool) -> None:
         return
     with Repl(job.port, fresh=False, reset=detect.Resetter()) as repl:
         _check_mac(repl, job)
-        job.notes += repl.retrying(backup.set_boot_aside)
+        job.notes += backup.boot_warnings(repl.retrying(backup.set_boot_aside))
         repl.restart()
 
 

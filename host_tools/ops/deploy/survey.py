@@ -73,8 +73,8 @@ def _checked(job: Job, described: Cluster) -> Asked:
         )
     if asked is None and symbols.was_deployed(described.folder, member.id):
         raise NotUp(
-            f"the board {member.mac} was not found, and keeps what it got earlier: to update it, "
-            "plug it in, or power it and use `raftctl deploy`"
+            f"the board {member.mac} was not found: plug it in; or, if it is set up already, "
+            "power it and use `raftctl deploy`"
         )
     if asked is None:
         raise NotUp(

@@ -170,7 +170,8 @@ def test_repl_is_that_of_the_node_and_leaves_by_its_key(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with several(tmp_path, 1, CHIP) as (board,):
-        mpremote(board.port, "exec", "with open('config.json', 'w') as f: f.write('{\"id\": 7}')")
+        config = '{"id": 7, "cluster": "demo", "nodes": {"7": {}}}'
+        mpremote(board.port, "exec", f"with open('config.json', 'w') as f: f.write({config!r})")
         monkeypatch.setattr(ports, "found", lambda: [str(board.port)])
         monkeypatch.setenv("RAFTCTL_WIFI_PASSWORD", PASSWORD)
         told = run("init", "--cluster", tmp_path / "c.toml", "--ssid", "home", *options(board))

@@ -6,11 +6,15 @@ from contextlib import ExitStack
 
 import pytest
 
+from host_tools.cli import prompts
 from host_tools.config import boards, cluster
+from host_tools.device import detect
 from host_tools.device.repl import Repl
+from host_tools.toolchain import symbols
 from tests.boards import images
 from tests.boards.board import PROMPT
 from tests.boards.several_boards import PASSWORD, Desk
+from tests.boards.tools import mpremote
 from tests.boards.wired import AUTO_RESET, NO_LINES, WiredBoard, virtual_usb
 from tests.host_tools.installation.ways import run
 from tests.support.terminals import PATIENCE_S, on_terminal
@@ -51,6 +55,11 @@ def install(board, **programs):
     until_it_runs(board)
 
 
+def file_names(board):
+    with Repl(str(board.port), fresh=False) as repl:
+        return repl.value("import os\nprint(os.listdir())")
+
+
 def until_it_runs(board):
     board.until_printed("tick", board.text.count("tick") + 3)
 
@@ -82,7 +91,14 @@ def test_a_node_that_was_given_an_endless_boot_file_can_be_deployed_to(plug_in, 
     desk.init()
     desk.up()
     install(desk.boards[0], boot=LOOP)
+    without_app = desk.file.read_text()
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps/needy.py").write_text("import absent_driver\n")
+    desk.file.write_text(without_app + '[app]\nname = "needy"\n')
 
+    assert "absent_driver" in desk.run("deploy").stderr
+    assert "boot.py" in file_names(desk.boards[0])
+    desk.file.write_text(without_app)
     desk.told("deploy")
 
     assert "boot.py.old" in desk.said[-1]
@@ -96,6 +112,50 @@ def test_a_program_runs_again_if_its_board_is_refused_after_the_backup(plug_in, 
 
     assert refused.returncode == 2 and "flash it first" in refused.stderr
     until_it_runs(desk.boards[0])
+
+
+def test_no_function_of_an_interrupted_program_is_called_in_place_of_a_builtin(plug_in, tmp_path):
+    valve = "import os\ndef open(*valves):\n    os.mkdir('flooded')\n" + LOOP
+    board = plug_in(main=valve)
+
+    detect.ask(str(board.port), may_reset=False)
+    until_it_runs(board)
+    prompts.save(str(board.port), board.mac, tmp_path / "saved")
+
+    assert "flooded" not in file_names(board)
+    assert [file.read_text() for file in tmp_path.glob("saved/*/main.py")] == [valve]
+
+
+def test_a_program_that_works_behind_the_prompt_keeps_its_variables(plug_in):
+    board = plug_in(main=LOOP)
+    with Repl(str(board.port)) as repl:
+        repl.run("text = files = facts = 7")
+
+    assert detect.ask(str(board.port), may_reset=False).runs == detect.AT_REPL
+
+    assert "7 7 7" in mpremote(board.port, "resume", "exec", "print(text, files, facts)").stdout
+
+
+def test_a_program_behind_the_prompt_starts_again_if_it_took_a_soft_reset(plug_in):
+    board = plug_in(main=LOOP)
+    with Repl(str(board.port), fresh=False) as repl:
+        # Like a timer that prints, this garbles every reply.
+        repl.run("import builtins\nbuiltins.print = lambda *a, say=print, **k: say('21 C', *a)")
+
+    assert detect.ask(str(board.port), may_reset=False).runs == detect.AT_REPL
+
+    until_it_runs(board)
+
+
+@pytest.mark.parametrize("config", [{"id": 4711}, {"id": 2, "nodes": ["shed", "barn"]}], ids=str)
+def test_the_settings_of_another_program_do_not_make_its_board_a_node(plug_in, config):
+    board = plug_in(boot=LOOP)
+    with Repl(str(board.port), fresh=False) as repl:
+        repl.write("config.json", json.dumps(config).encode(), lambda size: None)
+
+    found = detect.ask(str(board.port), may_reset=False)
+
+    assert (found.node, sorted(dict(found.files))) == (None, ["boot.py", "config.json"])
 
 
 def test_another_device_is_opened_only_by_name_and_then_runs_again(plug_in, tmp_path):
@@ -164,10 +224,11 @@ def test_three_boards_become_a_cluster_with_one_cable(plug_in, tmp_path):
             desk.boards[-1].unplug()
             desk.boards.append(plug_in())
             shown.type(b"\n")
-        shown.until("raftctl up")
+        shown.until("raftctl up 1")
         assert process.wait(PATIENCE_S) == 0
     desk.keep_to_loopback()
     desk.boards[-1].unplug()
+    symbols.save(tmp_path, 2, "to a former board", symbols.Symbols({}, []))
 
     for node, board in enumerate(desk.boards, 1):
         board.plug_in()
