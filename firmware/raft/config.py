@@ -144,12 +144,16 @@ def _are_digits(secrets):
 
 
 def founders(node, peers):
-    """The `Members` that node `node` begins with: none if it waits to be added."""
+    """The `Members` that node `node` begins with: none if it waits to be added.
+
+    If no node is a founder, the cluster exists, and only all nodes together can found it afresh.
+    """
     founding = []
-    if not peers[node].get("join"):
+    exists = all([entry.get("join") for entry in peers.values()])
+    if exists or not peers[node].get("join"):
         for peer in sorted(peers):
             entry = peers[peer]
-            if not entry.get("join"):
+            if exists or not entry.get("join"):
                 role = VOTER if entry.get("voter", True) else LEARNER
                 priority, host = entry.get("priority", 0), entry["host"]
                 port, client_port = entry["port"], entry["client_port"]

@@ -26,6 +26,11 @@ def set_founders(path: Path, founders: Iterable[int]) -> None:
     _edit(path, edit)
 
 
+def note_cluster_exists(path: Path) -> None:
+    """Record that the members have changed. The founders may no longer be a majority of them."""
+    set_founders(path, [])
+
+
 def add_node(path: Path, member: Member) -> None:
     """Write a section for one more node, which is no founder, behind all others."""
     document: Any = tomlkit.parse(cluster.read_text(path))

@@ -3,7 +3,7 @@
 # mypy: allow-untyped-calls
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -45,7 +45,7 @@ name = {quoted}
 heartbeat_ms = {heartbeat_ms}
 # A node that hears no leader for a random time between these two stands for election.
 election_ms = [{election_ms[0]}, {election_ms[1]}]
-# The first members. Leave this as it is, and use `raftctl add` for any further node.
+# The nodes that may found the cluster. Use `raftctl add` for any further node, which empties this.
 founders = {founders}{options}
 """
 DEAD = """
@@ -259,6 +259,12 @@ class Cluster:
     @property
     def founders(self) -> list[int]:
         return [member.id for member in self.nodes.values() if not member.join]
+
+    def with_members(self, members: Iterable[int]) -> "Cluster":
+        """This cluster as it is recorded once it has been seen to run with these members."""
+        if set(members) == set(self.founders):
+            return self
+        return replace(self, nodes={id: replace(one, join=True) for id, one in self.nodes.items()})
 
     @property
     def has_boards(self) -> bool:

@@ -7,6 +7,12 @@ from host_tools.client.settings import Statuses
 from host_tools.client.status import foreign_of, leader_of, members_of
 from host_tools.ops.problems import LOG_MANUAL, Trouble, problem
 
+# By the reason why an empty node has no vote (raft/founding/voting.py)
+UNTIL = {
+    "late": "it has heard from a majority",
+    "cluster_exists": "it reaches the cluster, or all listed voters say that they are empty",
+}
+
 
 def troubles(statuses: Statuses) -> Iterator[Trouble]:
     if not any("foreign" in status or "empty" in status for status in statuses.values()):
@@ -52,7 +58,8 @@ def empty_members(statuses: Statuses) -> list[int]:
 def _empty(statuses: Statuses) -> Iterator[Trouble]:
     """How the cluster gets a leader again is left to majority.py."""
     for node in empty_members(statuses):
-        what = "its log is empty, so it has no vote until a leader has brought it up to date"
+        until = UNTIL.get(statuses[node].get("no_vote", ""), "a leader has brought it up to date")
+        what = f"its log is empty, so it has no vote until {until}"
         yield problem(f"node {node}", "empty", what)
 
 

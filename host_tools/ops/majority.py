@@ -59,6 +59,11 @@ def _recovery(able: list[int], others: Statuses) -> str:
 def _salvage(replies: Statuses) -> str:
     """`recover` needs a voter that trusts its log."""
     holders = [node for node, one in replies.items() if one.get("last") or one.get("doubt")]
+    if not holders and any(one.get("no_vote") == "cluster_exists" for one in replies.values()):
+        return (
+            f"start afresh without their data: set `founders = {sorted(replies)}` in cluster.toml "
+            f"or in the script, and deploy by cable or restart the nodes; {LOG_MANUAL}"
+        )
     source = text.nodes(holders) if holders else "any node that still has a log"
     return (
         f"save the keys of {source} with `raftctl salvage`, erase all nodes before you start any "

@@ -52,7 +52,7 @@ class Board:
     is loaded. after_step: called after each callback of its event loop. boot_ms: from a reset to
     `main.py`. on_error: gets the board and each exception, in place of a printed traceback.
     pins: its outputs' levels; circuit: all else that is wired to it. spec: which chip it has.
-    has_router: false while it reaches other boards but no servers.
+    has_router: false while it reaches other boards but no servers. join_ms: for its Wi-Fi.
     """
 
     def __init__(
@@ -73,6 +73,7 @@ class Board:
         self.habits: set[str] = set()
         self.spec = Spec()
         self.has_router = True
+        self.join_ms = Chip.JOIN_MS
         self.has_small_heap = True
         self.clock_rate = 1.0
         self.wraps_after_ms = BEFORE_WRAP_MS  # from a boot until its ticks do, if it has that quirk

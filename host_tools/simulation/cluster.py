@@ -79,7 +79,14 @@ class Simulation:
         return self.computers[-1]
 
     def config(self, id: int) -> dict[str, Any]:
-        """What `Board.deploy` takes for that board, with the settings of its app."""
+        """What `Board.deploy` takes for that board, with the settings of its app.
+
+        Like `raftctl deploy`, this records that the cluster exists if its members have changed.
+        """
+        for board in self.boards.values():
+            core = board.node.core if board.node and not board.member.is_client else None
+            if core and core.members_index:
+                self.cluster = self.cluster.with_members(core.members.ids)
         cluster, member = self.cluster, self.cluster.everyone[id]
         if member.is_client:
             config, watchdog_ms = keys.client_board_config(cluster, member), CLIENT_WATCHDOG_MS

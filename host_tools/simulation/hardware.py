@@ -39,6 +39,7 @@ class BootChip(Chip):
         self.cause, self.wake_reason = boot.cause, board.wake_reason
         self._boot = boot
         self.rate = boot.loop.rate
+        self.JOIN_MS = boot.board.join_ms
 
     def now(self) -> int:
         return self._boot.loop.now()

@@ -1,5 +1,6 @@
 """One node of a simulated cluster and its hardware: flash, clock, power, sockets; portable."""
 
+from raft.founding.claims import FRESH, LATE, claim_in, record_of
 from raft.node import Node
 from raft.runtime import wiring
 from raft.server.reaper import reap
@@ -161,6 +162,7 @@ class SimNode(Node):
             "resolve": lambda host, port: (board.id, port),
         }
         stand_ins.update(world.parts)
+        WatchedStore.founds = world.plan.founds
         real = {name: getattr(wiring, name) for name in stand_ins}
         for name in stand_ins:
             setattr(wiring, name, stand_ins[name])
@@ -170,9 +172,8 @@ class SimNode(Node):
         finally:
             for name in real:
                 setattr(wiring, name, real[name])
-        # All logs are of one founding. tests/product simulates how nodes agree on it.
-        self.store.founding = b""
-        self.core.put_off_campaign(0)
+        if not world.plan.founds:
+            self.store.founding = record_of(claim_in(b""), FRESH if self._founders.ids else LATE)
         self.store.forgets = world.plan.forgets  # type: ignore[attr-defined]
         self.compaction.eager_at = world.plan.eager_at  # type: ignore[attr-defined]
         self.core.uncommitted_bytes = world.plan.uncommitted_bytes

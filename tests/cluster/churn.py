@@ -86,7 +86,7 @@ class ChurnWorld(World):
     ) -> None:
         with_news = {"Compaction": CompactionOfNews}
         with_news.update(parts or {})
-        super().__init__(seed, trace, with_news, adapt, chance)
+        super().__init__(seed, trace, with_news, adapt, chance, bool(parts))
         self._administrator = self.dice_of(ADMINISTRATOR)
         self._to_erase: list[Board] = []  # once their removal is committed
         self._erased: dict[int, int] = {}  # node -> when

@@ -83,6 +83,13 @@ class Outsider:
         """Look at what the node lets in from now on."""
         decode, hear, meet = node.codec.decode, node.gate.hear, node.seal.meet
         board.incarnations.append(node.seal.incarnation)
+        begin = node.seal.begin
+
+        def watched_begin(is_trial):
+            begin(is_trial)
+            board.incarnations.append(node.seal.incarnation)
+
+        node.seal.begin = watched_begin
 
         def watched_decode(frame, m):  # type: ignore[no-untyped-def]
             data = bytes(frame)

@@ -19,7 +19,7 @@ AFTER_ALL = 1 << 30  # beyond all numbers of nodes, clients and links
 CALM = {
     "clients": 1, "watchers": 0, "ram_bytes": 4096, "sectors": 128, "eager_at": 0, "forgets": 0,
     "remembers": 0, "uncommitted_bytes": 8192, "mailbox": 100, "joins_datagrams": 0, "old_flash": 0,
-    "session_s": 3600,
+    "session_s": 3600, "founds": 0,
 }  # fmt: skip
 CALM_CHURN = {"lease": 0, "remove_dead_ms": 0, "least_voters": 2}
 ELECTION_MS = [150, 300]

@@ -76,6 +76,7 @@ class Plan:
         self.slow_flash = pick((1, 16))  # one in so many operations takes longer than typically
         self.session_s = pick((1, 2, 3600))
         self.watchers = 0
+        self.founds = True  # False: all logs are of one founding from the start, as before 0.5.0
         self.replayed: int | None = None  # per mille, by an outsider; None: it decides itself
 
 
@@ -100,13 +101,17 @@ class World:
     )  # fmt: skip
 
     def __init__(  # type: ignore[no-untyped-def]
-        self, seed: int, trace=None, parts=None, adapt=None, chance: "Chance | None" = None
-    ) -> None:
+        self, seed: int, trace=None, parts=None, adapt=None, chance: "Chance | None" = None,
+        is_mutant=None,
+    ) -> None:  # fmt: skip
         self.trace = trace
         self.parts = parts or {}
         self.seed = seed
         self.dice = self.dice_of(0)
         self.plan = self.PLAN(self.dice)
+        # The stored seeds of mutants must not move with the handshake.
+        if parts if is_mutant is None else is_mutant:
+            self.plan.founds = False
         if adapt:
             adapt(self.plan)
         self.now = 0
@@ -143,6 +148,8 @@ class World:
             }
             for b in self.boards
         }  # fmt: skip
+        if board.joins and not self.plan.founds:  # Only a founding can start a cluster afresh.
+            nodes["2" if board.id == 1 else "1"]["join"] = False
         return {
             "id": board.id, "cluster": self.NAME, "keys": [SECRET], "nodes": nodes,
             "election_ms": self.plan.election_ms, "session_s": self.plan.session_s,

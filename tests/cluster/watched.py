@@ -19,6 +19,15 @@ class WatchedStore(Store):
 
     life: "Life | None" = None  # not yet while the node is being made
     forgets = False  # as if all sectors that aren't needed were erased at once
+    founds = True  # see `Plan.founds`
+
+    def save_founding(self, record):
+        if self.founds:
+            super().save_founding(record)
+
+    def _put_founding(self):
+        if self.founds:
+            super()._put_founding()
 
     def _forget_oldest(self) -> None:
         super()._forget_oldest()

@@ -12,7 +12,7 @@ from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.ota import Reached
 from host_tools.ops.salvage import replay
 from host_tools.ops.survey import Survey
-from tests.product.test_foundings import begin_afresh, site_of
+from tests.product.test_foundings import begin_afresh, grow, site_of
 
 
 def remedy_of(site):
@@ -91,15 +91,11 @@ def test_an_absent_voter_is_named_before_a_foreign_one():
 
 def test_two_foundings_that_both_lead_are_reported_as_urgent():
     with site_of(3, joining=(2, 3)) as site:
-        site.join(1)
-        for id in 2, 3:
-            site.start(id)
-            site.client.add_member(site.boards[id].member)
-            site.join(id)
+        outdated = grow(site)
         assert not foundings.two_leaders(site.client.statuses())
         site.stop(2, 3)
         site.erase(1)
-        site.join(1)
+        site.join(1, config=outdated)
         site.put("mode", "second")
         site.start(2, 3)
 

@@ -15,7 +15,7 @@ from host_tools.simulation import Simulation
 from tests.support.release import checked_out
 
 # Earlier releases run only as processes: see tests/processes/test_versions.py.
-RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e"
+RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb"
 
 
 class Site:
@@ -25,10 +25,10 @@ class Site:
         for board in self.boards.values():
             board.on_line = lambda board, line, time: self.lines.append(line)
 
-    def start(self, *ids, firmware=FIRMWARE):
+    def start(self, *ids, firmware=FIRMWARE, config=None):
         for id in ids:
             self.boards[id].cut_power()
-            self.boards[id].deploy(self.simulation.config(id), None, firmware)
+            self.boards[id].deploy(config or self.simulation.config(id), None, firmware)
             self.boards[id].restore_power()
 
     def stop(self, *ids):
@@ -48,8 +48,8 @@ class Site:
         core = self.boards[id].node and self.boards[id].node.core
         return core and core.leader and core.commit and core.role_name() in ("leader", "follower")
 
-    def join(self, *ids, firmware=FIRMWARE):
-        self.start(*ids, firmware=firmware)
+    def join(self, *ids, firmware=FIRMWARE, config=None):
+        self.start(*ids, firmware=firmware, config=config)
         self.until(lambda: all(map(self.votes, ids)))
 
     def put(self, key, value):
@@ -208,15 +208,90 @@ def test_a_survivor_that_misses_its_recovery_joins_later():
         site.join(1, 2)
 
 
-def test_an_erased_lone_founder_is_not_taken_for_the_cluster():
+def grow(site):
+    """From one node to three. Returns the first configuration, by which node 1 founds alone."""
+    first = site.simulation.config(1)
+    site.join(1)
+    for id in 2, 3:
+        site.client.add_member(site.boards[id].member)
+        site.join(id)
+    return first
+
+
+@pytest.mark.parametrize("join_ms", [300, 3000, 10_000])
+def test_an_erased_founder_of_a_grown_cluster_only_joins(join_ms):
     with site_of(3, joining=(2, 3)) as site:
-        site.join(1)
-        for id in 2, 3:
-            site.client.add_member(site.boards[id].member)
-            site.join(id)
+        grow(site)
+        site.put("mode", "kept")
         site.stop(2, 3)
         site.erase(1)
-        site.join(1)
+        site.boards[1].join_ms = join_ms
+        site.start(1)
+
+        assert not site.simulation.run(30, lambda: site.votes(1))
+        assert site.client.statuses([1])[1]["no_vote"] == "cluster_exists"
+        site.join(2, 3)
+        site.until(lambda: site.votes(1))
+        assert site.client.get("mode", 1) == b"kept"
+
+
+def test_a_grown_cluster_starts_afresh_only_with_the_word_of_every_voter():
+    with site_of(3, joining=(2, 3)) as site:
+        grow(site)
+        site.erase(1, 2, 3)
+        site.start(1, 2)
+
+        assert "`founders = [1, 2]`" in site.report()[1] and not site.votes(1)
+        site.start(3)
+        site.until(lambda: all(map(site.votes, site.boards)))
+
+
+@pytest.mark.parametrize("count", [3, 5])
+def test_founders_that_were_never_met_make_a_majority(count):
+    early, late = range(1, count // 2 + 2), range(count // 2 + 2, count + 1)
+    with site_of(count) as site:
+        site.join(*early)
+        site.put("mode", "kept")
+        site.stop(*early[1:])
+        site.simulation.run(3)
+
+        site.join(*late)
+
+        assert site.client.get("mode") == b"kept"
+
+
+def test_an_erased_founder_gets_no_vote_if_one_of_the_majority_has_met_it():
+    with site_of(5) as site:
+        site.join(1, 2, 3)
+        site.stop(1)
+        site.join(4)
+        site.stop(2, 3)
+        site.erase(4)
+        site.start(1, 4)
+        site.simulation.run(5)
+        site.start(2)
+
+        assert ("node 4", "empty") in site.report()[0] and not site.votes(2)
+
+
+@pytest.mark.parametrize("erased", [1, 2])
+def test_a_pair_goes_on_after_one_was_erased(erased):
+    with site_of(2) as site:
+        site.join(1, 2)
+        site.put("mode", "kept")
+        site.erase(erased)
+
+        site.join(erased)
+
+        assert site.client.get("mode", erased) == b"kept"
+
+
+def test_an_erased_lone_founder_is_not_taken_for_the_cluster():
+    with site_of(3, joining=(2, 3)) as site:
+        outdated = grow(site)
+        site.stop(2, 3)
+        site.erase(1)
+        site.join(1, config=outdated)
         site.start(2)
 
         problems, advice = site.report()
@@ -252,6 +327,8 @@ def test_a_founding_ends_with_all_founders_however_it_is_interrupted(seeds):
         with site_of((2, 3, 3, 4, 5, 7)[seed % 6], seed) as site:
             random, network = site.simulation.random, site.simulation.network
             network.lost, network.late = random.choice((0, 200)), random.choice((0, 200))
+            for board in site.boards.values():
+                board.join_ms = random.choice((300, 300, random.randint(300, 10_000)))
             site.start(*site.boards)
             for _ in range(8):
                 site.simulation.run(random.uniform(0, 0.6))

@@ -16,7 +16,8 @@ EXAMPLES: dict = {
     "secrecy": False, "session_s": 3600, "state_kb": 24, "watch_kb": 4,
 }  # fmt: skip
 MAX_OFFSET = 24 * 60  # of a time zone, in minutes
-LENGTHS = {"election_ms": (2,), "server": (2,), "zone": (1, 6)}  # of lists; others need one item
+# The lengths that these lists may have. Other lists need at least one item.
+LENGTHS: dict = {"election_ms": (2,), "founders": range(255), "server": (2,), "zone": (1, 6)}
 
 
 def config_of(node_id: int, addresses: dict, key: str, options: dict) -> dict:
@@ -38,7 +39,7 @@ def config_of(node_id: int, addresses: dict, key: str, options: dict) -> dict:
         raise ConfigError("the key is 64 hexadecimal digits, such as os.urandom(32).hex()")
     founders = options.get("founders", addresses)
     if not all([founder in addresses for founder in founders]):
-        raise ConfigError("each of the founders needs an address, even if it has been removed")
+        raise ConfigError("each of the founders needs an address; after a removal pass founders=[]")
     if abs(options.get("clock", {}).get("zone", [0])[0]) > MAX_OFFSET:
         raise ConfigError("the clock's zone is an offset in minutes, such as [60]")
     config: dict = {"id": node_id, "keys": [key], "nodes": _nodes(addresses, founders)}

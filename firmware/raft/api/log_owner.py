@@ -13,7 +13,8 @@ from raft.storage.store import Store
 class Owner:
     """It is the `memory` of `Node.open`. Raises StoreError if the folder is another's.
 
-    founders: the ids of the cluster's first members, by the node's configuration.
+    founders: the ids of the cluster's first members, by the node's configuration. It is empty if
+    that says that the cluster exists.
     """
 
     def __init__(self, folder: str, node_id: int, cluster: str, founders: list) -> None:
@@ -26,12 +27,13 @@ class Owner:
                 "%s is the log of node %s of the cluster %s: give each node its own folder"
                 % (folder, stored["id"], stored["cluster"])
             )
-        if stored["founders"] != founders:
+        if founders and stored["founders"] not in (founders, []):
             # New nodes that take themselves for founders could elect a second leader.
             raise StoreError(
-                "%s is of a cluster that began with the nodes %s: make only those its founders, "
-                "on all nodes, and add others with `raftctl add`" % (folder, stored["founders"])
+                "%s is of a cluster that began with the nodes %s: pass founders=[] on all nodes, "
+                "and add others with `raftctl add`" % (folder, stored["founders"])
             )
+        self._fields["founders"] = founders or stored["founders"]
         self._identity = stored["ring"]
         self._sectors = stored["sectors"]  # 0 in log folder 1, whose files may be short
 

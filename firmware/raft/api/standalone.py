@@ -105,6 +105,7 @@ def host(node, serve):
 async def _serve(node, serve) -> None:
     runner = runner_for(node.events)
     runner.node, files, lock = node, None, None
+    founders = [] if node.core else _founders(node._given[2])
     try:
         if not node.core:
             _check(node)
@@ -115,7 +116,7 @@ async def _serve(node, serve) -> None:
             node.open(files or node.log_device, files and _owner(node, files))
         node.about["library"] = True
         node.begin(runner)
-        runner.start("hints", _print_hints, node)
+        runner.start("hints", _print_hints, node, founders)
         await serve()
     except Exception as e:
         if not node.is_stopped():  # a caller that never awaits this task must still see it
@@ -212,10 +213,12 @@ def _sectors(node) -> int:
     return max(MIN_SECTORS, 2 * needed)
 
 
+def _founders(peers: dict) -> list:
+    return sorted([peer for peer in peers if not peers[peer].get("join")])
+
+
 def _owner(node, files: FileDevice) -> Owner:
-    peers = node._given[2]
-    founders = sorted([peer for peer in peers if not peers[peer].get("join")])
-    owner = Owner(files.path, node.id, node.cluster, founders)
+    owner = Owner(files.path, node.id, node.cluster, _founders(node._given[2]))
     if files.is_new:
         node.events("log_created", path=files.path)
     if lost := owner.check_files(files):
@@ -223,11 +226,13 @@ def _owner(node, files: FileDevice) -> Owner:
     return owner
 
 
-async def _print_hints(node) -> None:
+async def _print_hints(node, founders: list) -> None:
     await sleep_ms(HINT_MS)
     for peer in node.others():
         if not node.addresses.get(peer):
             warn(node, "Node %d hasn't answered yet: check that it runs, and its address." % peer)
+    if founders and founders != list(node.core.members.ids) and node.core.members_index:
+        warn(node, "The members have changed: pass founders=[], so that an empty node only joins.")
     if not node.core.leader:
         warn(
             node,

@@ -5,12 +5,15 @@ from raft.founding.claims import (
     LATE,
     LEADING,
     MAX_ID,
+    PARTNER,
     UNMARKED,
+    VOTING,
     WRITTEN,
     Claim,
     own_claim,
     record_of,
 )
+from raft.founding.voting import AWAITED, EMPTY, MET, NOT_MET
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -22,35 +25,65 @@ MAX_STEP = 1 << 16  # by which an id falls when founders begin again
 def consider(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """The peer has another founding. Join that if it is safe."""
     core = node.core
-    if own.stage >= WRITTEN:
+    if core.log.last:
         if theirs.vouches and own.id in (UNMARKED, theirs.former):
             _adopt(node, theirs, LATE)
-    elif theirs.stage == LEADING:
+    elif theirs.stage >= WRITTEN:
         if not core.leader:
-            core.withhold_vote(True)
-            _adopt(node, theirs, LATE)
-    elif own.stage != LATE and LATE < theirs.stage < WRITTEN and not node.greeter.foreign:
-        # The candidate that it has voted for may have won, unless that is this peer.
-        if core.vote in (0, node.id, peer):
-            _agree(node, own, peer, theirs)
+            _join(node, own, peer, theirs)
+    elif _has_lost_its_vote(node, own, theirs):
+        node.greeter.replies[peer] = MET
+    else:
+        node.greeter.replies[peer] = EMPTY
+        if LATE < own.stage < WRITTEN and theirs.stage != LATE and not node.greeter.foreign:
+            # The candidate that it has voted for may have won, unless that is this peer.
+            if core.vote in (0, node.id, peer):
+                _agree(node, own, peer, theirs)
+
+
+def _join(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
+    """An empty node joins a founding that has entries, with a vote if it can have lost none."""
+    members, replies = node.core.members, node.greeter.replies
+    is_founder = LATE < own.stage < WRITTEN
+    has_waited = replies.get(peer) == NOT_MET
+    replies[peer] = NOT_MET if is_founder and node.id in theirs.absent else MET
+    heard = [id for id in members.voters if replies.get(id, AWAITED) != AWAITED]
+    if is_founder and theirs.vouches == PARTNER and heard == [peer] and len(members.ids) == 2:
+        # Of two members, each has every acknowledged write. A leader still counts on the lost
+        # log, but soon steps down without this node.
+        if theirs.stage != LEADING:
+            _adopt(node, theirs, WRITTEN)
+    elif MET not in replies.values() and len(heard) + 1 >= members.quorum:
+        _adopt(node, theirs, WRITTEN)
+    elif theirs.stage == LEADING and (has_waited or replies[peer] == MET):
+        node.core.withhold_vote(True)
+        _adopt(node, theirs, LATE)
+
+
+def _has_lost_its_vote(node: "Wiring", own: Claim, theirs: Claim) -> bool:
+    """Whether this log is new, although the node took part in a founding that held an election.
+
+    A third member may have won that election, and have committed entries with the lost log.
+    """
+    is_new = own.stage == FRESH and len(own.absent) + 1 == len(node.core.members.ids) > 2
+    was_met = theirs.id != UNMARKED and node.id not in theirs.absent
+    return is_new and was_met and theirs.stage == VOTING
 
 
 def _agree(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """Founders with empty logs settle on one id: that of the later stage, or else the lower one.
 
-    A founder that has lost an id may have lost entries with it, so the others begin again with a
-    lower one. After an election they can't, because some node may have entries with their id.
+    A founder that has lost an id may have lost entries with it, so it proposes a lower one. After
+    an election it can't, because some node may have entries with that id.
     """
-    if (theirs.stage, -theirs.id) > (own.stage, -own.id):
-        if node.id in theirs.absent or not _may_renew(theirs):
-            _adopt(node, theirs, theirs.stage)
-    elif _may_renew(own) and peer not in own.absent and peer in node.core.members.ids:
-        own.id, own.absent = max(1, own.id - node.draw(1, MAX_STEP)), node.core.members.ids
+    if (theirs.stage, -theirs.id) <= (own.stage, -own.id):
+        return
+    if theirs.stage == VOTING or theirs.id == UNMARKED or node.id in theirs.absent:
+        _adopt(node, theirs, theirs.stage)
+    elif peer in node.core.members.ids:
+        own.id = max(1, theirs.id - node.draw(1, MAX_STEP))
+        own.absent = list(node.core.members.ids)
         _adopt(node, own, FRESH)
-
-
-def _may_renew(claim: Claim) -> bool:
-    return claim.stage == FRESH and claim.id != UNMARKED
 
 
 def refound(node: "Wiring") -> None:
@@ -78,5 +111,3 @@ def save(node: "Wiring", claim: Claim, stage: int) -> None:
         node.store.save_founding(record_of(claim, stage))
     except MemoryError as e:  # The service would drop the hello, and go on with half a write.
         raise RuntimeError(repr(e))
-    if not (node.core.term or claim.absent):
-        node.core.put_off_campaign(0)  # All founders have gathered: see first_id.py.

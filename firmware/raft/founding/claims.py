@@ -1,7 +1,8 @@
 """A *claim* is what a node says about its log in the reply to a hello, little endian:
 
     offset  size  what
-    0       1     1 if the requester is known to have joined this founding
+    0       1     1 if the requester is known to have joined this founding; PARTNER if it is
+                  also the only other member
     1       4     a term that the requester has had in its flash
     5       4     an index that its log has reached in that term
     9       4     the id of the founding; UNMARKED for a log that a version before 0.5.0 has begun
@@ -22,12 +23,13 @@ if TYPE_CHECKING:
 
 UNMARKED = 0
 MAX_ID = (1 << 30) - 1
+PARTNER = 2
 
-# The stages of a log. In the first three it is empty, and only those are stored.
+# The stages of a log. The stored one counts only while the log is empty.
 LATE = 0  # The node has no vote, and waits for a leader.
 FRESH = 1
 VOTING = 2  # An election has begun in this founding.
-WRITTEN = 3
+WRITTEN = 3  # The log has entries, or the founding had some when this node joined it.
 LEADING = 4
 
 _RECORD_AT, _ABSENT_AT = 9, 19
@@ -57,14 +59,17 @@ def own_claim(node: "Wiring") -> Claim:
         claim.stage = LEADING if core.leading else WRITTEN
     elif core.doubt:
         claim.stage = LATE
-    elif core.term and claim.stage == FRESH:
+    elif core.term and claim.stage == FRESH and not core._is_new:
         claim.stage = VOTING
     return claim
 
 
 def packed_claim(node: "Wiring", peer: int) -> bytes:
-    own = own_claim(node)
-    head = struct.pack("<BII", has_joined(node, own, peer), *node.core.durable_at(peer))
+    own, core = own_claim(node), node.core
+    vouches = int(has_joined(node, own, peer))
+    if vouches and not core.doubt and len(core.members.ids) == len(core.members.voters) == 2:
+        vouches = PARTNER
+    head = struct.pack("<BII", vouches, *core.durable_at(peer))
     return head + record_of(own, own.stage)
 
 
@@ -76,4 +81,4 @@ def has_joined(node: "Wiring", own: Claim, peer: int) -> bool:
     """
     members = node.core.members
     is_known = peer in members.voters or peer in members.others and peer in own.joined
-    return is_known and peer not in own.absent and own.stage >= WRITTEN
+    return is_known and peer not in own.absent and node.core.log.last > 0

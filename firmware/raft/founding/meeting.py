@@ -1,14 +1,17 @@
 """Decides whether a node exchanges Raft messages with a peer: only if both have one founding."""
 
 from raft.founding.claims import (
+    FRESH,
     LATE,
     LEADING,
     UNMARKED,
+    VOTING,
     WRITTEN,
     Claim,
     has_joined,
     own_claim,
 )
+from raft.founding.voting import EMPTY, review_vote
 from raft.members import MAX_MEMBERS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -21,7 +24,7 @@ def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
 
 
 def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
-    """Act on the peer's claim. Returns whether the two have the same founding now."""
+    """Act on the peer's claim. Returns whether the two may exchange Raft messages now."""
     own = own_claim(node)
     if own.id != theirs.id:
         from raft.founding.adoption import consider
@@ -30,39 +33,41 @@ def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
         own = own_claim(node)
     is_same = own.id == theirs.id
     if is_same:
+        if own.stage < WRITTEN:
+            node.greeter.replies[peer] = EMPTY
         note_present(node, own, peer, theirs)
         _check_age(node, peer, theirs)
     will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
     is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
-    note_foreign(node, own, peer, theirs.stage if is_foreign else 0)
-    return is_same
+    note_foreign(node, peer, theirs.stage if is_foreign else 0)
+    review_vote(node)
+    # A founder without a vote goes on asking, until it has one or has joined a leader.
+    return is_same and not (node.core._is_new and own.stage == FRESH)
 
 
 def note_present(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
-    """Remember that the peer has joined, and so have all that it knows of."""
+    """Remember that the peer has joined, whom it knows of, and whether an election has begun."""
     members = node.core.members
     absent = [id for id in own.absent if id != peer and id in theirs.absent]
     joined = {id for id in own.joined + theirs.joined + [peer] if id not in members.voters}
     joined = {id for id in joined if len(joined) <= MAX_MEMBERS or id in members.ids}
-    if own.id != UNMARKED and (absent != own.absent or joined - set(own.joined)):
+    is_behind = own.stage == FRESH < theirs.stage
+    if own.id != UNMARKED and (absent != own.absent or joined - set(own.joined) or is_behind):
         from raft.founding.adoption import save
 
         own.absent, own.joined = absent, sorted(joined)
-        stage = own.stage if own.stage < WRITTEN else LATE
-        save(node, own, stage)
+        stage = VOTING if is_behind else own.stage
+        save(node, own, LATE if node.core.log.last else stage)
 
 
-def note_foreign(node: "Wiring", own: Claim, peer: int, stage: int) -> None:
+def note_foreign(node: "Wiring", peer: int, stage: int) -> None:
     """stage: of the peer's log, if that has entries of another founding; else 0."""
     foreign = node.greeter.foreign
-    if stage and peer not in foreign and own.stage >= WRITTEN:
+    if stage and peer not in foreign and node.core.log.last:
         node.events("foreign", peer=peer)
     has_led = foreign.pop(peer, False)
     if stage:
         foreign[peer] = has_led or stage == LEADING
-    if LATE < own.stage < WRITTEN and not node.core.term:
-        # This founder may have lost a log of that founding, so it must not begin another.
-        node.core.withhold_vote(bool(foreign))
 
 
 def _check_age(node: "Wiring", peer: int, theirs: Claim) -> None:

@@ -42,7 +42,7 @@ def _probe(node: "Node", peer: int) -> None:
 def _let_in(node: "Node", peer: int) -> None:
     own, session = own_claim(node), node.seal.sessions.get(peer)
     note_present(node, own, peer, own)
-    note_foreign(node, own, peer, 0)
+    note_foreign(node, peer, 0)
     if session and hasattr(session, "screened"):
         node.seal.sessions[peer] = session.screened
         node.met(peer, session.incarnation)

@@ -146,10 +146,6 @@ class Wiring:
         )  # fmt: skip
         if CHECKS_DRIVER:
             self.core.is_checked = False  # so that it runs as in linked firmware
-        if not self.store.last:
-            from raft.founding.first_id import prepare
-
-            prepare(self, len(peers) > 1)
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]
@@ -180,6 +176,10 @@ class Wiring:
         self.greeter = Greeter(
             self, self.seal, self._clients, places, self.addresses, self.clients, broadcast
         )
+        if not self.store.last:
+            from raft.founding.first_id import prepare
+
+            prepare(self, all([entry.get("join") for entry in peers.values()]))
         tell(self, stranger, interpreter.NAME, mended)
 
     def _reserve_attributes(self) -> None:

@@ -121,6 +121,10 @@ def _trouble(node) -> dict:
         found["log_full"] = True
     if core._is_new:
         found["empty"] = True
+    if core.role_name() in ("learner", "out"):
+        from raft.founding.voting import no_vote
+
+        found["no_vote"] = no_vote(node)
     if node.greeter.foreign:
         found["foreign"] = sorted(node.greeter.foreign)
     return found

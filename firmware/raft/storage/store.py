@@ -298,9 +298,9 @@ class Store(Ring):
         return (self.end or HEADER_BYTES) + self._fill - HEADER_BYTES
 
     def save_founding(self, record: bytes) -> None:
-        """An empty log gets it with its next write, and a full ring with its next snapshot."""
+        """Make it durable. A full ring gets it with its next snapshot."""
         self.founding = record
-        if self.last and self.newest - self.safe + 2 < self.sectors:
+        if self.newest - self.safe + 2 < self.sectors:
             self._put_founding()
             self._program()
 

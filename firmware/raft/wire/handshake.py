@@ -57,12 +57,14 @@ class Greeter:
     weren't admitted.
 
     foreign: for each peer with entries of another founding, whether it leads (raft/founding/).
+    replies: what a node with an empty log has learnt from each peer (raft/founding/voting.py).
     """
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}
         self.forged = self.refused = 0
         self.foreign = {}
+        self.replies = {}
         self._node = node
         self._seal = seal
         self._endpoint = endpoint

@@ -35,8 +35,8 @@ def erase(port: str | None, yes: bool, backup: Path | None) -> None:
     asks for confirmation first.
 
     After `raftctl up`, an erased voter has no vote until a leader has brought it up to date. That
-    needs a majority of the other voters, so erase one at a time, and of two voters, remove one
-    before you erase it. To empty only the log, use `raftctl flash --wipe`.
+    needs a majority of the other voters, so erase one at a time. To empty only the log, use
+    `raftctl flash --wipe`.
 
     Before you erase a cluster's boards, save its keys and values with `raftctl export`.
     """

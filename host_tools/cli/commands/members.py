@@ -20,7 +20,7 @@ from host_tools.cli.options import (
     json_option,
     timeout_option,
 )
-from host_tools.client import Client, NotCommitted
+from host_tools.client import Client, NotCommitted, Unknown
 from host_tools.client.busy import explained
 from host_tools.client.membership import Known, Membership
 from host_tools.client.resolver import Names
@@ -135,6 +135,8 @@ def add(node: int, cluster_file: Path, wait: bool, timeout: float, **facts: Any)
     with _written(cluster_file, node, facts) as member, connected(cluster_file, timeout) as client:
         unlisted = _unlisted(_membership_for(member, client), client.cluster)
         was_in = procedures.add(client, member)
+    if not was_in:
+        edit.note_cluster_exists(cluster_file)
     if wait:
         _tell_waiting(member)
         with connected(cluster_file, timeout) as client:
@@ -172,6 +174,7 @@ def remove(node: int, cluster_file: Path, keep: bool, timeout: float) -> None:
         elif member is None:
             known = ", ".join(map(str, told.nodes))
             raise Failure(f"there is no node {node}: the members are {known}", NOT_POSSIBLE)
+    edit.note_cluster_exists(cluster_file)
     if member and not keep:
         edit.remove_node(cluster_file, node)
     click.echo(f"Node {node} is {'no member any more' if node in told.nodes else 'no member'}.")
@@ -205,6 +208,7 @@ def replace(old: int, new: int, cluster_file: Path, timeout: float, **facts: Any
         raise Failure(f"node {old} is no member: the members are {known}", NOT_POSSIBLE)
     with _written(cluster_file, new, facts) as member, connected(cluster_file, timeout) as client:
         procedures.add(client, member)
+    edit.note_cluster_exists(cluster_file)
     _tell_waiting(member)
     with connected(cluster_file, timeout) as client:
         procedures.await_caught_up(client, member)
@@ -228,6 +232,8 @@ def promote(node: int, cluster_file: Path, timeout: float) -> None:
     with connected(cluster_file, timeout) as client:
         was_voter = node in quorum.membership(client).voters
         client.promote(node)
+    if not was_voter:
+        edit.note_cluster_exists(cluster_file)
     if node in client.cluster.nodes:
         edit.make_voter(cluster_file, node)
     is_voter = "is a voter already" if was_voter else "becomes a voter once it has caught up"
@@ -273,6 +279,9 @@ def _written(cluster_file: Path, node: int, facts: dict[str, Any]) -> Iterator[M
     except (NotCommitted, Failure):
         if is_new:
             edit.remove_node(cluster_file, node)
+        raise
+    except Unknown:
+        edit.note_cluster_exists(cluster_file)
         raise
     if not (member.host == AUTO or cluster.is_address(member.host)):
         names = Names()

@@ -70,6 +70,7 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
         if not yes:
             _ask(survivors)
         leader = _recovered(client, best, survivors)
+    edit.note_cluster_exists(cluster_file)
     for node in gone:
         if node in client.cluster.nodes:
             edit.remove_node(cluster_file, node)

@@ -50,7 +50,7 @@ from host_tools.ops.deploy.job import Job, NotTried, NotUp
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.ops.deploy.survey import check_board, survey
 from host_tools.ops.members import apply_priorities
-from host_tools.toolchain import building
+from host_tools.toolchain import building, symbols
 from host_tools.toolchain.analysis.jobs import Jobs
 from host_tools.toolchain.analysis.outputs import Output
 
@@ -199,15 +199,20 @@ class Rollout:
     # Before any board is touched
 
     def _settle_founders(self, told: Membership | None, asked: Mapping[str, Asked]) -> None:
-        """Write down who has founded the cluster: no other node ever shall."""
+        """Record who may found the cluster: nobody, once its members have changed."""
         founders = self._cluster.founders
         here = {node: asked.get(self._cluster.nodes[node].mac) for node in founders}
-        if told:
+        added = self._cluster.nodes.keys() - founders
+        if told and (told.index or told.leader):
+            founders = self._cluster.with_members(told.nodes).founders
+        elif any(symbols.was_deployed(self._cluster.folder, node) for node in added):
+            founders = []  # The added nodes may be running out of this computer's reach.
+        elif told:
             founders = [node for node in founders if node in told.nodes]
         elif any(board and board.term for board in here.values()):
-            # It has been led, and nobody can say by whom: a board that was no node yet waits. If it
-            # is a member, it won't have to wait long.
-            founders = [i for i, board in here.items() if not board or board.node is not None]
+            # It has been led, and nobody can say by whom: a board that was no node yet only joins.
+            if any(board and board.node is None for board in here.values()):
+                founders = []
         edit.set_founders(self._cluster.path, founders)
         has_apps = any(map(self._cluster.app_of, self._cluster.everyone.values()))
         edited = cluster.load(self._cluster.path)
@@ -221,7 +226,10 @@ class Rollout:
         reached = ota.reach(self._cluster, absent) if absent and self._firmwares is None else {}
         for job in jobs:
             job.reached = reached.get(job.member.id)
-            job.is_stranger = job.member.id not in members.nodes if members else job.member.join
+            if members:
+                job.is_stranger = job.member.id not in members.nodes
+            else:
+                job.is_stranger = job.member.join and bool(self._cluster.founders)
         return jobs
 
     def _job(self, node: int, asked: Mapping[str, Asked]) -> Job:

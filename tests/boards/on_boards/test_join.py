@@ -44,7 +44,7 @@ def test_a_board_waits_until_it_is_added_and_then_takes_over_in_its_turn(desk: D
 
     # then it waits
     assert first["is_member"] and not second["is_member"]
-    assert load(desk.file).founders == [1]
+    assert load(desk.file).founders == []
     with Client(desk.file, PATIENCE_S) as client:
         status = client.statuses()[2]
         assert (status["term"], status["leader"], status["role"]) == (0, 0, "learner")

@@ -115,7 +115,7 @@ def test_micropython_that_leaves_the_bus_during_the_sync_is_replaced(
 
         bring_up(desk)
 
-    assert board.sessions == 3  # `init` and `up` identify it, and one session flashes it
+        assert board.sessions == 3  # `init` and `up` identify it, and one session flashes it.
 
 
 @pytest.mark.parametrize(("chip", "wiring"), [("esp32", AUTO_RESET), (C3, NATIVE)])

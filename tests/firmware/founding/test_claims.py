@@ -8,13 +8,10 @@ PORTABLE = True
 RECORD = b"*\0\0*\0\0\0\0\1\2\2\xfe\7"
 
 
-def test_the_record_is_durable_with_the_first_vote():
+def test_the_record_of_an_empty_log_is_durable():
     flash = RamFlash(32)
     store = Store(flash, 1)
     store.save_founding(RECORD)
-    assert not Store(flash, 1).founding
-
-    store.append(True, 1, 2, 0, ())
 
     claim = claim_in(Store(flash, 1).founding)
     assert claim.joined == [7] and record_of(claim, FRESH) == RECORD

@@ -156,7 +156,7 @@ def test_a_new_node_is_written_into_the_file_and_added(file: Path) -> None:
     assert again.stdout.startswith("Node 4 is already a member; it now has the address")
     assert load(file).nodes[4] == Member(4, LOOPBACK, 7104, 7204, priority=3, join=True)
     assert load(file).nodes[5] == Member(5, "127.0.0.5", 7105, 7205, voter=False, join=True)
-    assert load(file).founders == [1, 2, 3]
+    assert load(file).founders == []
     assert (leader.members[4].role, leader.members[4].priority) == ("voter", 3)
     assert (leader.members[5].role, leader.members[5].host) == ("learner", "127.0.0.5")
 

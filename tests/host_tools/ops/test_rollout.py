@@ -396,14 +396,14 @@ def test_new_nodes_of_the_file_found_no_second_cluster(roll_out, tmp_path: Path)
 
     # then the four, which would be a majority of seven, wait to be added
     assert not problems(jobs)
-    assert load(tmp_path / "cluster.toml").founders == [1, 2, 3]
+    assert load(tmp_path / "cluster.toml").founders == []
     for node, config in boards.configs.items():
-        assert config["nodes"][str(node)].get("join", False) == (node > 3)
+        assert config["nodes"][str(node)]["join"]
     assert [job.is_stranger for job in jobs] == [False] * 3 + [True] * 4
     assert [is_led for node, is_led in boards.restarted if node > 3] == [False] * 4
 
 
-@pytest.mark.parametrize(("term", "founders"), [(3, [1, 2, 3, 4]), (0, [1, 2, 3, 4, 5, 6, 7])])
+@pytest.mark.parametrize(("term", "founders"), [(3, []), (0, [1, 2, 3, 4, 5, 6, 7])])
 def test_where_nobody_answers_by_network_new_boards_join_those_that_were_led(  # type: ignore[no-untyped-def]
     roll_out, tmp_path: Path, term: int, founders: list[int]
 ) -> None:
@@ -416,14 +416,14 @@ def test_where_nobody_answers_by_network_new_boards_join_those_that_were_led(  #
     assert load(tmp_path / "cluster.toml").founders == founders
 
 
-def test_a_removed_founder_is_none_any_more(roll_out, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
+def test_a_change_of_members_is_recorded(roll_out, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     without = told(1, 0, 20, 20)
     del without.nodes[2]
     boards = Boards({1: "leader", 2: AT_REPL, 3: "follower"}, told=without)
 
     roll_out(boards, nodes=3)
 
-    assert load(tmp_path / "cluster.toml").founders == [1, 3]
+    assert load(tmp_path / "cluster.toml").founders == []
 
 
 def test_a_cluster_is_asked_by_network(tmp_path: Path) -> None:

@@ -36,6 +36,13 @@ PARTS = (
         short="--terms 1 --elections 1 --commands 1 --letters 1",
     ),
     Part(
+        "founding",
+        "silence founds no cluster, and an intact majority elects a leader",
+        "tests.cluster.founding",
+        options="",
+        short="--quick",
+    ),
+    Part(
         "mutants",
         "the ten classic mistakes are found",
         "tests.cluster.mutants",
