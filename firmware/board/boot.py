@@ -21,7 +21,7 @@ from raft.interpreter import (
     collect_early,
 )
 from raft.loader import BEFORE_NODE, end_stage
-from raft.server.events import Events
+from raft.report.events import Events
 
 if IS_CLIENT:
     from board.sleep import woken

@@ -41,7 +41,7 @@ from raft.loader import (
     end_stage,
     free_code,
 )
-from raft.server.events import Events
+from raft.report.events import Events
 
 if IS_CLIENT:
     from board.sleep import deep_sleep, follow_again

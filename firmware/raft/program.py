@@ -312,7 +312,7 @@ class Node(Driver):
             return self.describe()
         if not SMALL_HEAP:
             _require_started(self)
-        from raft.server.status import status
+        from raft.report.status import status
 
         return status(self)
 

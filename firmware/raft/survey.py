@@ -127,7 +127,7 @@ async def member_status(node, member: int):
     if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
         raise NotCommitted("the heap has no room for a status now")
     if member == node.id:
-        from raft.server.status import status
+        from raft.report.status import status
 
         return status(node)
     address = node.clients.get(member)

@@ -170,7 +170,7 @@ def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
 
 
 def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Job:
-    """reports: by board, as firmware/raft/server/job_fields.py gives them."""
+    """reports: by board, as firmware/raft/report/job_fields.py gives them."""
     holder = next((board for board, report in reports.items() if report[0] == "running"), None)
     is_schedule = not reports or any(len(report) > 3 for report in reports.values())
     relevant = [reports[holder]] if holder else reports.values()

@@ -32,7 +32,7 @@ class Wear:
 
 
 def wear(status: Mapping[str, Any]) -> Wear:
-    """Of what a node says of itself (firmware/raft/server/status.py)."""
+    """Of what a node says of itself (firmware/raft/report/status.py)."""
     flash = status["flash"]
     return Wear(
         sectors=flash["sectors"],

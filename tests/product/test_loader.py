@@ -99,7 +99,7 @@ def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
     project.wait_for(lambda: [run for run in project.runs()[1:] if run.result == "done"])
     for board in boards:
         board.node.status()
-        assert "raft.server.status" in code_in_use(board)
+        assert "raft.report.status" in code_in_use(board)
     project.run(seconds=5)
     for call in [item for item in gc.get_objects() if isinstance(item, Call)]:
         call.argument = None  # the project keeps each run for its own checks

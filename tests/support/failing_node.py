@@ -3,7 +3,7 @@
 import asyncio
 
 from raft.node import Node
-from raft.server.events import Events
+from raft.report.events import Events
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.solo import SECTORS

@@ -18,7 +18,7 @@ FAULT = "[fault] "
 PROGRAMS = PROJECT / "tests" / "support" / "programs"
 # Where a failure may keep another from being told, or counted
 TELLING = (
-    "raft.server.events:",
+    "raft.report.events:",
     "raft.interpreter:",
     "board.supervision.safe_mode:",
     "board.supervision.tasks:",

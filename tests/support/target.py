@@ -5,7 +5,7 @@ from typing import Any
 
 from raft.consensus.core import FOLLOWER, LEADER
 from raft.node import Node
-from raft.server.events import Events
+from raft.report.events import Events
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,

@@ -40,7 +40,7 @@ def introduce(node, events, deployed, wifi, counts):
 
 def memory(node):
     """(free bytes of heap, bytes that more keys and values may still take of them)"""
-    keep("raft.server.status", False)  # the polls of a deployment would keep it loaded
+    keep("raft.report.status", False)  # the polls of a deployment would keep it loaded
     unload_idle()
     gc.collect()  # what is garbage isn't in use
     if IS_CLIENT:

@@ -4,7 +4,7 @@ import gc
 
 from board.supervision import safe_mode
 from raft.interpreter import print_exception
-from raft.server.events import Events
+from raft.report.events import Events
 
 
 def restart(error, lives, events=None):

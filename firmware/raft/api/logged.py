@@ -1,7 +1,7 @@
 """Sends a node's events and its tasks' tracebacks to a `logging.Logger` (manual/library.md)."""
 
 from raft.api.runner import Runner
-from raft.server.events import Events
+from raft.report.events import Events
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

@@ -74,7 +74,7 @@ class Task:
 
     handle: "asyncio.Task"
     _is_stopped = False
-    failed_at: tuple = ()  # the uptimes of its last three failures (server/task_fields.py)
+    failed_at: tuple = ()  # the uptimes of its last three failures (report/task_fields.py)
 
     def stop(self) -> None:
         self._is_stopped = True

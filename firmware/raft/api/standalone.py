@@ -13,8 +13,8 @@ from raft.api.logged import LoggedEvents, runner_for, warn
 from raft.api.signals import SIGINT, defer_signals
 from raft.config import ConfigError, load
 from raft.interpreter import IS_CPYTHON, sleep_ms
+from raft.report.events import Events
 from raft.requests import STOPPED
-from raft.server.events import Events
 from raft.storage.compaction import sectors_needed
 from raft.storage.files import LOCAL_FLASH, FileDevice
 from raft.storage.folder import FolderLock, make_folder

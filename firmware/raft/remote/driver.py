@@ -10,9 +10,9 @@ from raft.interpreter import MAY_DECLARE, sleep_ms, ticks_diff, ticks_ms
 from raft.kv import DELETE
 from raft.loader import unload_idle
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
+from raft.report.events import Events
+from raft.report.job_fields import job_fields
 from raft.requests import ClusterError
-from raft.server.events import Events
-from raft.server.job_fields import job_fields
 from raft.wire.messages import MARK, MAX_DATA, MAX_NUMBER, WATCH
 
 CACHE_MS = 10000
@@ -210,7 +210,7 @@ class Driver:
             status.update(job_fields(self.known_jobs, self.events.uptime()))
         runner = getattr(self, "runner", None)
         if runner and runner.has_failures:
-            from raft.server.task_fields import task_fields
+            from raft.report.task_fields import task_fields
 
             status.update(task_fields(self))  # type: ignore[arg-type]
         return status

@@ -7,9 +7,9 @@ from raft.fsm.sessions import SESSION_S, Sessions
 from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
-from raft.server.events import Events
+from raft.report.events import Events
+from raft.report.reporter import Teller
 from raft.server.memory import make_room
-from raft.server.reporter import Teller
 from raft.server.service import Service
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log

@@ -1,1 +1,1 @@
-"""What the driver (raft/node.py) does beside consensus: serving clients, and reporting."""
+"""What the driver (raft/node.py) does beside consensus: it serves clients."""

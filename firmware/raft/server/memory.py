@@ -29,7 +29,7 @@ def make_room(node, size: int) -> bool:
 def has_room_for_status(node) -> bool:
     """Whether its code is loaded, or can be."""
     return (
-        not SMALL_HEAP or "raft.server.status" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
+        not SMALL_HEAP or "raft.report.status" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
     )
 
 
@@ -38,7 +38,7 @@ def _evict_code(node) -> None:
     if node.evict:
         node.evict()
     node.service.watching = None
-    keep("raft.server.status", False)
+    keep("raft.report.status", False)
     if not node.app_watches:
         node.changes = node.sessions.machine.default.on_change = None
     unload_idle()

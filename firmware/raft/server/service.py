@@ -169,7 +169,7 @@ class Service:
             return
         if not has_room_for_status(node):
             return self.reply(client, messages.BUSY, self._short_status())
-        from raft.server import status
+        from raft.report import status
 
         self.reply(client, messages.OK, status.result_for(node, kind))
         node.pass_time()

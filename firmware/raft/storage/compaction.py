@@ -48,7 +48,7 @@ class Compaction:
     wanted: an index; until a snapshot reaches it one is due, however short the log is.
     most_entries: behind the snapshot, unless they take less than LOG_RATIO times its bytes.
     haste: in sixteenths, how much longer the log counts than it is. It differs between members,
-    so that they don't all write a snapshot at the same time (server/incidents.py).
+    so that they don't all write a snapshot at the same time (report/incidents.py).
     make_room: None, or called before the code for a snapshot is loaded.
     is_allowed: false while the machine lacks a part of the state (board/ota/update.py).
     """

@@ -136,7 +136,7 @@ class Public:
 
     def __contains__(self, name: object) -> bool:
         module, _, own = str(name).partition(":")
-        is_seen = module in (*FOR_PROGRAMS, "raft.server.events") and own in self.CLASSES
+        is_seen = module in (*FOR_PROGRAMS, "raft.report.events") and own in self.CLASSES
         return name in ROOTS or is_seen or module in self.MODULES and not own.startswith("_")
 
 

@@ -3,7 +3,7 @@
 from raft.fsm.checksum import chunk_checksum
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.kv import KeyValue
-from raft.server.store_fields import KEYS_PER_STATUS, store_fields
+from raft.report.store_fields import KEYS_PER_STATUS, store_fields
 from raft.values.blobs import of_extent
 from raft.values.summaries import are_compared, summary
 from raft.verdict import judge

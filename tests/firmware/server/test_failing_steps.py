@@ -7,7 +7,7 @@ something is told, and out of what should never raise.
 import asyncio
 
 from raft.fsm.sessions import OPEN, entry
-from raft.server.events import Events
+from raft.report.events import Events
 from raft.server.service import MAX_MEMORY_ERRORS
 from raft.wire.messages import COMMAND, WRITE
 from raft.wire.udp import Endpoint, resolve

@@ -4,7 +4,7 @@ import json
 
 from raft import members
 from raft.members import MAX_MEMBERS
-from raft.server import status
+from raft.report import status
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
 

@@ -19,7 +19,7 @@ from raft import requests
 from raft.consensus.core import CANDIDATE, FOLLOWER, LEADER
 from raft.fsm import sessions
 from raft.node import Node
-from raft.server.events import Events
+from raft.report.events import Events
 from raft.wire import handshake
 from raft.wire.access import STRANGERS_PER_S, Limit
 from raft.wire.messages import (

@@ -3,7 +3,7 @@
 from raft.config import ConfigError, checked
 from raft.node import Node
 from raft.remote.connection import Connection
-from raft.server.events import Events
+from raft.report.events import Events
 from raft.wire.udp import host_of
 from tests.support.asserts import raises
 from tests.support.failing_node import close

@@ -9,7 +9,7 @@ from host_tools.cli import main
 from host_tools.cli.commands import status as command
 from host_tools.config.cluster import on_desk
 from host_tools.ops import survey
-from raft.server.status import status
+from raft.report.status import status
 from tests.support.largest import largest
 
 

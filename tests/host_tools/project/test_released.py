@@ -25,7 +25,7 @@ from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.ops.deploy.job import Job
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features
-from raft.server import status
+from raft.report import status
 from tests.support.largest import largest
 from tests.support.release import checked_out
 

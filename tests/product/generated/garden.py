@@ -212,7 +212,7 @@ class Garden(Pump):
     def _status(self, board):
         if board.member.is_client:
             return board.node.describe()
-        return board.boot.importer.module("raft.server.status").status(board.node)
+        return board.boot.importer.module("raft.report.status").status(board.node)
 
     def _read_clocks(self):
         for board in self.boards:

@@ -80,7 +80,7 @@ GENERATED_MUTANTS = {
     ),
     "dead-relay-goes-unnoticed": Mutant(
         38, "bad_relay", "is dead",
-        ("raft.server.job_fields", "return job.fault or", "return"),
+        ("raft.report.job_fields", "return job.fault or", "return"),
     ),
     "repaired-relay-stays-a-problem": Mutant(
         1, "bad_relay", "all is well",

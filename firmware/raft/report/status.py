@@ -8,9 +8,9 @@ from raft.interpreter import MAY_ADD_MACHINE, MAY_DECLARE
 from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
-from raft.server.io_fields import flash_fields, named_fields, udp_fields
-from raft.server.job_fields import job_fields
-from raft.server.store_fields import store_fields
+from raft.report.io_fields import flash_fields, named_fields, udp_fields
+from raft.report.job_fields import job_fields
+from raft.report.store_fields import store_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
@@ -52,11 +52,11 @@ def parts(node) -> list:
     if MAY_DECLARE and getattr(node, "declared", None):
         found.append(node.declared.status_fields())
     if MAY_ADD_MACHINE:
-        from raft.server.machine_fields import machine_fields
+        from raft.report.machine_fields import machine_fields
 
         found.append(machine_fields(node))
     if getattr(node, "runner", None) and node.runner.has_failures:
-        from raft.server.task_fields import task_fields
+        from raft.report.task_fields import task_fields
 
         found.append(task_fields(node))
     return found + [node.about, _jobs(node)] + node.facts

@@ -3,7 +3,7 @@
 import sys
 
 from raft.interpreter import IS_CPYTHON
-from raft.server.store_fields import PRIME
+from raft.report.store_fields import PRIME
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

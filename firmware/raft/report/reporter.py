@@ -23,7 +23,7 @@ class Teller:
         if core.role != self._role or core.term != self._term or core.leader != self._leader:
             self._tell_role(node, core)
         if core.members is not self._members or core.is_out != self._is_out or core.alarm:
-            from raft.server.incidents import tell
+            from raft.report.incidents import tell
 
             tell(node, core, core.members is not self._members, core.is_out != self._is_out)
             self._members = core.members
@@ -34,7 +34,7 @@ class Teller:
         """Tell what has become of it by a write."""
         store, doubt = self._node.store, self._node.core.doubt
         if store.faults != self._faults or doubt != self._doubt:
-            from raft.server.incidents import tell_flash
+            from raft.report.incidents import tell_flash
 
             tell_flash(self._node, store.faults != self._faults)
             self._faults = store.faults
