@@ -26,7 +26,7 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 .DEFAULT_GOAL := help
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-sample test-home-assistant
-.PHONY: lint bench screenshots clean init boards firmware up deploy flash monitor doctor repl erase
+.PHONY: lint bench sizes screenshots clean init boards firmware up deploy flash monitor doctor repl erase
 .PHONY: selftest status raftctl test-core test-app demo-boards virtual-boards
 
 help:  ## list these commands
@@ -114,6 +114,9 @@ lint: $(VENV)/dev $(TYPESCRIPT)  ## check style and types, the firmware's for th
 
 bench: $(VENV)/bench micropython  ## measure flash, wire, heap, failover; writes build/bench.json
 	@$(BIN)/python -m tests.benchmarks $(ARGS)
+
+sizes: $(VENV)/dev micropython  ## measure what each feature takes of a heap, for the memory plan
+	@$(BIN)/python -m tests.boards.sizes
 
 screenshots: $(VENV)/dev micropython  ## take the pictures in README anew, of real runs
 	@$(BIN)/python -m tests.support.screenshots

@@ -10,6 +10,7 @@ from host_tools.device import bluetooth_memory
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.pins import Use
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware import page_server
 
 _compiling = Lock()  # all boards of a deployment ask at once
 
@@ -26,6 +27,8 @@ def node_config(described: Cluster, member: Member, kind: Board) -> dict[str, An
         config[f"{ROOM_KEY}{described.room_kb}"] = True
     if described.lease:
         config["lease"] = True
+    if described.page_port(member):
+        config[page_server.KEY] = True
     return config
 
 

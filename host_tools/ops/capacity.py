@@ -15,16 +15,16 @@ from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
 from host_tools.client.pending import ClusterError, Each, Question, Steps
 from host_tools.client.status import Usage, usage_of
-from host_tools.config.boards import NODE_STATE_KB
+from host_tools.config.boards import NODE_STATE_KB, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
-from host_tools.ops import board_setup
+from host_tools.ops import board_plan, board_setup
 from host_tools.raftlib import admin, capacity, draw, kv, messages
 from host_tools.text import size
-from host_tools.toolchain import building
-from host_tools.toolchain.budget import FLASH_KB, USUAL_ROOM_KB
+from host_tools.toolchain import building, symbols
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.memory.plan import FLASH_KB, USUAL_ROOM_KB
 
 LEAST_BYTES = 1024
 ASK_S = 2.0
@@ -77,19 +77,33 @@ class Rooms(Asking):
             status = (yield from operations.statuses(asks, [node])).get(node)
 
 
-def planned(described: Cluster, member: Member) -> Room:
-    """What the node gets by cluster.toml and the app as they are now. Raises FileError."""
+def planned(described: Cluster, member: Member, kind: Board | None = None) -> Room:
+    """What a deployment would give the node now. kind: if it was measured. Raises FileError."""
     if not member.mac:
         return Room(described.state_kb * 1024, False)
-    kind = heaps.kind_of(described, member)
+    kind = kind or board_plan.assumed_kind(described, member)
     if kind.has_psram:
         return Room(kind.state_kb * 1024, False)
     board = frozenset(board_setup.node_config(described, member, kind))
     room_kb = described.room_kb or USUAL_ROOM_KB
     with suppress(BuildError):  # `deploy` will say what is wrong with the app
-        if app := described.app_of(member):
-            room_kb = building.build(app["name"], board, described.folder).budget.room_kb
+        built = building.build(described.app_of(member).get("name", ""), board, described.folder)
+        room_kb = board_plan.of(described, member, built, board).room_kb
     return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
+
+
+def note_capacities(described: Cluster, nodes: Iterable[int] | None = None) -> None:
+    """Query the capacity of running boards that have no record of it. Raises FileError.
+
+    nodes: by default, those that were deployed to from this folder.
+    """
+    if nodes is None:
+        nodes = [node for node in described.nodes if symbols.exist(described.folder, node)]
+    members = [described.nodes[node] for node in nodes if node in described.nodes]
+    small = [m.id for m in members if m.mac and not heaps.kind_of(described, m).has_psram]
+    if unknown := [node for node in small if not board_plan.load(described.folder, node)]:
+        for node, status in statuses(described, unknown).items():
+            board_plan.note_reported(described, described.nodes[node], status.get("room", 0) >> 10)
 
 
 def configured(config: Mapping[str, Any]) -> Room:
@@ -103,6 +117,8 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
 
     Raises TooSmall, ClusterError, FileError.
     """
+    if member.mac:
+        note_capacities(described, told.nodes)
     with Rooms(described, min(timeout, ASK_S)) as asks:
         asked = [told.leader] if told.leader else told.nodes
         usage = _current_usage(asks.statuses(asked), asks.short_statuses)

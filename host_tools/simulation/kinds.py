@@ -1,5 +1,6 @@
 """Makes a simulated board one of a kind."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -9,7 +10,7 @@ from host_tools.config.partitions import RAFT
 from host_tools.local.launcher import imitates_board
 from host_tools.simulation.board import Board
 from host_tools.simulation.flash import Flash
-from host_tools.toolchain.budget import Budget
+from host_tools.toolchain.memory import plan
 from host_tools.virtual.hardware.specs import COMPUTER, Spec
 
 # Of the key `board`. The status LED and the button would pass for the app's pins.
@@ -33,5 +34,5 @@ def fit(
     board.flash = Flash(kind.partition(RAFT).size // 1024, board.random)
     if kind.has_psram:
         return config | {"board": settings, "state_kb": kind.state_kb}
-    budget = Budget(0, {}, heap=kind.measured_bytes, chosen_kb=cluster.room_kb)
-    return config | {"board": settings} | budget.config()
+    memory = replace(plan.for_board(kind.config()), chosen_kb=cluster.room_kb)
+    return config | {"board": settings} | memory.store_config()

@@ -4,36 +4,29 @@
 shipped apps are found.
 """
 
+from collections import Counter
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 from host_tools.config.boards import MACHINE_CODES
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain import budget
-from host_tools.toolchain.analysis import (
-    app_keys,
-    chip_check,
-    conflicts,
-    jobs,
-    outputs,
-    pins,
-    running,
-    tls,
-)
+from host_tools.raftlib import CLIENT, limits
+from host_tools.toolchain.analysis import app_keys, chip_check, conflicts, jobs, outputs, pins, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
-from host_tools.toolchain.analysis.settings import heap_bytes
 from host_tools.toolchain.apps import sharing, short_names
 from host_tools.toolchain.apps.app import App, compile_app
 from host_tools.toolchain.apps.app_folder import APPS
 from host_tools.toolchain.apps.imports import Importer
-from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, page_server, shared_links
 from host_tools.toolchain.firmware.features import Features
-from host_tools.toolchain.firmware.linked_firmware import Firmware
+from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, Firmware
+from host_tools.toolchain.memory import costs, plan
+from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
@@ -45,19 +38,21 @@ MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its 
 class Built:
     """files: all that goes onto a board beside its configuration, by its path there.
 
-    budget: of a heap without PSRAM. entry, missing, notes: see `app.App`. shared: see sharing.py.
-    has_expiry: whether the app writes keys with `ttl_s`.
+    memory: of a heap without PSRAM. entry, missing, notes: see `app.App`. shared: see sharing.py.
+    has_expiry: whether the app writes keys with `ttl_s`. uses_tls: the signs that it does.
     """
 
     files: Mapping[str, bytes]
     symbols: Symbols
-    budget: Budget
+    memory: Plan
     entry: str = ""
     missing: Mapping[str, Importer] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
-    conflicts: tuple[Conflict, ...] = ()
     has_expiry: bool = False
+    uses_tls: tuple[str, ...] = ()
+    conflicts: tuple[Conflict, ...] = ()
+    app_hash: str = ""  # of its sources
 
 
 def main_file(app: str, project: Path | None = None) -> Path:
@@ -140,6 +135,15 @@ def jobs_of(app: str, machine_code: str, project: Path | None = None) -> jobs.Jo
     return jobs.find(_loaded(main_file(app, project), machine_code))
 
 
+def own_keys(app: str, project: Path | None = None) -> int:
+    """What its settings, readings and jobs take of the store. Links nothing. Raises BuildError."""
+    return costs.of_parts("store", _calls(conflicts.sources_beside(main_file(app, project))))
+
+
+def _calls(sources: Mapping[str, Path]) -> Counter[str]:
+    return costs.count_calls({path: conflicts.parsed(file) for path, file in sources.items()})
+
+
 def _loaded(main: Path, machine_code: str) -> list[Module]:
     app = compile_app(main, main.parent == FIRMWARE / APPS, machine_code)
     return [Module(app.files[path]) for path in app.loaded]
@@ -158,8 +162,7 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
     if not name and page_server.KEY not in board:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
-        estimated = budget.estimate(loaded, False, [], board, running=running.NODE_BYTES)
-        return Built(node.files, node.symbols, estimated)
+        return Built(node.files, node.symbols, _planned(loaded, [], board))
     main = main_file(name, project) if name else page_server.NO_APP
     machine_code = min(board & set(MACHINE_CODES.values()), default="")
     app = compile_app(main, not name or main.parent == FIRMWARE / APPS, machine_code)
@@ -171,51 +174,72 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
         built = _for_small_heap(app, used, board)
     else:
         built = _with_firmware(app, shared_links.with_whole_api(used), board)
-    has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
-    has_expiry |= ("reading", "") in app.usage.passed and "reading" not in app.usage.functions
-    has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
+    sources = b"".join(app.sources[path].read_bytes() for path in sorted(app.sources))
     found = conflicts.find(app.sources, built.shared)
-    return replace(built, conflicts=found, has_expiry=has_expiry)
+    return replace(built, conflicts=found, app_hash=sha256(sources).hexdigest()[:16])
 
 
 def _for_small_heap(app: App, used: Features, board: frozenset[str]) -> Built:
     """Use the link that similar apps share, unless the app may need the heap that it adds."""
     built = _with_firmware(app, shared_links.with_small_members(used), board)
-    at_best = replace(built.budget, node=built.budget.node - shared_links.MAX_ADDED_BYTES)
+    at_best = replace(built.memory, node=built.memory.node - shared_links.MAX_ADDED_BYTES)
     is_complete = built.shared == sharing.needed(app.usage, bool(app.missing), board)
-    if is_complete and built.budget.room_kb == at_best.room_kb and not _is_cramped(built.budget):
+    if is_complete and built.memory.room_kb == at_best.room_kb and not _is_cramped(built):
         return built
     built = _with_firmware(app, used, board)
-    return _squeezed(built, app, board) if _is_cramped(built.budget) else built
+    return _squeezed(built, app, board) if _is_cramped(built) else built
 
 
-def _is_cramped(plan: Budget) -> bool:
-    return plan.is_tight or not (plan.room_kb > budget.LEAST_ROOM_KB + 1 or plan.chosen_kb)
+def _is_cramped(built: Built) -> bool:
+    memory = built.memory
+    has_little_room = memory.room_kb < plan.MODEST_ROOM_KB <= memory.max_kb and not memory.chosen_kb
+    return has_little_room or memory.reserve < plan.SAFE_RESERVE
 
 
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
     node = cache.firmware(used, board)
-    wanted = sharing.needed(app.usage, bool(app.missing), board)
     has_page = page_server.KEY in board
     page = page_server.linked_for(app) if has_page else Firmware({}, (), Symbols({}, ()))
-    # An app that only fits without the modules for sharing gets warnings in their place.
-    for shared in (wanted, ()):
+    own = [*(app.files[path] for path in app.loaded), *(page.files[path] for path in page.loaded)]
+    calls = _calls(app.sources)
+    counts = calls | Counter([*used.parts, *["client"] * used.asks, *["clock"] * used.has_clock])
+    counts["on_change"] = len(FOLLOWING & set(used.attributes))
+    counts["task"] += calls["leader_only"] + calls["on_role"]
+    own_keys = 0 if CLIENT in board else costs.of_parts("store", calls)
+    has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
+    has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
+    # A key that expires takes as much of the store as a reading does.
+    wanted = costs.of_parts("store", calls | Counter(reading=int(has_expiry)))
+    min_kb = plan.min_room_kb(0 if CLIENT in board else wanted)
+    running = costs.of_parts("heap", counts)
+    # An app whose files only fit without the modules for sharing gets warnings in their place.
+    for shared in (sharing.needed(app.usage, bool(app.missing), board), ()):
         added = sharing.files(shared)
-        estimated = budget.estimate(
-            [*(node.files[path] for path in node.loaded), *added.values()],
-            used.asks,
-            [*(app.files[path] for path in app.loaded), *map(page.files.__getitem__, page.loaded)],
-            board,
-            used.parts,
-            running.heap_bytes(app.sources, used.parts, used.has_clock),
+        memory = _planned(
+            [*(node.files[path] for path in node.loaded), *added.values()], own, board
         )
-        if "setting" in used.parts:
-            estimated = replace(estimated, node=estimated.node + heap_bytes(app.sources))
-        if "small_heap" not in board or not estimated.missing:
+        if "small_heap" not in board or memory.reserve >= limits.SHORT_BYTES:
             break
+    memory = replace(
+        memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb
+    )
     files = {**node.files, **added, **page.files, **app.files}
     symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
-    return Built(files, symbols, estimated, app.entry, app.missing, app.notes, shared)
+    signs = tuple(sign for data in own for sign in tls.in_module(Module(data)))
+    return Built(
+        files, symbols, memory, app.entry, app.missing, app.notes, shared, has_expiry, signs
+    )
+
+
+def _planned(firmware: list[bytes], app: list[bytes], board: frozenset[str]) -> Plan:
+    """The plan of a board that has loaded those files."""
+    linked, modules, tables = costs.of_files(firmware, app)
+    if page := modules.pop(page_server.MODULE, 0):
+        modules[plan.PAGE_ROW] = page + costs.of_parts("heap", {"page": 1})
+    if tables:
+        modules[plan.NAMES_ROW] = tables
+    has_thread = any(b"start_new_thread" in data for data in firmware + app)
+    return replace(plan.for_board(board, linked, has_thread), modules=modules)
 
 
 def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:
@@ -233,9 +257,9 @@ def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:
     }
     short, functions = short_names.shortened(app, kept)
     smaller = _with_firmware(short, used, board)
-    saved = smaller.budget.free - built.budget.free
-    is_worthwhile = built.budget.missing or saved >= MIN_SAVED_BYTES
-    if not is_worthwhile or smaller.budget.missing:
+    saved = smaller.memory.free - built.memory.free
+    is_worthwhile = built.memory.missing or saved >= MIN_SAVED_BYTES
+    if not is_worthwhile or smaller.memory.missing:
         return built
     note = (
         f"the app's private names are shortened, which saves {saved:,} bytes of heap; raftctl "

@@ -15,7 +15,7 @@ def of_app(app: str, board: frozenset[str], project: Path) -> set[str]:
     app: its name; empty for none. board: the keys of its configuration.
     """
     names: set[str] = set()
-    for path in building.build(app, board, project).budget.modules if app else ():
+    for path in building.build(app, board, project).memory.modules if app else ():
         file = building.main_file(app, project).parent / path.removeprefix(f"{APPS}/")
         if file.is_file():  # and no module that came compiled
             with suppress(SyntaxError):  # of what MicroPython alone takes

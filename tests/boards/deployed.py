@@ -16,7 +16,7 @@ from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops.deploy.board_files import CONFIG
-from host_tools.ops.deploy.plan import built, config_of, files
+from host_tools.ops.deploy.plan import built, config_of, files, record_capacity
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
@@ -93,6 +93,7 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
         CONFIG: json.dumps(own, ensure_ascii=False).encode(),
         **more,
     }
+    record_capacity(described.folder, own)
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:
         for path, data in contents.items():

@@ -1,14 +1,14 @@
 """What a board of a world (world.py) has said, and how its memory was, over all its lives."""
 
 from host_tools.device.log_parser import LogParser as Line
-from host_tools.toolchain import budget
+from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.symbols import Symbols
 from tests.boards.board import Memory
 from tests.boards.world import Board
 from tests.cluster.scenario import Checker
 
 # After its first growth, with the largest loan: the next one would take what the radio needs
-MOST_HEAP = budget.HEAP + budget.MAX_LOAN + 100
+MOST_HEAP = memory.HEAP + memory.MAX_LOAN + 100
 RADIO_LEAST = 10000  # as in micropython/memory.py
 
 LAST = 12  # lines that are shown of a board that has failed

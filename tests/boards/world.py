@@ -156,6 +156,7 @@ class Board:
         self.host = f"10.0.0.{id}"
         self.flash = flash
         self.heap = heap
+        self.environment: dict[str, str] = {}  # such as BOARD_RELEASED (micropython/memory.py)
         self.log = flash.with_suffix(".txt")
         self.is_on = False
         self.deaf_until = 0
@@ -204,6 +205,7 @@ class Board:
         self._link, link = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._link.settimeout(PATIENCE_S)
         own = environment(CHIP, f"24:0a:c4:00:00:{self.id:02x}", self.host, reason)
+        own |= self.environment
         own["WORLD_CHANCE"] = f"{self.world.seed} {self.id} {self._lives}"
         if not self.world.is_measured:
             own["BOARD_UNMEASURED"] = "1"

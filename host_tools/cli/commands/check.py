@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from itertools import permutations
-from typing import Any
+from typing import Any, NamedTuple
 
 import click
 from rich.text import Text
@@ -15,21 +15,35 @@ from host_tools.config.boards import MACHINE_CODES, Board
 from host_tools.config.cluster import AUTO, Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
-from host_tools.ops import board_setup
+from host_tools.ops import board_plan, board_setup, capacity, memory_advice
 from host_tools.ops.deploy import key_warnings, plan
 from host_tools.ops.deploy import settings as stored_settings
-from host_tools.toolchain import budget, building, machines, symbols
+from host_tools.toolchain import building, machines, symbols
 from host_tools.toolchain.analysis import resuming, timing, tls
 from host_tools.toolchain.analysis import settings as app_settings
 from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.apps.usage import Need
-from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.memory.plan import HEAP, Plan
 from host_tools.ui import tables
 
 USUAL_KIND = "esp32_generic"  # for a cluster that has no boards yet
 EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/raft/fsm/expiry.py
+
+
+class _Build(NamedTuple):
+    """What a board would get. board: the keys of its configuration. notes: warnings."""
+
+    title: str
+    built: Built
+    board: frozenset[str]
+    memory: Plan
+    notes: list[str]
+
+    @property
+    def is_small(self) -> bool:
+        return "small_heap" in self.board
 
 
 def warn(described: Cluster, is_flashing: bool = False) -> None:
@@ -51,7 +65,7 @@ def report(described: Cluster, as_json: bool) -> None:
         builds = _builds(described)
     except BuildError as e:
         raise Failure(f"{e}: correct it, and check again", NOT_POSSIBLE) from e
-    rows = [_as_object(*build) for build in builds]
+    rows = [_as_object(build) for build in builds]
     # Boards that have never been deployed to store nothing, so none is looked for.
     if any(
         not n.mac or symbols.exist(described.path.parent, n.id) for n in described.nodes.values()
@@ -60,28 +74,23 @@ def report(described: Cluster, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps(rows))
     else:
-        for kind, built, is_small, _ in builds:
-            _print(kind, built.budget, is_small)
+        for build in builds:
+            _print(build)
         for note in dict.fromkeys(note for row in rows for note in row["warnings"]):
             click.echo(f"warning: {note}", err=True)
-    if missing := max(row["missing"] for row in rows):
-        worst = [row["missing"] for row in rows].index(missing)
-        ways_out = builds[worst][1].budget.ways_out
-        raise Failure(
-            f"the app is too large: {missing:,} bytes of memory are missing: {ways_out}",
-            NOT_POSSIBLE,
-        )
+    worst = max(builds, key=lambda build: build.memory.missing if build.is_small else 0)
+    if refusal := memory_advice.refusal(worst.memory, worst.board):
+        raise Failure(refusal, NOT_POSSIBLE)
 
 
-def _builds(
-    described: Cluster, is_flashing: bool = False
-) -> list[tuple[str, Built, bool, list[str]]]:
-    """For each kind, measured heap and app: a title, what the board would get, whether its heap is
-    small, and warnings."""
+def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
+    """One for each kind, measured heap, capacity and app."""
+    capacity.note_capacities(described)
     found, apps = {}, _apps(described)
     rooms = []  # of the nodes with a small heap, in KB
+    needs = []  # the plans of the other boards, whose keys those nodes store too
     for member in _boards(described):
-        kind = _assumed_kind(described, member, is_flashing)
+        kind = board_plan.assumed_kind(described, member, is_flashing)
         app, board = _inputs(described, member, kind)
         own = app != described.app.get("name", "")
         title = member.board + " client" * member.is_client + f" with {app or 'no app'}" * own
@@ -100,15 +109,27 @@ def _builds(
             has_turns = any(map(apps[member.id].names, ("output", "schedule", "exclusive")))
             if member.is_client and member.app is None and has_turns:
                 notes.append(_inherited_note(member, app))
+        memory = board_plan.of(described, member, built, board)
+        fresh = board_plan.fresh(described, member, built)
+        notes += filter(None, [memory_advice.warning(memory, board, fresh)])
         if is_small and not member.is_client:
-            notes += _node_notes(member.board, built, described.app_of(member))
-            rooms.append(built.budget.room_kb)
-        found[title, *sorted(board), *notes] = title, built, is_small, notes
+            notes += _tls_notes(member.board, built, described.app_of(member))
+            rooms.append(memory.room_kb)
+        elif app and described.room_kb:  # A small node's own plan refuses such an app.
+            needs.append(replace(memory, own_keys=building.own_keys(app, described.folder)))
+        found[title, memory.room_kb, *sorted(board), *notes] = _Build(
+            title, built, board, memory, notes
+        )
     builds = [found[key] for key in sorted(found)]
     if rooms and min(rooms) <= EXPIRY_KB + 1:
-        for _, built, _, notes in builds:
-            notes += [_expiry_note(min(rooms))] * built.has_expiry
-    builds[0][-1].extend(key_notes(described))
+        for build in builds:
+            build.notes.extend([_expiry_note(min(rooms))] * build.built.has_expiry)
+    builds[0].notes.extend(
+        f"{memory_advice.own_keys(need)}: raise `room_kb` in cluster.toml"
+        for need in needs
+        if rooms and need.own_keys > 1024 * min(rooms)
+    )
+    builds[0].notes.extend(key_notes(described))
     return builds
 
 
@@ -177,14 +198,6 @@ def tidy_settings(described: Cluster, deployed: list[int]) -> None:
         stored_settings.tidy(described, {board: apps.get(board) for board in deployed})
 
 
-def _assumed_kind(described: Cluster, member: Member, is_flashing: bool) -> Board:
-    """As the board was seen last; if it is new or about to be flashed, as `up` leaves it."""
-    kind = heaps.kind_of(described, member)
-    if is_flashing or not symbols.exist(described.path.parent, member.id):
-        return replace(kind, is_released=board_setup.wants_release(described, member, kind))
-    return kind
-
-
 def _inputs(
     described: Cluster, member: Member, kind: Board | None = None
 ) -> tuple[str, frozenset[str]]:
@@ -211,67 +224,47 @@ def refuse_unequal_machines(described: Cluster) -> None:
                 )
 
 
-def _node_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[str]:
+def _tls_notes(kind: str, built: Built, settings: Mapping[str, Any]) -> list[str]:
     """For a node without PSRAM."""
-    notes = []
-    signs = [*built.budget.uses_tls, *tls.in_settings(settings)]
-    if signs:
-        notes.append(
-            f"{signs[0]}, but TLS needs 33 KB of the radio's memory, which a node without PSRAM "
-            f"({kind}) can't spare: {budget.MORE_MEMORY}"
-        )
-    if built.budget.missing:
-        return notes
-    if built.budget.is_short or built.budget.is_tight and built.budget.gain:
-        has_room = built.budget.room_kb > budget.SETTINGS_ROOM_KB
-        less_room = f"set `room_kb` below {built.budget.room_kb} in cluster.toml, " * has_room
-        notes.append(
-            f"node and app nearly fill the heap, and leave {max(0, built.budget.reserve):,} bytes "
-            "beside a full store, so the board may fail to send its status, or take the radio's "
-            f"memory: {less_room}{budget.MORE_MEMORY}"
-        )
-    elif built.budget.is_tight:
-        notes.append(
-            f"node and app nearly fill the heap, which borrows {built.budget.loan:,} bytes from "
-            "the radio: many clients at once are slower, and MicroPython 1.29 may not lend as much"
-        )
-    return notes
+    return [
+        f"{sign}, but TLS needs 33 KB of the radio's memory, which a node without PSRAM "
+        f"({kind}) can't spare: {memory_advice.MORE_MEMORY}"
+        for sign in [*built.uses_tls, *tls.in_settings(settings)][:1]
+    ]
 
 
-def _as_object(kind: str, built: Built, is_small: bool, notes: list[str]) -> dict[str, Any]:
+def _as_object(build: _Build) -> dict[str, Any]:
+    built, memory, is_small = build.built, build.memory, build.is_small
     from_board = [
         f"{by.file} {'imports' if by.need == Need.CERTAIN else 'may import'} {module}, which is "
         "neither in its folder nor built into MicroPython"
         for module, by in built.missing.items()
     ]
     return {
-        "board": kind,
-        "node": built.budget.node + built.budget.running,
-        "modules": built.budget.modules,
-        "room_kb": built.budget.room_kb if is_small else None,
-        "reserve": built.budget.reserve + built.budget.missing if is_small else None,
-        "heap_loan": built.budget.loan if is_small else 0,
-        "released": bool(built.budget.gain),
-        "missing": built.budget.missing if is_small else 0,
-        "warnings": notes + from_board,
+        "board": build.title,
+        "node": memory.node,
+        "modules": memory.modules,
+        "room_kb": memory.room_kb if is_small else None,
+        "reserve": memory.reserve if is_small else None,
+        "heap_loan": memory.loan if is_small else 0,
+        "released": "released" in build.board,
+        "missing": memory.missing if is_small else 0,
+        "warnings": build.notes + from_board,
     }
 
 
-def _print(kind: str, estimated: Budget, is_small: bool) -> None:
-    rows = [("node", estimated.node + estimated.running), *estimated.modules.items()]
-    if is_small:
-        last = ("missing", estimated.missing) if estimated.missing else None
-        rows = [*estimated.rows(), ("heap", estimated.heap + estimated.loan)]
-        rows += [("of that, from the radio", estimated.loan)] * bool(estimated.loan)
-        rows += filter(None, [last])
-    table = tables.plain_table(kind, "bytes", left=(kind,))
+def _print(build: _Build) -> None:
+    memory = build.memory
+    rows = [("node", memory.node), *memory.modules.items()]
+    if build.is_small:
+        rows = [*memory.rows(), ("heap", memory.heap + memory.loan)]
+        rows += [("of that, from the radio", memory.loan)] * bool(memory.loan)
+        rows += [("missing", memory.missing)] * bool(memory.missing)
+    table = tables.plain_table(build.title, "bytes", left=(build.title,))
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")
     tables.console().print(table)
-    if is_small and estimated.max_loan and not estimated.is_short and not estimated.missing:
-        left = estimated.observed_reserve
-        click.echo(f"Status, logs and a watch together leave {left:,} of the reserve.", err=True)
-    if estimated.gain:
+    if "released" in build.board:
         click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
-    elif is_small and estimated.max_loan and estimated.heap == budget.HEAP:
+    elif build.is_small and memory.heap == HEAP:
         click.echo("This assumes a stock MicroPython image, with Bluetooth.", err=True)

@@ -14,8 +14,19 @@ from host_tools.device import flashing, heaps, romfs
 from host_tools.device.detect import Asked, Facts
 from host_tools.device.heaps import Measured
 from host_tools.device.repl import Repl
-from host_tools.ops.capacity import TooSmall, planned, replies, shrinks
+from host_tools.ops import board_plan
+from host_tools.ops.capacity import TooSmall, note_capacities, planned, replies, shrinks
+from host_tools.ops.deploy.board_files import CONFIG
 from host_tools.ops.deploy.outcome import DeployError
+
+# This finds the capacity of a node that the network doesn't reach.
+ROOM_KB = f"""
+import json
+try:
+    print(int(json.load(open({CONFIG!r}))["room_kb"]))
+except Exception:
+    print(0)
+"""
 
 
 def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force: bool) -> None:
@@ -41,19 +52,26 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
         raise DeployError(f"{repl.port} {flashing.other_log(log, kind)}")
     before = heaps.load(described, member)
     _save(described, member, measured)
+    if facts.node == member.id and not board_plan.load(described.folder, member.id):
+        board_plan.note_reported(described, member, repl.value(ROOM_KB))
     # PSRAM's measured size varies a little, and has no effect on the room.
     has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
     has_lost = has_lost_romfs or before.is_released and not measured.is_released
     if (measured.bytes < min(before.bytes, PSRAM_BYTES) or has_lost) and not force:
         others, short = replies(described, described.nodes.keys() - {member.id})
         try:
-            shrinks(others, short, member.id, planned(described, member))
+            shrinks(
+                others,
+                short,
+                member.id,
+                planned(described, member, heaps.kind_of(described, member)),
+            )
         except TooSmall as e:
             raise DeployError(f"{repl.port} has less memory than before; {e}") from e
 
 
 def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, Any]) -> None:
-    """Record the PSRAM or released memory that a running board shows, by cable or in its status.
+    """Record the PSRAM, released memory and capacity of a board, by cable or from its status.
 
     Raises DeployError, FileError.
     """
@@ -71,6 +89,10 @@ def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, A
         chip = boards.load(member.board, project=described.folder).chip
         variant = boards.SPIRAM if chip == "esp32" else variant
         _save(described, member, Measured(PSRAM_BYTES, variant))
+    if not isinstance(seen, Asked):
+        board_plan.note_reported(described, member, seen.get("room", 0) >> 10)
+    elif seen.takes_part and seen.node == member.id:
+        note_capacities(described, [member.id])
 
 
 def _save(described: Cluster, member: Member, measured: Measured) -> None:

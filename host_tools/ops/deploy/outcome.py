@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from host_tools.raftlib import limits
-from host_tools.toolchain.budget import LEAST_RESERVE
+from host_tools.toolchain.memory.plan import SAFE_RESERVE
 
 
 class DeployError(Exception):
@@ -49,11 +49,11 @@ class Heap(NamedTuple):
     @property
     def warning(self) -> str:
         """Empty unless the heap is low."""
-        if self.free - self.room >= LEAST_RESERVE:
+        if self.free - self.room >= SAFE_RESERVE:
             return ""
         return (
             f"the heap is low: {self.free:,} bytes are free, and the node needs "
-            f"{self.room + LEAST_RESERVE:,} bytes to work with a full store. If `raftctl status` "
+            f"{self.room + SAFE_RESERVE:,} bytes to work with a full store. If `raftctl status` "
             "keeps showing so little, let the app allocate less, or the board may lose its radio "
             "under load"
         )

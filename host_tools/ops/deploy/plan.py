@@ -1,4 +1,4 @@
-"""What one board gets: its configuration, its memory budget and its files. No board is touched."""
+"""What one board gets: its configuration, its memory plan and its files. No board is touched."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -19,11 +19,11 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device import heaps
-from host_tools.ops import board_setup, page
+from host_tools.ops import board_plan, board_setup, memory_advice, page
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
 from host_tools.raftlib import CLIENT
-from host_tools.toolchain import archive, budget, building, symbols
+from host_tools.toolchain import archive, building, symbols
 from host_tools.toolchain.analysis import tls
 from host_tools.toolchain.analysis.outputs import Output
 from host_tools.toolchain.apps import libraries
@@ -31,6 +31,7 @@ from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import page_server
+from host_tools.toolchain.memory.plan import TLS, TLS_BYTES
 
 CLIENT_WATCHDOG_MS = 60_000
 
@@ -64,11 +65,18 @@ def outputs(app: Mapping[str, Any], board: int, project: Path) -> frozenset[Outp
 
 
 def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool = True) -> None:
-    """Keep the symbols and outputs of that deployment; see `symbols.save`."""
+    """Keep the symbols, outputs and capacity of that deployment; see `symbols.save`."""
     guarded = outputs(config.get("app", {}), config["id"], folder)
     app = _app_hash(config, folder)
     known = built(config, folder).symbols
     symbols.save(folder, config["id"], deployed, known, has_run, guarded, app)
+    record_capacity(folder, config)
+
+
+def record_capacity(folder: Path, config: Mapping[str, Any]) -> None:
+    if "room_kb" in config:
+        inputs = board_plan.inputs(built(config, folder), config["board"])
+        board_plan.save(folder, config["id"], board_plan.Kept(config["room_kb"], inputs))
 
 
 def _app_hash(config: Mapping[str, Any], project: Path) -> str:
@@ -112,27 +120,26 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
             config["entry"] = page_server.MODULE
         if made.shared:
             config["shared"] = list(made.shared)
-    if member.is_client:
-        return config
     if "small_heap" in config["board"]:
-        config |= built(config, described.folder).budget.config()
-    elif kind.state_kb != NODE_STATE_KB:
+        memory = board_plan.of(described, member, built(config, described.folder), config["board"])
+        config |= memory.heap_config() | ({} if member.is_client else memory.store_config())
+    elif kind.state_kb != NODE_STATE_KB and not member.is_client:
         config["state_kb"] = kind.state_kb
     return config
 
 
 def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, Any]:
     """The key `board` of that configuration."""
-    with_page = {page_server.KEY: True} if described.page_port(member) else {}
     if not member.is_client:
-        return board_setup.node_config(described, member, kind) | with_page
+        return board_setup.node_config(described, member, kind)
+    with_page = {page_server.KEY: True} if described.page_port(member) else {}
     kind = board_setup.fitted(described, member, kind)
     # No peer waits for a client, so its app may block: a TLS handshake takes seconds.
     config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
     is_scarce = not kind.has_psram and kind.measured_bytes < 2 * USUAL_HEAP_BYTES
     if is_scarce and _uses_tls(described.app_of(member), kind, described.folder):
-        kind = replace(kind, measured_bytes=kind.measured_bytes - budget.TLS_BYTES)
-        config[budget.TLS] = True
+        kind = replace(kind, measured_bytes=kind.measured_bytes - TLS_BYTES)
+        config[TLS] = True
     config = kind.config() | config | with_page
     is_dark = member.sleeps  # an RGB LED would stay lit through the sleep
     return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}
@@ -174,10 +181,8 @@ def contents(
 
 def too_large(config: Mapping[str, Any], project: Path, has_romfs: bool = False) -> str:
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
-    estimated = built(config, project).budget
-    if has_romfs and not estimated.in_flash:
-        estimated = replace(estimated, node=estimated.node - budget.IN_ROMFS)
-    return estimated.refusal() if "small_heap" in config["board"] and estimated.missing else ""
+    board = {**config["board"], "romfs": True} if has_romfs else config["board"]
+    return memory_advice.refusal(built({**config, "board": board}, project).memory, board)
 
 
 def check_imports(

@@ -3,14 +3,12 @@
 # mypy: allow-untyped-calls
 
 import ast
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 from host_tools.raftlib import node_parameters, reading_form, setting_form
 from host_tools.toolchain.analysis.outputs import Declared, NodeCall
-from host_tools.toolchain.analysis.running import called_methods
 
 # By method: its positional arguments, and what checks them all
 FORMS: dict[str, tuple[tuple[str, ...], Callable[..., Any]]] = {
@@ -18,12 +16,6 @@ FORMS: dict[str, tuple[tuple[str, ...], Callable[..., Any]]] = {
     "reading": (("a name",), reading_form.checked_row),
 }
 DEFAULTS = {"max_age_s": reading_form.MAX_AGE_S}  # Any valid one does for the check.
-SETTING_BYTES = 180  # of heap, with its name and its declaration; measured on a virtual board
-
-
-def heap_bytes(sources: Mapping[str, Path]) -> int:
-    """What the settings in those files take when they are made. A constant loop is unrolled."""
-    return SETTING_BYTES * list(called_methods(sources)).count("setting")
 
 
 def rows(app: Declared) -> Iterator[tuple[Any, ...]]:

@@ -10,10 +10,13 @@ from host_tools.cli import main
 from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
 from host_tools.device.log_parser import Item
+from host_tools.ops import memory_advice
 from host_tools.raftlib import FIRMWARE, limits
-from host_tools.toolchain import budget, building
+from host_tools.toolchain import building
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, linked_firmware
+from host_tools.toolchain.memory import costs
+from host_tools.toolchain.memory import plan as memory
 from tests.boards import deployed
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE
@@ -60,9 +63,9 @@ def test_an_edit_of_the_app_changes_one_file_and_links_nothing(build, monkeypatc
 
 
 def test_what_is_not_used_takes_no_heap(build):
-    plain = build(BLINK).budget.node
+    plain = build(BLINK).memory.node
 
-    assert build(BLINK + "settings.on_change(print)").budget.node > plain + 1000
+    assert build(BLINK + "settings.on_change(print)").memory.node > plain + 1000
 
 
 def test_an_app_without_a_schedule_gets_no_code_for_one(build):
@@ -86,7 +89,7 @@ def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_p
         await run.sleep(seconds.value)
     """
 
-    assert not build(app).budget.missing
+    assert not build(app).memory.missing
     with running.board(tmp_path / "apps") as board:
         running.until_printed(board, "waters for 30")
         board.world.timeline.run_until(board.world.timeline.now + 35_000)
@@ -138,17 +141,16 @@ def test_check_prints_the_budget_without_a_board_or_secrets(build, tmp_path):
     assert printed.exit_code == 0
     figures = dict(re.findall(r"^(\S.*?) +([\d,]+) *$", printed.stdout, re.M))
     heap = int(figures.pop("heap").replace(",", ""))
-    assert heap == budget.HEAP + built.budget.loan
-    assert figures.pop("of that, from the radio", "0") == f"{built.budget.loan:,}"
+    assert heap == memory.HEAP + built.memory.loan
+    assert figures.pop("of that, from the radio", "0") == f"{built.memory.loan:,}"
     assert set(figures) == {"node", *row["modules"], "keys and values", "reserve"}
     assert sum(int(figure.replace(",", "")) for figure in figures.values()) == heap
     assert set(row["modules"]) == {"apps/mine.py", "apps/lib/gauge.py"} and row["room_kb"] == 8
     assert "apps/lib/gauge.py imports on_the_board" in printed.stderr
-    assert f"leave {built.budget.observed_reserve:,} of the reserve" in printed.stderr
 
 
 def test_check_assumes_that_up_releases_bluetooths_memory_on_a_new_board(build, tmp_path):
-    assert build(steps(330)).budget.missing
+    assert build(steps(400)).memory.missing
 
     new, stock = check(tmp_path, setting=""), check(tmp_path)
 
@@ -157,7 +159,7 @@ def test_check_assumes_that_up_releases_bluetooths_memory_on_a_new_board(build, 
 
 
 def test_check_says_what_is_missing(build, tmp_path):
-    missing = build(steps(600)).budget.missing
+    missing = build(steps(600)).memory.missing
 
     printed = check(tmp_path)
 
@@ -251,17 +253,19 @@ def test_check_warns_if_keys_that_expire_have_no_room(tmp_path, room_kb):
 
 
 def test_a_small_app_is_told_what_makes_its_node_large():
-    plan = budget.Budget(budget.HEAP, {"mine.py": 480}, budget.ROAMING, counting=budget.COUNTING)
+    plan = memory.Plan(memory.HEAP + 20_000, {"mine.py": 480}, {"lock": 1})
 
-    assert 'link = "wifi"' in plan.refusal() and "locks" in plan.refusal()
-    assert not re.search("import less|app smaller", plan.refusal())
+    refusal = memory_advice.refusal(plan, BOARD | {"espnow"})
+
+    assert 'link = "wifi"' in refusal and "locks" in refusal
+    assert not re.search("import less|app smaller", refusal)
 
 
 def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(build, tmp_path):
     built = build(steps(170))
 
     (note,) = built.notes
-    assert "shortened" in note and not built.budget.missing
+    assert "shortened" in note and not built.memory.missing
     assert b"take_the_step_number_100" not in built.files["apps/mine.mpy"]
     with running.board(tmp_path / "apps") as board:
         said = running.until_printed(board, "ZeroDivisionError")
@@ -284,7 +288,7 @@ def test_names_that_could_be_observed_stay(build, observer):
     built = build(steps(170, observer))
 
     assert b"take_the_step_number_100" in built.files["apps/mine.mpy"]
-    assert built.budget.reserve < budget.RESERVE
+    assert built.memory.reserve < memory.RESERVE
 
 
 def test_names_in_texts_keywords_and_tasks_stay(build):
@@ -313,10 +317,10 @@ async def measure():
 
 def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, tmp_path):
     def used(program):
-        estimated = build(program + MEASURING).budget
+        estimated = build(program + MEASURING).memory
         with running.board(tmp_path / "apps") as board:
             measured = re.search(r"used (\d+)", running.until_printed(board, "used"))[1]
-        return budget.HEAP - estimated.free + estimated.archive, int(measured)
+        return memory.HEAP - estimated.free - costs.CHIP_ALLOWANCE, int(measured)
 
     small = used("")
     similar = [used(steps(count).rpartition("take_the")[0]) for count in (79, 80, 81)]

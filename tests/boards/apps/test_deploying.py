@@ -13,7 +13,7 @@ from host_tools.config.boards import BOARD_FILE
 from host_tools.config.free_ports import free_port
 from host_tools.device import detect
 from host_tools.ops.deploy.outcome import Heap
-from host_tools.toolchain import budget
+from host_tools.toolchain.memory import plan as memory
 from tests.boards.apps import running
 from tests.boards.apps.running import NODE, SHOWING
 from tests.boards.board import PSRAM_HEAP
@@ -68,7 +68,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     free = first["heap_free"]
     assert 0 <= free - desk.planned_free() < PLAN_TOLERANCE and not first["warnings"]
 
-    count = (free - budget.RESERVE // 2) // 500
+    count = (free - memory.RESERVE // 2) // 500
     write(desk, keep(count))
     second = desk.done("deploy")
 
@@ -76,7 +76,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     assert second["heap_free"] < free - 500 * count
     assert "the heap is low" in second["warnings"][0]
 
-    write(desk, keep((free + budget.RESERVE) // 500))
+    write(desk, keep((free + memory.RESERVE) // 500))
     assert "Wi-Fi has 0 bytes left" in desk.refusal("deploy")
     assert (
         "more than the board can take from its radio" in Heap(-1, 0).failure

@@ -65,7 +65,7 @@ def test_files_go_along_and_stay_and_a_version_that_fails_goes_back(house):
     assert shown(house.boards[0]) == ["three", None, "changed by the app", None, "from before++"]
     assert shown(house.boards[1]) == ["three", None, "changed by the app", None, "from before+"]
     assert set(jobs[0].written) == {"apps/www/index.html", "raft-app.txt", "raft-node.json"}
-    plan = building.build("mine", running.BOARD, house.described.folder).budget
+    plan = building.build("mine", running.BOARD, house.described.folder).memory
     assert all(
         job.heap.free < plan.free + plan.loan + PLAN_TOLERANCE and not job.heap.warning
         for job in jobs

@@ -172,6 +172,12 @@ class Socket:
         world.name("", to[1])
         world.tell(BIND, self._number)
 
+    def listen(self, backlog):
+        """This world has no TCP, so a server never gets a connection."""
+
+    def accept(self):
+        raise OSError(errno.EAGAIN)
+
     def sendto(self, data, to):
         world.name(to[0], to[1])
         world.tell(SEND, self._number, data)

@@ -9,7 +9,7 @@ from textwrap import dedent
 import pytest
 
 from host_tools.local import launcher
-from host_tools.toolchain import archive, budget
+from host_tools.toolchain import archive
 from host_tools.toolchain.mpy.compiler import compiled
 
 LITTLEFS = Path(__file__).parents[1] / "micropython" / "littlefs.py"
@@ -50,21 +50,6 @@ def test_an_import_takes_a_tenth_of_the_reads(run: Run) -> None:
 
     print(f"\nreads for an import: {packed} from the archive, {loose} from a folder")
     assert packed < loose / 10
-
-
-def test_its_heap_is_in_the_plan(run: Run) -> None:
-    code = """
-        import gc
-        gc.collect()
-        before = gc.mem_alloc()
-        import raft.part0, board.part0
-        gc.collect()
-        print(gc.mem_alloc() - before)
-    """
-    taken = int(run(PACKED, code)) - int(run(FILES, code))
-
-    print(f"\nheap of the archive: {taken} bytes")
-    assert budget.ARCHIVE - 200 <= taken <= budget.ARCHIVE
 
 
 def test_readers_take_turns_in_a_table_that_overflows(run: Run) -> None:

@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.device.repl import Repl
-from host_tools.toolchain import budget
+from host_tools.toolchain.memory import plan as memory
 from tests.boards import images
 from tests.boards.board import several
 from tests.boards.several_boards import Desk
@@ -42,7 +42,7 @@ def edit(desk, old, new):
 
 
 def gained(board):
-    return board.memory.heap - budget.HEAP
+    return board.memory.heap - memory.HEAP
 
 
 def test_up_converts_one_installed_board_and_converts_it_back(tmp_path):
@@ -56,7 +56,7 @@ def test_up_converts_one_installed_board_and_converts_it_back(tmp_path):
 
         assert "node 1: Bluetooth's 39 KB of RAM were released" in desk.told("up", *up)
 
-        assert gained(one) == pytest.approx(budget.GAIN, abs=256) and gained(other) < 100
+        assert gained(one) == pytest.approx(memory.GAIN, abs=256) and gained(other) < 100
         assert one.memory.left > other.memory.left + 8000, "the radio gains too"
         assert int(one.events("recovered")[-1].facts["last"]) and not one.events("learner")
         assert desk.firmware.read_bytes() == image
@@ -116,7 +116,7 @@ def test_flash_releases_it_when_it_is_asked_to_or_knows_the_board(tmp_path, monk
         monkeypatch.chdir(tmp_path)
         assert is_released()
         desk.told("deploy", *desk.ports)
-        assert gained(board) == pytest.approx(budget.GAIN, abs=256)
+        assert gained(board) == pytest.approx(memory.GAIN, abs=256)
 
         assert not is_released("--keep-bluetooth")
 

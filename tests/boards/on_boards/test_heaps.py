@@ -13,7 +13,8 @@ from host_tools.config import boards, cluster
 from host_tools.config.partitions import RAFT, Partition
 from host_tools.device import downloads, heaps, partition_table
 from host_tools.device.heaps import Measured
-from host_tools.toolchain import budget, building
+from host_tools.toolchain import building
+from host_tools.toolchain.memory import plan as memory
 from tests.boards import images, one_board, rom
 from tests.boards.apps import running
 from tests.boards.board import HEAP, PROMPT, PSRAM_HEAP, Board, flashed
@@ -169,20 +170,20 @@ def test_a_kind_with_psram_is_refused_where_micropython_finds_none(tmp_path):
         assert "raft" not in desk.told("fs", "ls")
 
 
-def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
+def test_a_c3_has_room_beside_an_app_that_fills_an_esp32(tmp_path):
     running.write(tmp_path, "", before=running.NODE, after="node.run()\n")
-    free = building.build("mine", running.BOARD, tmp_path).budget.free
+    free = building.build("mine", running.BOARD, tmp_path).memory.free
     constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(free // 500))
     running.write(tmp_path, constants, before=running.NODE, after="node.run()\n")
     with desk_with(tmp_path, "esp32c3_generic") as desk:
         file = tmp_path / "cluster.toml"
         file.write_text(file.read_text() + '\n[app]\nname = "mine"\n')
-        assert building.build("mine", running.BOARD, tmp_path).budget.missing
+        assert building.build("mine", running.BOARD, tmp_path).memory.room_kb == memory.MIN_ROOM_KB
         assert "bytes of memory are missing" not in desk.run("deploy", "--check").stderr
 
         done = desk.done("deploy")
 
-        assert done["room_kb"] > budget.LEAST_ROOM_KB
+        assert done["room_kb"] > memory.MIN_ROOM_KB
         rows = [row.rsplit(None, 1) for row in desk.run("deploy", "--check").stdout.splitlines()]
         sizes = {name: int(size.replace(",", "")) for name, size in rows[1:]}
         assert sizes["heap"] - sizes.get("of that, from the radio", 0) == 128_000
@@ -190,7 +191,7 @@ def test_a_c3_takes_an_app_that_is_too_large_for_an_esp32(tmp_path):
         not_lent = sizes["heap"] - desk.board.memory.heap
         assert 0 < not_lent < sizes["of that, from the radio"]
         assert 0 <= done["heap_free"] + not_lent - desk.planned_free() < PLAN_TOLERANCE
-        assert done["warnings"][0].startswith("the heap is low")
+        assert not done["warnings"]
         assert desk.done("deploy")["was_up"]
 
 
@@ -208,7 +209,7 @@ def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
         used, limit = statuses[board.id]["state"]
         assert statuses[board.id]["room"] == 15 * KB and 30 * KB < used <= limit
         assert statuses[board.id]["restarts"] == 0
-        assert statuses[board.id]["heap_free"] > budget.RESERVE - budget.ROUNDING
+        assert statuses[board.id]["heap_free"] > memory.SAFE_RESERVE
 
 
 def test_a_deployment_over_the_network_notices_psram(tmp_path):

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-from host_tools.toolchain import budget
+from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.symbols import Symbols
 from tests.boards import deployed, hour
 from tests.boards.watched import Watched
@@ -47,7 +47,7 @@ def test_boards_live_through_a_power_cut_and_a_burst_of_clients(tmp_path: Path) 
         0
         < told["boards.hour.most_bytes"]
         < told["boards.hour.heap_bytes"]
-        <= budget.HEAP + 100 + budget.MAX_LOAN
+        <= memory.HEAP + 100 + memory.MAX_LOAN
     )
 
 

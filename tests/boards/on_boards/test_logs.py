@@ -67,9 +67,6 @@ def desk(tmp_path_factory):
     with several(folder, 3) as boards:
         made = Desk(folder, boards)
         made.init()
-        # With the usual 8 KB, this app is within some bytes of the warning about a low heap.
-        text = made.file.read_text().replace("[cluster]\n", "[cluster]\nroom_kb = 3\n")
-        made.file.write_text(text)
         configure(made, "for_leaders", "for_holders")
         made.told("deploy", *made.ports)
         assert "warning" not in made.said[-1]

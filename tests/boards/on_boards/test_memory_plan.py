@@ -1,99 +1,144 @@
-"""The memory plan (host_tools/toolchain/budget.py, firmware/raft/limits.py) and its promises."""
+"""The memory plan (host_tools/toolchain/memory/, firmware/raft/limits.py) and its promises."""
 
+import json
 import runpy
+import shutil
 from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
+from click.testing import CliRunner
 
-from host_tools.config import boards
+from host_tools.cli import main
+from host_tools.cli.commands.check import warn
+from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
+from host_tools.ops import capacity
+from host_tools.ops.deploy import plan
+from host_tools.ops.deploy.outcome import Heap
 from host_tools.raftlib import FIRMWARE, interpreter
-from host_tools.toolchain import budget, building
-from host_tools.toolchain.analysis import running
-from tests.boards import deployed
+from host_tools.toolchain import building
+from host_tools.toolchain.memory import costs
+from host_tools.toolchain.memory.plan import ERROR, HEAP
+from tests.boards import deployed, sizes
+from tests.boards.apps import running
+from tests.boards.greenhouse import Greenhouse
+from tests.support import starter_edits
 
 pytestmark = pytest.mark.slow
 
+HOARDING = """
+import asyncio, gc
+kept = None
 
-def test_a_small_app_borrows_nothing_and_none_more_than_the_radio_can_spare():
-    plans = [budget.Budget(89_000, {"app": size}) for size in range(0, 30_000, 500)]
-    least = budget.RESERVE - budget.ROUNDING - budget.YIELDED - budget.ERROR
-
-    assert plans[0].loan == 0 and "heap_loan" not in plans[0].config()
-    assert max(plan.loan for plan in plans) == budget.MAX_LOAN and plans[-1].missing
-    assert all(plan.reserve >= least for plan in plans if not plan.missing)
-
-
-def test_an_app_that_leaves_little_room_gets_the_heap_for_its_start_or_a_warning():
-    for size in range(0, 30_000, 250):
-        plan = budget.Budget(89_000, {"app": size})
-
-        assert plan.is_tight or plan.free + plan.loan >= budget.STARTING - budget.YIELDED, size
-
-
-def test_a_released_board_borrows_room_for_settings_if_that_needs_no_warning():
-    heap = budget.HEAP + budget.GAIN
-    plans = [
-        budget.Budget(120_000, {"app": size}, heap=heap, gain=budget.GAIN, running=9_000)
-        for size in range(0, 14_000, 250)
-    ]
-
-    assert any(plan.room_kb == 3 and plan.free < plan.full_reserve + 2048 for plan in plans)
-    assert all(plan.is_tight == replace(plan, chosen_kb=2).is_tight for plan in plans)
+@node.task
+async def hoard():
+    global kept
+    await asyncio.sleep(10)
+    for _ in range(8):  # The node frees its status code in between.
+        gc.collect()
+        for _ in range((%d - gc.mem_alloc()) // 256):
+            kept = kept, bytes(220)
+        await asyncio.sleep(1)
+"""
 
 
-def test_the_webhook_keeps_the_heap_for_its_verdict_on_a_stock_esp32():
-    plan = building.build("health_webhook", frozenset(boards.load(deployed.KIND).config())).budget
+def test_the_costs_are_up_to_date():
+    measured = sizes.measure()
 
-    assert not (plan.is_short or plan.is_tight)
-    assert plan.room_kb >= 3, "as much as at f0dcf43c"
-
-
-def test_an_app_with_a_thread_leaves_the_radio_room_for_its_stack():
-    board = frozenset({"small_heap", "watchdog_ms", "button", "xtensawin"})
-    plan = building.build("mqtt_gateway", board).budget
-
-    assert plan.has_thread and plan.config()["thread_stack"] == budget.STACK
-    assert plan.loan + budget.STACK <= budget.MAX_LOAN + 100 and not plan.is_tight
-    assert plan.room_kb >= 5, "as much as at 546fdb9"
+    for table, figures in measured.items():
+        for name, figure in figures.items():
+            tolerance = 3 if name == "overhead_percent" else sizes.TOLERANCE
+            stored = pytest.approx(costs.MEASURED[table][name], abs=tolerance)
+            assert figure == stored, f"{table}.{name} has changed: run `make sizes`"
 
 
-@pytest.mark.parametrize("has_thread", [False, True])
-def test_releasing_bluetooth_leaves_radio_and_keys_no_less_and_takes_larger_apps(has_thread):
-    for size in range(0, 30_000, 250):
-        stock = budget.Budget(92_000, {"app": size}, has_thread=has_thread)
-        released = replace(stock, heap=stock.heap + budget.GAIN, gain=budget.GAIN)
-
-        assert not released.missing and released.room_kb >= stock.room_kb, size
-        assert stock.missing or not released.loan, size
+def test_the_manual_has_the_measured_costs():
+    assert sizes.as_table(costs.MEASURED) in sizes.PAGE.read_text("utf-8")
 
 
-@pytest.mark.parametrize("gain", [0, budget.GAIN])
-def test_what_a_node_takes_when_it_runs_is_borrowed_or_warned_of_but_refuses_nothing(gain):
-    for size in range(0, 60_000, 250):
-        static = budget.Budget(92_000, {"app": size}, heap=budget.HEAP + gain, gain=gain)
-        plan = replace(static, running=12_000)
-        if gain and static.free - static.full_reserve < 1024 * static.room_kb:
-            static = replace(static, chosen_kb=plan.room_kb)  # borrowed room may be given up
+def test_the_starters_plan_holds_beside_a_full_store(tmp_path):
+    described = cluster.load(starter_edits.project(tmp_path, deployed.KIND))
 
-        assert (plan.room_kb, plan.missing) == (static.room_kb, static.missing), size
-        assert plan.reserve == static.reserve - 12_000 + plan.loan - static.loan
-        assert plan.is_tight or plan.is_short or plan.reserve >= budget.LEAST_RESERVE, size
+    for planned, use in sizes.compare(described):
+        assert planned.reserve - ERROR <= use.size - use.peak
 
 
-# What the leader had in use on an emulated ESP32 beyond the rest of the plan, less its keys
-@pytest.mark.parametrize(
-    "schedules, outputs, has_clock, measured",
-    [(0, 0, False, 2_400), (1, 4, True, 9_800), (3, 3, True, 15_600)],
-)
-def test_the_heap_of_a_running_node_is_estimated(tmp_path, schedules, outputs, has_clock, measured):
-    file = tmp_path / "mine.py"
-    jobs = "@node.schedule('a', at='06:00')\nasync def run(run): pass\n" * schedules
-    file.write_text(f"valves = [node.output(pin, lock='a') for pin in range({outputs})]\n{jobs}")
-    parts = ["output"] + ["schedule"] * schedules
+def checked(file):
+    result = CliRunner().invoke(main, ["deploy", "--check", "--json", "--cluster", str(file)])
+    return json.loads(result.stdout)
 
-    assert 0 < running.heap_bytes({"mine.py": file}, parts, has_clock) - measured < 2000
+
+def test_add_and_check_plan_the_same_for_a_new_board(tmp_path):
+    described = cluster.load(starter_edits.project(tmp_path, deployed.KIND))
+
+    (row,) = checked(described.path)
+
+    assert capacity.planned(described, described.nodes[3]).bytes == 1024 * row["room_kb"] == 8192
+
+
+def write(folder, app):
+    running.write(folder, app, before=running.NODE, after="node.run()\n")
+
+
+@pytest.fixture
+def house(tmp_path):
+    write(tmp_path, "")
+    with patch.object(deployed, "settings_of", lambda name, _: {"name": name}):
+        made = Greenhouse(tmp_path, 1, {}, app="mine")
+    yield made
+    made.end()
+    building.forget()
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_a_node_keeps_its_capacity_until_its_app_changes(
+    house, tmp_path, monkeypatch, capsys, has_record
+):
+    before = building.build("mine", running.BOARD, tmp_path).memory
+    worse = before.free + before.max_loan - 8192 - 5000  # which leaves a reserve of 5,000 bytes
+    monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
+    building.forget()
+    if not has_record:  # as after a deployment by an earlier release
+        shutil.rmtree(tmp_path / "symbols")
+
+    assert [job.problem for job in house.deploy()] == [""]
+
+    assert house.status()["room"] == 8192
+    house.do(lambda: warn(house.described))
+    assert "keeps its capacity of 8 KB" in capsys.readouterr().err
+    assert deployed.config(replace(house.described, room_kb=3), 1)["room_kb"] == 3
+    grown = deployed.cluster(tmp_path, 2, house.described.app)
+    assert deployed.config(grown, 2)["room_kb"] == 8, "a board of the same kind can replace it"
+    write(tmp_path, "changed = True\n")
+    assert deployed.config(house.described, 1)["room_kb"] == 2
+
+
+def test_an_app_whose_readings_have_no_room_is_refused_in_its_own_terms(tmp_path):
+    write(tmp_path, 'air = node.reading("air")\nsoil = node.reading("soil")\n')
+    described = deployed.cluster(tmp_path, 3, {"name": "mine"})
+
+    refusal = plan.too_large(deployed.config(replace(described, room_kb=3), 1), tmp_path)
+
+    assert "for 2 readings" in refusal and "raise it to 5" in refusal and "ttl_s" not in refusal
+    assert deployed.config(described, 1)["room_kb"] >= 5
+
+
+def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path):
+    before = house.versions()
+    write(tmp_path, HOARDING % (HEAP - 2000))
+
+    (job,) = house.deploy()
+
+    assert "too little memory for a further update" in job.problem
+    assert house.versions() == before
+
+
+def test_a_board_that_has_starved_its_radio_fails_although_its_heap_has_room():
+    event = {"heap": 900, "room": 0, "idf_free": 0}
+
+    assert "radio's memory" in Heap.of(event | {"idf_taken": 11_000}).failure
+    assert not Heap.of(event).failure, "a burst of datagrams takes that memory only briefly"
 
 
 def limits_of(is_small):

@@ -40,7 +40,7 @@ def write_large_app(folder: Path) -> None:
     for count in range(100):
         constants = "".join(f"t{i} = b'{i:03}{'.' * 500}'\n" for i in range(count))
         running.write(folder, constants, before=NODE, after="node.run()\n")
-        if building.build("mine", BOARD, folder).budget.room_kb * KB == ROOM:
+        if building.build("mine", BOARD, folder).memory.room_kb * KB == ROOM:
             return
 
 

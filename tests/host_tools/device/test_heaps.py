@@ -9,7 +9,6 @@ from host_tools.config import boards
 from host_tools.config.boards import ANY_PSRAM, OCTAL, QUAD
 from host_tools.device import flashing, heaps
 from host_tools.device.heaps import Measured
-from host_tools.toolchain.budget import USUAL_LOAN, Budget
 from tests.boards import deployed
 
 
@@ -54,15 +53,6 @@ def test_a_board_has_its_chips_heap_until_it_is_measured(tmp_path: Path, kind: s
     kinds = [heaps.kind_of(described, member) for member in described.nodes.values()]
 
     assert [boards.heap_bytes(kind.config()) for kind in kinds] == [128_000, 112_000, 256_000]
-
-
-def test_a_larger_chip_borrows_for_a_running_node_and_keeps_its_capacity() -> None:
-    idle = Budget(103_000, {}, heap=128_000)
-
-    running = replace(idle, running=11_000)
-
-    assert idle.loan < running.loan <= USUAL_LOAN
-    assert running.room_kb == idle.room_kb and not running.is_short
 
 
 @pytest.mark.parametrize(

@@ -10,10 +10,10 @@ from host_tools.config import boards, cluster, secrets_file
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import page
 from host_tools.ops.deploy import plan
-from host_tools.toolchain import budget
 from host_tools.toolchain.apps.app import compile_app
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import page_server
+from host_tools.toolchain.memory import costs
 from tests.boards import deployed
 from tests.support.projects import CLIENT
 
@@ -96,9 +96,9 @@ def test_the_addresses_are_those_of_running_boards(tmp_path):
 def test_the_server_takes_at_most_10_kb_and_the_page_stays_in_flash():
     linked = page_server.linked()
 
-    planned = budget.estimate([], True, [linked.files[path] for path in linked.loaded])
+    _, modules, _ = costs.of_files([], [linked.files[path] for path in linked.loaded])
 
-    assert planned.modules.keys() == {budget.PAGE_ROW} and planned.modules[budget.PAGE_ROW] < 10_000
+    assert modules[page_server.MODULE] + costs.of_parts("heap", {"page": 1}) < 10_000
     assert linked.files[page_server.REPLY] == html.http_reply()
 
 

@@ -18,8 +18,8 @@ from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.raftlib import messages
-from host_tools.toolchain.budget import Budget
 from host_tools.toolchain.building import Built
+from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.symbols import Symbols
 from tests.support.clusters import KEYS
 from tests.support.fake import Reply, Request, fake_cluster, members_answer, silent
@@ -149,7 +149,7 @@ def test_when_one_does_not_come_up_the_majority_is_kept(roll_out) -> None:  # ty
 def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     roll_out, monkeypatch: pytest.MonkeyPatch
 ) -> None:  # type: ignore[no-untyped-def]
-    built = Built({}, Symbols({}, []), Budget(0, {}))
+    built = Built({}, Symbols({}, []), Plan())
     monkeypatch.setattr(plan, "built", lambda *args: built)
     for roles in ("leader", "follower", "follower"), (AT_REPL, AT_REPL, AT_REPL):
         boards = Boards(dict(enumerate(roles, 1)), failing=(1, 2, 3))

@@ -67,17 +67,17 @@ def test_a_growing_app_keeps_the_capacity_of_its_own_link(
     # This app names the parts but none of their small members, so the shared link adds the most.
     code = "from raft import Node\nnode = Node.from_config()\nnode.schedule('a', every_s=60)\n"
     code += "".join(f"node.{part}\n" for part in shared_links.SMALL_OF_PARTS) + "node.run()\n"
-    for size in range(0, 45_000, 1_300):
+    for size in range(0, 60_000, 1_700):
         main.write_text(f"{code}print({'.' * size!r})\n")
         building.forget()
-        shared = building.build(main.stem, BOARD, tmp_path).budget
+        shared = building.build(main.stem, BOARD, tmp_path).memory
         building.forget()
         with monkeypatch.context() as patch:
             patch.setattr(shared_links, "with_small_members", lambda used: used)
-            own = building.build(main.stem, BOARD, tmp_path).budget
+            own = building.build(main.stem, BOARD, tmp_path).memory
         plans.append(own)
 
         assert (shared.room_kb, shared.missing) == (own.room_kb, own.missing)
         assert shared.node - own.node <= shared_links.MAX_ADDED_BYTES
 
-    assert not plans[0].is_tight and plans[-1].missing
+    assert not plans[0].is_short and plans[-1].missing

@@ -1,0 +1,107 @@
+"""One board's memory plan within its cluster. `add`, `up`, `deploy` and `--check` all use it.
+
+A node keeps its capacity while its app, its board and `room_kb` stay the same, so that a better
+estimate shrinks no store. A file beside cluster.toml records that capacity for each node.
+"""
+
+import json
+from collections.abc import Collection
+from contextlib import suppress
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+
+from host_tools.config.boards import Board
+from host_tools.config.cluster import Cluster, Member
+from host_tools.device import heaps
+from host_tools.ops import board_setup
+from host_tools.raftlib import limits
+from host_tools.toolchain import building, symbols
+from host_tools.toolchain.building import Built
+from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.memory import costs
+from host_tools.toolchain.memory.plan import CLIENTS_ROW, PAGE_ROW, Plan, min_room_kb
+
+
+@dataclass(frozen=True)
+class Kept:
+    """inputs: what that capacity was planned for; None if only the node has reported it."""
+
+    room_kb: int
+    inputs: str | None = None
+
+
+def assumed_kind(described: Cluster, member: Member, is_flashing: bool = False) -> Board:
+    """As the board was seen last; if it is new or about to be flashed, as `up` leaves it."""
+    kind = heaps.kind_of(described, member)
+    if is_flashing or not symbols.exist(described.folder, member.id):
+        return replace(kind, is_released=board_setup.wants_release(described, member, kind))
+    return kind
+
+
+def of(described: Cluster, member: Member, built: Built, board: Collection[str]) -> Plan:
+    """built: for that member. board: the keys of its configuration."""
+    plan = fresh(described, member, built)
+    if member.is_client:
+        return plan
+    # A node without a record, such as a replacement, gets what others of its kind have.
+    peers = [node.id for node in described.nodes.values() if node.board == member.board]
+    own = load(described.folder, member.id)
+    for kept in [own] if own else filter(None, (load(described.folder, id) for id in peers)):
+        if kept.inputs is None:
+            running = costs.of_parts("heap", plan.counts)
+            # No release gave more than the files alone leave. With less, the app must have grown.
+            is_same = replace(built.memory, min_kb=kept.room_kb).reserve + running >= 0
+        else:
+            is_same = kept.inputs == inputs(built, board)
+        if is_same:
+            plan = replace(plan, min_kb=max(plan.min_kb, kept.room_kb))
+    return plan
+
+
+def fresh(described: Cluster, member: Member, built: Built) -> Plan:
+    """The plan without any earlier capacity."""
+    plan = built.memory
+    if member.is_client:  # It caches only the keys that its app uses.
+        return replace(plan, min_kb=member.cache_kb) if plan.counts.get("dict") else plan
+    if any(not client.sleeps for client in described.clients.values()):
+        watches = costs.of_parts("heap", {"watches": 1})
+        plan = replace(plan, modules={**plan.modules, CLIENTS_ROW: watches})
+    own_keys = 0  # A node stores the keys of all boards' apps.
+    for app in {described.app_of(other).get("name", "") for other in described.everyone.values()}:
+        with suppress(BuildError):  # That board's build reports it.
+            own_keys = max(own_keys, building.own_keys(app, described.folder) if app else 0)
+    return replace(plan, min_kb=max(plan.min_kb, min_room_kb(own_keys)))
+
+
+def inputs(built: Built, board: Collection[str]) -> str:
+    """All that the owner decides of a plan. A new release changes none of it."""
+    plan = built.memory
+    options = [key in board for key in ("espnow", "romfs")] + [PAGE_ROW in plan.modules]
+    return json.dumps([built.app_hash, plan.heap, plan.chosen_kb, *options])
+
+
+def note_reported(described: Cluster, member: Member, room_kb: int) -> None:
+    """Record a capacity that an earlier release, or another computer, has given that node."""
+    kept = load(described.folder, member.id)
+    is_small = member.mac and not heaps.kind_of(described, member).has_psram
+    if room_kb and is_small and not (kept and kept.room_kb == room_kb):
+        save(described.folder, member.id, Kept(room_kb))
+
+
+def save(folder: Path, node: int, kept: Kept) -> None:
+    with suppress(OSError):  # The node reports its capacity again.
+        _file(folder, node).parent.mkdir(exist_ok=True)
+        _file(folder, node).write_text(json.dumps(asdict(kept)), encoding="utf-8")
+
+
+def load(folder: Path, node: int) -> Kept | None:
+    """None if there is no record, or a damaged one."""
+    with suppress(OSError, ValueError, TypeError):
+        kept = Kept(**json.loads(_file(folder, node).read_text(encoding="utf-8")))
+        if isinstance(kept.room_kb, int) and 0 < kept.room_kb <= limits.STATE_KB:
+            return kept
+    return None
+
+
+def _file(folder: Path, node: int) -> Path:
+    return folder / symbols.FOLDER / f"capacity-{node}.json"

@@ -1,0 +1,79 @@
+"""Says why an app doesn't fit its board, or hardly does, and what would help."""
+
+from collections.abc import Collection
+
+from host_tools.raftlib import CLIENT
+from host_tools.toolchain.firmware.features import COUNTING_PARTS
+from host_tools.toolchain.memory import plan as memory
+from host_tools.toolchain.memory.plan import NAMES_ROW, PAGE_ROW, TLS, TLS_BYTES, Plan
+
+USE_PSRAM = "use a board with PSRAM, such as the kind esp32_psram (`raftctl manual boards`)"
+MORE_MEMORY = (
+    f"{USE_PSRAM}, or run the app on a client board, a [[client]] in cluster.toml "
+    "(`raftctl manual client-boards`)"
+)
+STORED = {"setting": "setting", "reading": "reading", "schedule": "schedule", "exclusive": "job"}
+
+
+def refusal(plan: Plan, board: Collection[str]) -> str:
+    """One line; empty if the app may fit. board: the keys of its configuration."""
+    if "small_heap" not in board or not plan.missing:
+        return ""
+    if 0 < 1024 * plan.chosen_kb < plan.own_keys:
+        return (
+            f"{own_keys(plan)}, and `room_kb` in cluster.toml allows {1024 * plan.chosen_kb:,}: "
+            f"raise it to {memory.min_room_kb(plan.own_keys)}, or remove it"
+        )
+    figures = ", ".join(f"{name} {size:,}" for name, size in plan.rows()[:-1])
+    keys = f"; {own_keys(plan)}, which have no room" if plan.own_keys and not plan.chosen_kb else ""
+    return (
+        f"the app is too large: {plan.missing:,} bytes of memory are missing in a heap of "
+        f"{plan.heap + plan.loan:,} ({figures}){keys}: {_remedies(plan, board)}; or try anyway "
+        "with --force"
+    )
+
+
+def warning(plan: Plan, board: Collection[str], fresh: Plan) -> str:
+    """Empty unless the reserve is short. fresh: the plan of a board that has no capacity yet."""
+    if "small_heap" not in board or plan.missing or not plan.is_short:
+        return ""
+    remedies = _remedies(plan, board)
+    if CLIENT not in board and plan.room_kb > fresh.room_kb:
+        remedies = (
+            f"it keeps its capacity of {plan.room_kb} KB until its app changes, or until you set "
+            f"`room_kb = {fresh.room_kb}` in cluster.toml"
+        )
+    return (
+        f"node and app nearly fill the heap, and leave {max(0, plan.reserve):,} bytes beside a "
+        "full store, so the board may fail to send its status, or take the radio's memory: "
+        + remedies
+    )
+
+
+def own_keys(plan: Plan) -> str:
+    """Such as "the app needs 3,900 bytes of the store for 2 settings, 1 reading"."""
+    counts = {noun: plan.counts.get(part, 0) for part, noun in STORED.items()}
+    parts = ", ".join(f"{n} {noun}{'s' * (n > 1)}" for noun, n in counts.items() if n)
+    return f"the app needs {plan.own_keys:,} bytes of the store for {parts}"
+
+
+def _remedies(plan: Plan, board: Collection[str]) -> str:
+    """Only those that apply to this board and this app."""
+    is_node = CLIENT not in board
+    may_gain = "released" not in board and plan.heap == memory.HEAP and plan.missing <= memory.GAIN
+    has_imports = len(plan.modules.keys() - {NAMES_ROW, PAGE_ROW, memory.CLIENTS_ROW}) > 1
+    shrink = "import less, or smaller libraries" if has_imports else "make the app smaller"
+    roams = "espnow" in board and "offline" not in board
+    has_locks = is_node and any(map(plan.counts.get, COUNTING_PARTS))
+    remedies = {
+        "lower `room_kb` in cluster.toml": plan.chosen_kb > plan.min_kb,
+        "on a plain ESP32, let `raftctl up` release Bluetooth's memory": may_gain,
+        f"do without TLS, for which the heap is {TLS_BYTES:,} bytes smaller": TLS in board,
+        'set link = "wifi" in cluster.toml, since "both" takes more memory': roams,
+        "set `page = false` for this board in cluster.toml": PAGE_ROW in plan.modules,
+        shrink: sum(plan.modules.values()) > plan.missing,
+        "use fewer locks, jobs and counters": has_locks,
+        MORE_MEMORY if is_node else USE_PSRAM: True,
+        "use a MicroPython with ROMFS": is_node and "romfs" not in board,
+    }
+    return "; ".join(remedy for remedy, applies in remedies.items() if applies)

@@ -1,0 +1,1 @@
+"""What an app costs in a board's heap, and whether it fits."""
