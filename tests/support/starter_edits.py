@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from host_tools import starter
+from host_tools.config import boards
 from tests.boards import deployed
 
 # An indented line goes to the end of the job, and any other before `node.run()`.
@@ -22,7 +23,9 @@ NEW_PART = '    await node.counter("runs").add()'
 
 def project(folder: Path, kind: str, line: str = "") -> Path:
     """Write the starter for three boards of that kind, with that line. Returns cluster.toml."""
-    described = deployed.cluster(folder, 3, starter.write(folder, [4]), kind_name=kind)
+    free = boards.load(kind).spec.free_outputs()
+    pins = [4] if 4 in free else free
+    described = deployed.cluster(folder, 3, starter.write(folder, pins), kind_name=kind)
     described.path.write_text(described.to_toml(described.app))
     app = folder / starter.FILES[0]
     app.write_text(app.read_text().replace("\nnode.run()", f"{line}\nnode.run()"))

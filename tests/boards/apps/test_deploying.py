@@ -68,7 +68,7 @@ def test_the_heap_is_measured_and_what_the_app_allocates_counts(desk):
     free = first["heap_free"]
     assert 0 <= free - desk.planned_free() < PLAN_TOLERANCE and not first["warnings"]
 
-    count = (free - memory.RESERVE // 2) // 500
+    count = (free - memory.RESERVE) // 500
     write(desk, keep(count))
     second = desk.done("deploy")
 
