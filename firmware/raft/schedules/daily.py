@@ -1,12 +1,12 @@
 """The timing of a schedule with `at`. It has the methods of interval.Interval.
 
-The record announces the next due time, and only a result moves that on. What happens when it has
-come, or no longer fits the settings or the clock, is in due.py.
+The record announces the next time that can run, and only a result moves that on. What happens when
+it has come, or no longer fits the settings or the clock, is in due.py.
 """
 
 from raft.daytime.timekeeper import JUMP_S
 from raft.daytime.timetable import next_time
-from raft.schedules.ledger import COUNTED, HANDLED, UNKNOWN_UTC, VOID
+from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, UNKNOWN_UTC, VOID
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
     from raft.schedules.ledger import Record
     from raft.schedules.view import View
+
+WEEK_S = 7 * 86400
 
 
 class Daily:
@@ -54,13 +56,20 @@ class Daily:
             from raft.schedules.due import moved
 
             record.next_due = moved(self, record)
-        if not 0 < record.next_due <= now:
+        if not (0 < record.next_due <= now or self.passed_over(record, view)):
             record.next_due, memory[VOID] = self.after(max(now, memory[HANDLED])), 0
+            if self.is_too_soon(record.next_due, memory, view):
+                memory[VOID], record.next_due = record.next_due, self.after(record.next_due)
         return 1000 * (record.next_due - now)
 
     def catch_up(
         self, record: "Record", view: "View", wait_ms: int, refusal: str, is_trusted: bool
     ) -> bool:
+        if due := self.passed_over(record, view):
+            from raft.schedules.due import skip_early
+
+            skip_early(record, due)
+            return False
         if wait_ms > 0:
             record.epoch = view.epoch
             return False
@@ -78,6 +87,23 @@ class Daily:
 
     def age_s(self, record: "Record", view: "View") -> int:
         return view.utc - record.due
+
+    def last_start(self, memory: list, view: "View", jump_s: int) -> int:
+        """The last run's, by the present clock. At least the cluster's time has passed since."""
+        return min(memory[LAST] + jump_s, view.utc - max(0, view.stamp - memory[LAST_STAMP]))
+
+    def is_too_soon(self, due: int, memory: list, view: "View") -> bool:
+        """Rule 2: whether the usual gap before that time exceeds twice the time since the start."""
+        since_s = due - self.last_start(memory, view, 0)
+        return memory[LAST] > 0 and self.after(due - 2 * min(since_s, WEEK_S) - 1) >= due
+
+    def passed_over(self, record: "Record", view: "View") -> int:
+        """A time that has come, and that wasn't announced because of rule 2; otherwise 0."""
+        memory = record.memory
+        due: int = memory[VOID]
+        has_come = memory[HANDLED] < due <= min(view.utc, record.next_due - 1)
+        is_listed = has_come and self.after(due - 1) == due
+        return due if is_listed and self.is_too_soon(due, memory, view) else 0
 
     def after(self, utc: int) -> int:
         """The first time of the timetable after that one."""

@@ -5,6 +5,7 @@ result only once the stored record has it. So a failure between the two writes l
 """
 
 from raft.daytime.timetable import local_time, next_time, offset_at
+from raft.schedules.daily import WEEK_S
 from raft.schedules.decision import pass_over
 from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 
@@ -16,7 +17,6 @@ if TYPE_CHECKING:
 
 MIN_LATE_S = 5  # Even a run that is on time starts a little late.
 MAX_RESULTS = 20  # of single due times in one decision, which must not hold up the node
-WEEK_S = 7 * 86400
 MAYBE_PAUSED = "it may have been due during a pause or stop"
 TOO_SOON = "it would follow the last run too soon"
 
@@ -28,13 +28,11 @@ def remember(daily: "Daily", record: "Record", view: "View") -> None:
         due = _last_due(daily, record, view)
         memory[HANDLED] = due
         if record.board and record.result != "missed":
-            memory[LAST], memory[LAST_STAMP] = (
-                due,
-                view.stamp - max(0, view.utc - due - view.jump_s),
-            )
+            memory[LAST] = due + _lateness_s(daily, record, view.utc - view.jump_s - due)
+            memory[LAST_STAMP] = view.stamp - max(0, view.utc - memory[LAST] - view.jump_s)
     memory[COUNTED] = count
     if view.jump_s and memory[LAST]:
-        memory[LAST] = _last_run(memory, view, view.jump_s)
+        memory[LAST] = daily.last_start(memory, view, view.jump_s)
 
 
 def _last_due(daily: "Daily", record: "Record", view: "View") -> int:
@@ -51,9 +49,21 @@ def _last_due(daily: "Daily", record: "Record", view: "View") -> int:
     return _before(daily, daily.after(min(now, (record.next_due or now + 1) - 1)))
 
 
-def _last_run(memory: list, view: "View", jump_s: int) -> int:
-    """When it was due, by the present clock. At least the cluster's time has passed since."""
-    return min(memory[LAST] + jump_s, view.utc - max(0, view.stamp - memory[LAST_STAMP]))
+def _lateness_s(daily: "Daily", record: "Record", age_s: int) -> int:
+    """How late the record's run has started at most, in whole minutes.
+
+    The memory normally learns of a run within a second. If the run has come to its own end, no
+    memory was kept, as in a full store, and the run's age says nothing about its start.
+    """
+    if record.result not in ("running", "cut", "stopped"):
+        return 0
+    return max(0, min(age_s, daily.late_s)) // 60 * 60
+
+
+def skip_early(record: "Record", due: int) -> None:
+    """Give its result to a time before the announced one."""
+    pass_over(record, "skipped", 1)
+    record.due, record.remark = due, TOO_SOON
 
 
 def moved(daily: "Daily", record: "Record") -> int:
@@ -87,7 +97,7 @@ def _obstacle(daily: "Daily", record: "Record", view: "View") -> str:
         return "skipped"
     if daily.after(due) <= view.utc or view.utc - due > max(daily.late_s, MIN_LATE_S):
         return "missed"
-    if 2 * (due - _last_run(record.memory, view, 0)) < due - _before(daily, due):
+    if daily.is_too_soon(due, record.memory, view):
         record.remark = TOO_SOON
         return "skipped"
     return ""
@@ -97,6 +107,8 @@ def note_run(daily: "Daily", record: "Record", view: "View", is_due: bool) -> No
     if is_due:
         record.missed += _advance(daily, record) - 1
     else:  # The memory passes over a run on request.
+        if record.remark:  # This decision has also skipped a time, which the record now loses.
+            record.memory[HANDLED] = record.due
         record.note_request(view.utc)
         record.memory[COUNTED] = record.number + record.missed
 

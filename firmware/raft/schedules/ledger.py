@@ -22,9 +22,9 @@ FOREIGN = 1  # No cluster has this epoch.
 # The fields of the memory
 COUNTED = 1  # how many of the record's results it covers; -1 if it is new
 HANDLED = 2  # the last due time that has got a result
-LAST = 3  # when the last scheduled run that has started was due
+LAST = 3  # when the last scheduled run started; version 0.5.0 stores when it was due
 LAST_STAMP = 4  # the same in cluster time, which never jumps
-VOID = 5  # until when a pause or a stop has held while no run could be planned
+VOID = 5  # until when due times are skipped: by rule 2, or by a pause while none could be planned
 UNKNOWN_UTC = 1 << 32  # later than any due time
 NO_MEMORY = 1, -1, 0, 0, 0, 0
 

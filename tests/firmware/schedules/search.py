@@ -36,7 +36,7 @@ WORLD = {
     # The judge's account: due times without a result (None until a holder has seen a change), the
     # last scheduled run, the last stop, and whether the owner has paused or anything was changed
     "owed": None, "last": None, "stopped": None, "is_paused": False, "was_changed": False,
-    "has_new_jump": False, "disturbances": 0,
+    "has_new_jump": False, "announced": None, "disturbances": 0,
 }  # fmt: skip
 World = namedtuple("World", WORLD, defaults=WORLD.values())
 
@@ -128,8 +128,10 @@ def judged(before, world, record, action):
         world = started(world, record)
     if record.result == "done" != old.result:
         assert before.run == (record.number, "done"), "rule 4: done, though its function isn't"
-    if record.remark == TOO_SOON:
-        assert world.was_changed, "rule 2: a run is skipped without an edit or a jump"
+    if record.remark == TOO_SOON and action != START:
+        was_late = world.now - (utc(world) - record.due) <= (world.last or 0) + LATE_S
+        assert world.was_changed or was_late, "rule 2: a run is skipped without a reason"
+        assert record.due != world.announced, "an announced run is skipped"
     if world.is_paused or before.holds[STOP]:
         assert record.result != "running" and action != WAIT, "rule 6: a run outlasts a stop"
     if not (world.knows_time and is_daily(world)):
@@ -137,9 +139,10 @@ def judged(before, world, record, action):
     results = record.number + record.missed - old.number - old.missed - (is_new > is_scheduled)
     owed = None if world.owed is None else world.owed - results
     assert (owed or 0) >= 0, "rule 1: a due time gets two results"
-    if record.result != "running" != old.result and action != WAIT:
+    if record.result != "running" != old.result and action != WAIT and not record.remark:
         assert not owed, "rule 1: a due time gets no result"
         owed = 0
+        world = world._replace(announced=None if results else record.next_due)
     return world._replace(owed=owed, has_new_jump=False)
 
 
@@ -152,8 +155,8 @@ def started(world, record):
         due -= late_s
         least_s = (record.due - due_times(world, record.due - 2 * DAY, record.due - 1)[-1]) // 2
         assert world.stopped is None or due > world.stopped, "rule 6: a stopped run starts"
-    assert world.last is None or due - world.last >= least_s, "rule 2: a run comes too soon"
-    return world._replace(last=due)
+    assert world.last is None or world.now - world.last >= least_s, "rule 2: a run comes too soon"
+    return world._replace(last=world.now)
 
 
 def clock_moved(world, **changes):
@@ -185,8 +188,10 @@ def disturbances(world, half):
     # No board can tell a jump that none has recorded from the time of an outage.
     last = None if world.has_new_jump else world.last
     off = world._replace(views=((), ()), run=None, knows_time=not is_daily(world), last=last)
+    if world.error < 0:  # Only the cluster's time dates the last run then, and it stands still.
+        off = off._replace(announced=None)
     yield "outage", clock_moved(off, now=world.now + TICK_S)
-    changed = world._replace(was_changed=True, stopped=None)
+    changed = world._replace(was_changed=True, stopped=None, announced=None)
     for setting in DAILY if is_daily(world) else INTERVALS:
         if setting != world.setting:
             yield f"edit to {setting}", changed._replace(setting=setting, owed=None)

@@ -115,7 +115,7 @@ def test_an_app_without_resume_cuts_a_run_that_has_a_booking():
         ("6:00", {"memory": [1, 1, 0, 0, 0, SIX]}, SIX, {"result": "skipped"}),
         ("6:00", {"paused_s": 9}, 0, {"memory": [1, 0, 0, 0, 0, 1 << 32], "problem": "time"}),
         ("6:00", {"due": SIX, "next_due": SIX + DAY}, SIX - 3, {"next_due": SIX + DAY}),
-        ("6:00", {"due": SIX, "next_due": SIX + DAY}, SIX - 600, {"next_due": SIX}),
+        ("6:00", {"due": SIX, "next_due": SIX + DAY}, SIX - 600, {"next_due": SIX + DAY}),
         ("6:00", RUNNING, 0, {"action": IDLE, "result": "running"}),
         ("6:00", {"every_s": DAY}, SIX, {"result": "skipped", "every_s": 0}),
         ("6:00", {"epoch": 6}, SIX, {"result": "missed"}),

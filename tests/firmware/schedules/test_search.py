@@ -3,6 +3,7 @@
 import pytest
 
 from raft.schedules import control, due
+from raft.schedules.daily import Daily
 from tests.firmware.schedules.search import DAILY, INTERVALS, search
 
 OUTCOMES = {"running", "done", "cut", "skipped", "stopped", "waiting"}
@@ -18,7 +19,8 @@ def test_the_rules_hold(setting, bounds):
     "module, name, wrong, rule",
     [
         (due, "pass_over", lambda record, result, count: None, "rule 1"),
-        (due, "_last_run", lambda memory, view, jump_s: memory[due.LAST], "rule 2"),
+        (Daily, "last_start", lambda daily, memory, view, jump_s: memory[due.LAST], "rule 2"),
+        (due, "_lateness_s", lambda daily, record, age_s: 0, "rule 2"),
         (control, "STOP", control.OWNER_SERIAL, "rule 6"),
         (control, "APP_S", control.OWNER_S, "rule 6"),
     ],
@@ -28,3 +30,4 @@ def test_a_fault_is_found(monkeypatch, module, name, wrong, rule):
 
     with pytest.raises(AssertionError, match=rule):
         search(DAILY[0], 2, 2)
+        search(DAILY[2], 4, 1)
