@@ -22,6 +22,10 @@ def is_internal(key: bytes, value: bytes) -> bool:
         return len(value) == ledger.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
     if key.startswith(ledger.MEMORY_PREFIX):
         return len(value) == ledger.MEMORY_SIZE and bool(padded.fields_in(value, ledger.NO_MEMORY))
+    if key.startswith(hold_format.ON_PREFIX):
+        return len(value) == hold_format.ON_SIZE and bool(
+            padded.fields_in(value, hold_format.NOT_ON)
+        )
     if key.startswith(hold_format.PREFIX):
         return len(value) == hold_format.SIZE and bool(schedules.holds(value))
     return key.startswith(schedules.PREFIX) and schedules.record(value) is not None

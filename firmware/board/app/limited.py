@@ -2,11 +2,21 @@
 
 The rest needs no shared state: another board may have had the load on until the lock was taken,
 so the rest counts from then.
+
+The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, for the lock's
+output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.kv import MAX_KEY
+from raft.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE
+from raft.requests import ClusterError
+from raft.values.padded import fields_in, padded
 
 POLL_MS = 100
+SHARE_MS = 500
+WRITES, MIN_STEP_S, MAX_STEP_S = 16, 2, 60  # It is shared so often within `max_on_s`.
+IDLE_MS = 60000  # An app that leaves the output off for so long has ended the count.
 
 
 class Limits:
@@ -19,6 +29,10 @@ class Limits:
         self._is_resting = self._is_wanted = False
         if output.rest_ms:
             node.beside("min_off_s", self._end_rests)
+        self._carried_ms = 0  # for which it was on before the lock was lost, on any board
+        self._carries = False
+        if output.max_on_ms:
+            node.beside("max_on_s", self._share)
 
     def may_switch_on(self) -> bool:
         """Call while it is off. If it may not, it is switched on when its rest is over."""
@@ -30,6 +44,9 @@ class Limits:
     def switched_off(self, was_on: bool) -> None:
         self._is_wanted = False
         if was_on:
+            taking = self._output.taking
+            is_lost = self._carries and taking.left_ms() <= 0 and not taking.has_failed
+            self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
             self._switched_at, self._is_resting = ticks_ms(), True
 
     def is_resting(self) -> bool:
@@ -44,10 +61,41 @@ class Limits:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
         output = self._output
         if output.max_on_ms:
-            left_ms = min(left_ms, output.max_on_ms - ticks_diff(ticks_ms(), self._switched_at))
+            left_ms = min(left_ms, output.max_on_ms - self._on_ms())
         if left_ms <= 0:  # the load then rests until the lock has expired
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms
+
+    def _on_ms(self) -> int:
+        present_ms = ticks_diff(ticks_ms(), self._switched_at) if self._output.is_active else 0
+        return self._carried_ms + present_ms
+
+    async def _share(self) -> None:
+        """Take over the time on from the former holder, and leave it for the next."""
+        output, job = self._output, self._output.job
+        self._carries = not (job.schedule or job.sharers)
+        key = (ON_PREFIX + b"%d/" % job.outputs.index(output) + job.key)[:MAX_KEY]
+        step_s = min(max(MIN_STEP_S, output.max_on_ms // 1000 // WRITES), MAX_STEP_S)
+        known, has_read, stored_s, idle_ms = None, False, 0, 0
+        while self._carries:
+            await sleep_ms(SHARE_MS)
+            idle_ms = idle_ms + SHARE_MS if output.taking and not output.owners else 0
+            if idle_ms >= min(IDLE_MS, output.max_on_ms) + output.rest_ms:
+                self._carried_ms = idle_ms = 0
+            if not output.taking and self._on_ms() // 1000 >= stored_s:
+                continue
+            try:
+                value = await job.stored(key, False)
+                _, stored_s, board = fields_in(value, NOT_ON) or NOT_ON
+                if not has_read or value != known and board != job.node.id:
+                    self._carried_ms = 1000 * stored_s
+                known, has_read = value, True
+                on_s = self._on_ms() // 1000
+                if not 0 <= on_s - stored_s < step_s:
+                    stored_s = max(stored_s, on_s)  # The outcome of the write may stay unknown.
+                    await job.swap(key, value, padded((1, on_s, job.node.id), ON_SIZE))
+            except ClusterError as e:  # In a full store, each board counts by itself.
+                await sleep_ms(0 if e.is_outage else 1000 * step_s)
 
     async def _end_rests(self) -> None:
         while True:

@@ -22,6 +22,8 @@ LOCK_ID = 9  # of a schedule's shared lock (`lock_id` in holds.py), or 0
 UNSTABLE_S = 10  # for which changes of holders still count; this holds nothing back
 
 NO_HOLDS = 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
+# For how long an output has been on across changes of its holder (board/app/limited.py)
+ON_PREFIX, ON_SIZE, NOT_ON = b"_on/", 14, (1, 0, 0)
 FOR_EVER_S = 100_000_000  # of a pause without an end
 
 # Each change of holders counts for two minutes, and all of them for at most thirteen. A job is
