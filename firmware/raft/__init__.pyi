@@ -114,10 +114,14 @@ class Node:
         min: float | None = None,
         max: float | None = None,
         max_age_s: int = 120,
+        measure: Callable[[], float | Awaitable[float | None] | None] | None = None,
+        tolerance: float | None = None,
     ) -> _types.Reading:
         """Declare a sensor's shared value, before `run`. Raises ValueError.
 
         max_age_s: the seconds after which a value is too old, from 20 to 86,400.
+        measure: reads this board's sensor, and may be async. An exception means no sample.
+        tolerance: by how much two sensors may differ; by default a tenth of the range.
         """
     def counter(self, name: str) -> _types.Counter:
         """Return the shared counter of that name. Raises ValueError if it is empty or has "/"."""

@@ -108,6 +108,8 @@ class Reading:
     @property
     def value(self) -> float | None:
         """The latest number of any board, or None if there is none within `max_age_s`."""
+    def __call__(self) -> float | None:
+        """The same as `value`."""
     def report(self, value: float | None) -> None:
         """Share a number, unless it is outside the declared range. This never waits or raises."""
 

@@ -51,7 +51,7 @@ ON_DEMAND = (
     "board.serial.introduction board.serial.links "
     "board.storage.replay "
     "board.supervision.blocked board.supervision.halt board.supervision.self_restart "
-    "raft.api.opening raft.api.session "
+    "raft.api.opening raft.api.session raft.api.unapplied "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.checksum raft.fsm.contract raft.fsm.expiry "

@@ -80,6 +80,10 @@ class Node(Driver):
             self.time_of_day = None  # jobs.clock.Clock, once the app uses it
         if MAY_DECLARE:
             self.declared: Any = ()  # settings.declared.Declared, once the app has a setting
+        if not IS_CLIENT:
+            self._started_with = 0  # the last index of its log at the start
+            self._unapplied: "list | None" = None  # the keys in its uncommitted end, if known
+            self._has_searched = False
         self.timeout_ms = TIMEOUT_MS
         self._client = self._lock_session = None
         self.takings = []  # of locks, all that aren't over (locks/locking.py)
@@ -138,14 +142,16 @@ class Node(Driver):
 
         return declare(self, name, default, min, max, unit, options)
 
-    def reading(self, name, *, unit=None, min=None, max=None, max_age_s=120):
+    def reading(
+        self, name, *, unit=None, min=None, max=None, max_age_s=120, measure=None, tolerance=None
+    ):
         """Declare a sensor's shared value (manual/readings.md). Raises ValueError."""
         if self.runner or self.is_served:
             raise RuntimeError("node.reading() must come before node.run()")
         from raft.settings.reading import declare_reading
 
         self.readings = getattr(self, "readings", ())
-        return declare_reading(self, name, unit, min, max, max_age_s)
+        return declare_reading(self, measure, tolerance, name, unit, min, max, max_age_s)
 
     def counter(self, name):
         """The counter of that name (shared.Counter)."""
@@ -284,6 +290,19 @@ class Node(Driver):
             return None if query[:1] != b"\0" else self.cached().store.query(query[1:])
         return self.sessions.machine.query(query)
 
+    def _is_outdated(self, key: bytes) -> bool:
+        """Whether the local copy of that key may be older than it was before the node's start."""
+        if IS_CLIENT or self.applied >= self._started_with:
+            return False
+        if min(self.age_ms(), self.stale_ms()) < MAX_NUMBER:
+            return False
+        if not self._has_searched and self.applied == self.core.commit:
+            from raft.api.unapplied import unapplied_keys
+
+            self._has_searched = True
+            self._unapplied = unapplied_keys(self.core)
+        return self._unapplied is None or key in self._unapplied
+
     def local_age_s(self) -> float:
         """The seconds since the local copy was last known to be current; infinite if it never was.
 
@@ -381,6 +400,8 @@ class Node(Driver):
     def begin(self, runner=None, supervisor=None):
         """The node is open: start the tasks that wait. supervisor: the runner's name in 0.3.0."""
         self.runner = runner = runner or supervisor
+        if not IS_CLIENT and self.core:
+            self._started_with = self.core.log.last
         for name, function, args in self._waiting:
             runner.start_app(name, function, args)
         self._waiting = []

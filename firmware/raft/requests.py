@@ -191,6 +191,11 @@ def own_value(node, key):
     return get_answer(node.local(get_query(key)))
 
 
+def shown_value(node, key: bytes):
+    """The same as an app may see it: None while the node has yet to replay a later value."""
+    return None if node._is_outdated(key) else own_value(node, key)
+
+
 def _command(kind, key):
     return bytes((NO_NAME, kind, len(_checked(key)))) + key
 

@@ -64,7 +64,7 @@ class Dict:
 
     def local(self, key, default=None):
         """The value of `key`, or `default` if there is none."""
-        value = requests.own_value(self._node, self._key(key))
+        value = requests.shown_value(self._node, self._key(key))
         return default if value is None else decoded(value)
 
     def changes(self):
@@ -152,7 +152,7 @@ class Counter:
     @property
     def value(self):
         """The number in the node's own copy."""
-        return int(requests.own_value(self._node, self._key) or 0)
+        return int(requests.shown_value(self._node, self._key) or 0)
 
     async def get(self):
         """The number at some time during the call."""

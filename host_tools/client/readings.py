@@ -14,7 +14,7 @@ from host_tools.raftlib import reading as rules
 from host_tools.raftlib import reading_form
 
 FIELDS = "name", "unit", "min", "max", "max_age_s"
-SAMPLE = re.compile(rb"\[[-+.e\d]+, \d+, \d{6}, \d+\]")
+SAMPLE = re.compile(rb"\[[-+.e\d]+, \d+, \d{6}, \d+\] *")
 
 
 @dataclass(frozen=True)

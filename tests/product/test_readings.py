@@ -71,7 +71,7 @@ def test_a_restarted_board_soon_has_a_value_that_is_rarely_reported(tmp_path):
         assert values(pump) == [-2, -2]
 
 
-def test_a_second_sensor_takes_over_soon_but_never_with_an_older_value(tmp_path):
+def test_a_second_sensor_takes_over_from_a_failed_one_but_never_with_an_older_value(tmp_path):
     with running(tmp_path, 'node.air = node.reading("air", max_age_s=300)', 1, True) as pump:
         pump.simulation.run(5)
         first, second = (board.node.air for board in pump.boards)
@@ -82,7 +82,10 @@ def test_a_second_sensor_takes_over_soon_but_never_with_an_older_value(tmp_path)
         assert values(pump) == [-2, -2]
 
         second.report(1)
-        pump.simulation.run(4)
+        pump.simulation.run(180)
+        assert values(pump) == [-2, -2]
+        second.report(1)
+        assert not pump.simulation.run(45, lambda: None in values(pump))
         assert values(pump) == [1, 1]
 
         pump.cut_power(pump.boards[1], 5000)  # It forgets its report, so the other repeats that.
@@ -103,11 +106,67 @@ def test_a_bad_value_is_not_shared(tmp_path, bad):
 @pytest.mark.parametrize(
     "arguments, advice",
     [("'a/b'", "name"), ("'a', max_age_s=5", "20 to"), ("'a', min=3, max=1", "lower"),
-     ("'a', unit=5", "unit="), ("'a'); node.reading('a', min=0", "twice")],
+     ("'a', unit=5", "unit="), ("'a'); node.reading('a', min=0", "twice"),
+     ("'a', measure=5", "measure="), ("'a', tolerance=-1", "tolerance=")],
 )  # fmt: skip
 def test_a_bad_declaration_is_refused(tmp_path, arguments, advice):
     with running(tmp_path, f"node.reading({arguments})", 1) as pump:
         assert advice in until(pump, lambda: said(pump, "ValueError: "))[0]
+
+
+MEASURING = f"""
+    node.sample = 5
+    node.air = node.reading(
+        "air", max_age_s={MAX_AGE_S}, tolerance=2, measure=lambda: node.sample + 0
+    )
+"""
+
+
+def test_a_board_reports_the_state_of_its_own_sensor(tmp_path):
+    def states_after(seconds):
+        pump.simulation.run(seconds)
+        return [board.node.about["sensors"]["air"] for board in (source, spare)]
+
+    with running(tmp_path, MEASURING, 1, True) as pump:
+        pump.simulation.run(15)
+        source, spare = sorted(pump.boards, key=lambda board: board.id != board.node.air._board)
+        for sample, fault in (None, "silent"), (9, "differs"):
+            spare.node.sample = sample
+            assert states_after(15) == ["ok", "ok"] and states_after(10) == ["ok", fault]
+            spare.node.sample = 6
+            assert states_after(3) == ["ok", "ok"] and values(pump) == [5, 5]
+
+        assert len(said(pump, " no_sample ")) == 1 and not said(pump, " failure ")
+
+
+def test_a_task_that_misses_samples_is_not_failing(tmp_path):
+    program = f"""{PROGRAM}
+    @node.task
+    async def measure():
+        for _ in range(3):
+            node.air.report(1)
+            await asyncio.sleep(1)
+        raise OSError("no sensor")
+    """
+    with running(tmp_path, program, 1) as pump:
+        pump.simulation.run(20)
+
+        assert len(said(pump, " failure ")) > 3 and "failing" not in pump.boards[0].node.status()
+
+
+@pytest.mark.parametrize("sample", [7, None])
+def test_a_job_waits_for_the_first_value_but_not_for_ever(tmp_path, sample):
+    program = f"""{PROGRAM}
+    @node.exclusive("look")
+    async def look(number):
+        print("it sees", node.air.value)
+    """
+    with running(tmp_path, program, 1) as pump:
+        pump.simulation.run(15)
+        pump.boards[0].node.air.report(sample)
+        pump.simulation.run(12)
+
+        assert said(pump, "it sees") == said(pump, f"it sees {sample}") != []
 
 
 @pytest.mark.slow
@@ -115,7 +174,7 @@ def test_the_frost_guard_of_the_manual(tmp_path):
     app = re.search(
         r"```python\n(.*?)```", (MANUAL_FOLDER / "readings.md").read_text("utf-8"), re.S
     )[1]
-    assert len(app.replace("\n\n", "\n").splitlines()) <= 24
+    assert len([line for line in app.splitlines() if line]) <= 19
     projects.make(tmp_path, app, 1)
     with Project(tmp_path / "cluster.toml") as project:
         for celsius, heats in (-2, True), (4, True), (6, False), (4, False), (0, True), (85, False):

@@ -82,7 +82,9 @@ class Feed:
         else:
             # The log of a node that has just started is history: skip to the present state.
             self._looks += 1
-            if self._looks == START_LOOKS:
+            if self._looks == START_LOOKS and node.applied < node.core.commit:
+                self._looks -= 1
+            elif self._looks == START_LOOKS:
                 self._find_all(True)
             return
         self._after = node.applied
@@ -104,7 +106,8 @@ class Feed:
             if has_prefix(record, self._prefix):
                 _, key, value = self._changes().read((1, record))
                 found[key] = 1, record  # no copy of the whole store
-                if not even_unchanged and self._reported.get(key) == _checksum(value):
+                is_known = not even_unchanged and self._reported.get(key) == _checksum(value)
+                if is_known or self._node._is_outdated(key):
                     del found[key]
         self._found = [found[key] for key in sorted(found)]
 

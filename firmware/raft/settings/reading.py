@@ -1,13 +1,14 @@
 """A sensor's value that all boards share (manual/readings.md).
 
-The key `readings/NAME` expires with its value. It holds the JSON list [number, board, nonce, the
-value's age in seconds when it was written]. The cluster's time stands still in an outage, so each
-board also dates the value by its own clock.
+The key `readings/NAME` expires with its value, if the store has room for keys that expire.
+It holds the JSON list [number, board, nonce, the value's age in seconds when it was written]. The
+cluster's time stands still in an outage, so each board also dates the value by its own clock.
 
 A declaration is the row (name, unit, min, max, max_age_s). Each board's rows are in pages at
 `_readings/BOARD/PAGE`, like those of settings (rules.py).
 """
 
+import asyncio
 import json
 
 from raft import requests
@@ -16,7 +17,7 @@ from raft.requests import ClusterError
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Awaitable
+    from typing import Awaitable, Callable
 
     from raft.program import Node
 
@@ -31,22 +32,34 @@ POLL_MS = 500
 WRITE_MS = 6000  # that a value may have aged besides: by rounding, and within a write's timeout
 RETRY_MS, REVIEW_MS = 3000, 60000  # The declarations may have been deleted since.
 MAX_MISSING = 3  # that a status names
+SAMPLES = 3  # that `measure` takes between two writes
+TAKEOVER_MS = 10000  # A spare sensor takes over this long before the shared value would be lost.
+OUTAGE_MS = 5000  # A copy that is older than this has lost its leader.
+MAX_WAIT_MS = 600000  # for a first value; a job may be what reports it
+VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
 NEVER_MS = -(1 << 29)
 
 
-def declare_reading(node: "Node", *arguments: "str | float | None") -> "Reading":
+def declare_reading(
+    node: "Node", measure: "Callable | None", tolerance: "float | None", *arguments: object
+) -> "Reading":
     """arguments: see `reading_form.checked_row`. Raises ValueError."""
-    from raft.settings.reading_form import checked_row, known_reading
+    from raft.settings.reading_form import checked_row, known_reading, usual_tolerance
 
-    row = checked_row(*arguments)  # type: ignore[arg-type]
+    row = checked_row(*(arguments + (measure, tolerance)))  # type: ignore[arg-type]
     reading = known_reading(node, row)
     if not reading:
         if not node.readings:
+            node.about["sensors"] = {}
             node.beside("readings", _follow, node)
             node.beside("readings", _keep_published, node)
-        reading = Reading(node, row)
+        reading = Reading(node, row, usual_tolerance(row))
         node.readings += (reading,)
         node.beside("readings", reading.share)
+    if tolerance is not None:
+        reading.allowed_difference = tolerance
+    if measure:
+        node.beside(row[NAME], reading.take_samples, measure)
     return reading
 
 
@@ -69,14 +82,25 @@ def sample_in(row: tuple, stored: "bytes | None") -> tuple:
 class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
-    _stored = _number = _reported = None
+    _stored = _number = None
+    _reported: "tuple | None" = None  # the latest sample of this board, and its time
     _board = _age_s = _seen_ms = 0  # of the stored value; the last is when it arrived here
     # When the stored value was measured at the earliest, and when the copy was last known current
     _measured_ms = _current_ms = _written_ms = NEVER_MS
 
-    def __init__(self, node: "Node", row: tuple) -> None:
+    _sensor_ms: "int | None" = None  # since when this board is known to have a sensor
+    _expires = True  # whether its key is written with a time to live
+    _agreed_ms = 0  # when that last was within the tolerance of the shared value
+    _reporter: "asyncio.Task | None" = None
+    _failures: tuple = ()  # of the reporter, as of its last sample
+
+    def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
         self._node = node
         self.row = row
+        self.allowed_difference = tolerance
+        self._max_age_ms: int = 1000 * row[MAX_AGE_S]
+        self._interval_ms = min(self._max_age_ms // WRITES, MAX_INTERVAL_MS)
+        self.awaited_ms = min(self._max_age_ms, MAX_WAIT_MS)  # for which jobs still wait for it
         if IS_CLIENT:
             node.follow(PREFIX)
 
@@ -84,13 +108,69 @@ class Reading:
     def value(self) -> "float | None":
         """The latest number of any board; None if there is none, or if it may be too old."""
         age_ms = self._age_ms(self._measured_ms) + WRITE_MS
-        return self._number if age_ms < 1000 * self.row[MAX_AGE_S] else None
+        return self._number if age_ms < self._max_age_ms else None
+
+    def __call__(self) -> "float | None":
+        """The same as `value`, so that a schedule can take the reading itself."""
+        return self.value
 
     def report(self, value: "float | None") -> None:
         """Share that number soon, if the declaration allows it. This neither waits nor raises."""
+        now_ms = self._node.events.uptime()
+        if value is not None and self._sensor_ms is None:
+            self._sensor_ms = now_ms
         if fits(self.row, value):
             # The addition turns True into 1.
-            self._reported = value + 0, self._node.events.uptime()  # type: ignore[operator]
+            self._reported = value + 0, now_ms  # type: ignore[operator]
+            self._note_reporter()
+
+    def _note_reporter(self) -> None:
+        """After two samples in a row, the task's earlier exceptions were only missed samples."""
+        try:
+            self._reporter = asyncio.current_task()
+        except RuntimeError:  # An interrupt or a thread has no task.
+            return
+        for task in self._node.runner._running if self._node.runner else ():
+            if task.handle is self._reporter and task.failed_at:
+                if task.failed_at is self._failures:
+                    task.failed_at = ()
+                self._failures = task.failed_at
+
+    async def take_samples(self, measure: "Callable") -> None:
+        """The task that calls the app's function, which may be a coroutine function."""
+        self._sensor_ms, has_failed = self._node.events.uptime(), False
+        while True:
+            try:
+                sample = measure()
+                self.report(await sample if hasattr(sample, "send") else sample)
+                has_failed = False
+            except Exception as e:
+                if not has_failed:
+                    self._node.events("no_sample", name=self.row[NAME], error=repr(e))
+                has_failed = True
+            await sleep_ms(self._interval_ms // SAMPLES)
+
+    def sensor_state(self) -> str:
+        """For the status; empty if this board has no sensor. Call it every POLL_MS."""
+        if self._sensor_ms is None:
+            return ""
+        number, sampled_ms = self._reported or (None, self._sensor_ms)
+        shared = None if self._board == self._node.id else self.value
+        if number is None or shared is None or abs(number - shared) <= self.allowed_difference:
+            self._agreed_ms = sampled_ms
+        if self._age_ms(sampled_ms) >= self._max_age_ms:
+            return "" if self._has_passed_on() else "silent"
+        if number is None:
+            return "starting"
+        # The shared value lags, so only a lasting difference counts.
+        self._agreed_ms = max(self._agreed_ms, self._sensor_ms)
+        return "differs" if sampled_ms - self._agreed_ms >= self._max_age_ms else "ok"
+
+    def _has_passed_on(self) -> bool:
+        """Whether a job has reported the samples, which another board may be doing now."""
+        task = self._reporter
+        waiting = [one.holder for one in self._node.takings if one.observer]
+        return task is not None and (task.done() or task in waiting)
 
     def refresh(self) -> None:
         """Call it every POLL_MS. A new value was written after the copy was last current."""
@@ -102,39 +182,55 @@ class Reading:
                 self._stored, self._measured_ms = stored, self._current_ms - 1000 * self._age_s
                 self._seen_ms = node.events.uptime()
             self._current_ms = node.events.uptime() - node.stale_ms()
+        # An outage takes the value away as a start does, so jobs wait after both.
+        has_value = self.value is not None
+        if node.stale_ms() < OUTAGE_MS:
+            self.awaited_ms = 0 if has_value else max(0, self.awaited_ms - POLL_MS)
+        elif has_value:
+            self.awaited_ms = min(self._max_age_ms, MAX_WAIT_MS)
 
     async def share(self) -> None:
         """The task that writes this board's latest report, and repeats it while it is current."""
-        interval_ms = min(1000 * self.row[MAX_AGE_S] // WRITES, MAX_INTERVAL_MS)
         while True:
             await sleep_ms(POLL_MS)
-            is_due = self._age_ms(self._written_ms) >= interval_ms
-            if is_due and self._reported and self._board not in (0, self._node.id):
-                is_due = self._take_over(self._reported[1], 2 * interval_ms)
             # Without a leader, the write could wait until its value is old.
-            if self._reported and is_due and self._age_ms(self._current_ms) < 2 * interval_ms:
-                await self._write(*self._reported)
+            if self._reported and self._age_ms(self._current_ms) < 2 * self._interval_ms:
+                if sample := self._due_sample(self._reported):
+                    await self._write(*sample)
 
-    def _take_over(self, reported_ms: int, overdue_ms: int) -> bool:
-        """Whether to replace another board's value: by a newer report, or else by a repeat."""
-        if reported_ms > self._seen_ms - 1000 * self._age_s:
-            return self._age_ms(self._measured_ms) >= overdue_ms
-        if self._age_ms(self._seen_ms) < overdue_ms:
-            return False
-        if self.value is not None:
-            self._reported = self._number, self._measured_ms
-        return True
+    def _due_sample(self, own: tuple) -> "tuple | None":
+        """The (number, time) to write now. Another board stays the source until it fails."""
+        overdue_ms = min(2 * self._interval_ms, self._max_age_ms - WRITE_MS - TAKEOVER_MS // 2)
+        if self._board in (0, self._node.id):
+            is_due = self._age_ms(self._written_ms) >= self._interval_ms
+        else:
+            last_ms = max(overdue_ms, self._max_age_ms - WRITE_MS - TAKEOVER_MS)
+            sampled_ms = self._seen_ms - 1000 * self._age_s
+            is_newer = own[1] > sampled_ms
+            is_running_out = is_newer and self._age_ms(sampled_ms) >= last_ms
+            is_due = is_running_out or self._age_ms(self._seen_ms) >= overdue_ms
+        if not is_due:
+            return None
+        # The former source may have left a newer sample than this board has.
+        is_older = own[1] < self._measured_ms and self.value is not None
+        return (self._number, self._measured_ms) if is_older else own
 
     async def _write(self, number: float, reported_ms: int) -> None:
         node, age_s = self._node, self._age_ms(reported_ms) // 1000
         ttl_s = self.row[MAX_AGE_S] - age_s
         if ttl_s > 0:
             value = json.dumps([number, node.id, draw(100000, 999999), age_s]).encode()
+            value += b" " * (VALUE_BYTES - len(value))
             try:
-                put = requests.put(PREFIX + self.row[NAME].encode(), value, ttl_s)
-                await node.client().command(put)
+                key = PREFIX + self.row[NAME].encode()
+                await node.client().command(
+                    requests.put(key, value, ttl_s if self._expires else None)
+                )
             except ClusterError as e:  # The verdict shows it if that lasts.
                 if e.is_outage:
+                    return
+                self._expires = not self._expires  # The store may have room for a plain key.
+                if not self._expires:
                     return
             self._written_ms = node.events.uptime()
 
@@ -143,11 +239,15 @@ class Reading:
 
 
 async def _follow(node: "Node") -> None:
-    """Keeps the readings current, and names those without a value in the status."""
+    """Keeps the readings current, and the status informed of their values and sensors."""
     while True:
         missing, bits = [], 0
         for number, reading in enumerate(node.readings):
             reading.refresh()
+            if state := reading.sensor_state():
+                node.about["sensors"][reading.row[NAME]] = state
+            else:
+                node.about["sensors"].pop(reading.row[NAME], None)
             if reading.value is None:
                 missing.append(reading.row[NAME])
                 bits |= 1 << number

@@ -19,6 +19,8 @@ def checked_row(
     low: "float | None" = None,
     high: "float | None" = None,
     max_age_s: int = 120,
+    measure: object = None,
+    tolerance: "float | None" = None,
 ) -> tuple:
     """The declaration, as reading.py describes it. Raises ValueError."""
     if not _is_word(name, MAX_NAME) or "/" in name:
@@ -29,7 +31,17 @@ def checked_row(
         raise ValueError("reading %s: min= and max= are numbers, and min= the lower" % name)
     if type(max_age_s) is not int or not MIN_AGE_S <= max_age_s <= MAX_AGE_S:
         raise ValueError("reading %s: max_age_s= is %d to %d" % (name, MIN_AGE_S, MAX_AGE_S))
+    if measure is not None and not callable(measure):
+        raise ValueError("reading %s: measure= is a function, without calling it, or None" % name)
+    if tolerance is not None and not (type(tolerance) in (int, float) and tolerance >= 0):
+        raise ValueError("reading %s: tolerance= is a number, at least 0" % name)
     return name, unit or None, low, high, max_age_s
+
+
+def usual_tolerance(row: tuple) -> float:
+    """A tenth of the declared range. Without one, no difference is known to be too large."""
+    _, _, low, high, _ = row
+    return MAX_BOUND if low is None or high is None else (high - low) / 10
 
 
 def known_reading(node: "Node", row: tuple) -> "Reading | None":

@@ -27,7 +27,7 @@ class Setting:
     @property
     def value(self):
         """From the local copy. Raises ValueError if the stored value doesn't fit."""
-        seen = requests.own_value(self._node, self.store_key())
+        seen = requests.shown_value(self._node, self.store_key())
         if IS_CLIENT:
             self._seen = seen
         elif seen is not None or self._node.core and self._node.compaction.restored:

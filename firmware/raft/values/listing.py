@@ -65,4 +65,5 @@ def texts(node, prefix):
                 key = after[len(start) :].decode()
             except UnicodeError:
                 continue  # somebody else's: a dict has none that is no text
-            yield key
+            if not node._is_outdated(after):
+                yield key

@@ -48,6 +48,8 @@ def _row(call: NodeCall, method: str) -> tuple[Any, ...] | None:
         keywords = ", ".join(f"{name}=" for name in parameters[len(positional) :])
         raise ValueError(f"node.{method}() takes {' and '.join(positional)}, and then {keywords}")
     values = dict(zip(parameters, call.arguments, strict=False)) | call.values
+    trees.pop("measure", None)  # It is a function, and no part of the declaration.
+    values.pop("measure", None)
     if any(values[name] is None and ast.unparse(tree) != "None" for name, tree in trees.items()):
         return None
     return tuple(check(*map((DEFAULTS | values).get, parameters)))
