@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 ROUND_MS = 3000  # between two rounds of status requests
 WATCHED_MS = 15000  # Those rounds go on for so long after a page's last request.
 REVIEW_MS, IDLE_REVIEW_MS = 15000, 60000  # between two reads of the declarations
+_ASKING = "still asking…"  # as in the page's words.js
 MAX_NAMES = 48  # of each: settings, readings, schedules and other jobs
 
 
@@ -50,7 +51,14 @@ class Catalog:
     def peer_rows(self) -> list:
         """The page's row for each other node (manual/protocol.md)."""
         self._watched_ms = self._node.events.uptime()
-        return list(self._peer_rows.values())
+        if self._peer_rows:
+            return list(self._peer_rows.values())
+        return [["other", peer, _ASKING, False] for peer in self._peers()]
+
+    def _peers(self) -> list:
+        if IS_CLIENT:
+            return list(self._node.connection.addresses)
+        return self._node.others()
 
     async def _refresh_readings(self) -> None:
         while True:
@@ -80,19 +88,15 @@ class Catalog:
 
     async def _read_peers(self) -> None:
         node = self._node
-        if IS_CLIENT:
-            peers = list(node.connection.addresses)
-        else:
-            peers = node.others()
         rows = {}
         try:
-            for peer in peers:
+            for peer in self._peers():
                 rows[peer] = self._peer_row(peer, await member_status(node, peer))
         finally:
             self._peer_rows = rows
 
     def _peer_row(self, peer: int, status: "dict | bool | None") -> list:
-        if not isinstance(status, dict):
+        if not isinstance(status, dict) or "more" in status:
             return ["other", peer, "sends no status" if status else "doesn't answer", True]
         self._left_over[peer] = [
             prefix

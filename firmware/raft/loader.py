@@ -62,7 +62,7 @@ ON_DEMAND = (
     "raft.schedules.control raft.schedules.declare raft.schedules.history "
     "raft.schedules.recorder raft.schedules.replay "
     "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
-    "raft.remote.agent "
+    "raft.remote.agent raft.report.app_fields raft.report.pages "
     "raft.report.incidents raft.report.io_fields raft.report.job_fields "
     "raft.report.machine_fields raft.report.status raft.report.store_fields "
     "raft.report.task_fields raft.server.admin raft.server.capacity raft.server.handover "

@@ -11,10 +11,12 @@ from raft.schedules.ledger import PREFIX, Record
 from raft.server.memory import make_room
 from raft.values.summaries import (
     CHECKSUM_ROUNDS,
-    FOREIGN,
-    UNREACHABLE,
+    MAX_PAGES,
+    Summary,
+    add_page,
     are_compared,
     foreign_among,
+    next_request,
     schedule_names,
     standing,
     summary,
@@ -66,10 +68,10 @@ async def survey(node) -> dict:
                 known = bool(status["leader"]), members["index"]
         status = None  # freed before the next one arrives
     for member in foreign_among(standings):
-        summaries[member], terms[member] = FOREIGN, (0, 0)
+        summaries[member], terms[member] = Summary("foreign"), (0, 0)
     leader = node.core.leader if node.core.leader in busy else max(terms.values())[1]
     for member in busy:
-        summaries[member] = (busy[member], leader) + UNREACHABLE[2:]
+        summaries[member] = Summary(busy[member], leader)
     if busy and members["index"] < 0:
         raise NotCommitted("no node has the heap for a status now")
     if IS_CLIENT:
@@ -85,7 +87,7 @@ async def survey(node) -> dict:
         make_room(node, CLIENT_CODE_BYTES)
     from raft.verdict import judge
 
-    return judge(members, leader, last, summaries, runs, clients)
+    return judge(members, leader, last, summaries, runs, clients, () if clients else [node.id])
 
 
 async def _all_statuses(node, members: list) -> dict:
@@ -107,7 +109,7 @@ def _add_heard(core, summaries: dict) -> None:
             if member not in summaries and not peer.silent and (peer.match or peer.doubts):
                 known = {
                     "leader": core.leader, "doubt": peer.doubts, "overfull": peer.is_overfull,
-                    "behind": core.commit - peer.match > FAR_BEHIND,
+                    "behind": core.commit - peer.match > FAR_BEHIND, "more": 0,
                 }  # fmt: skip
                 summaries[member] = summary(known)
     elif core.leader and core.leader not in summaries:
@@ -116,9 +118,19 @@ def _add_heard(core, summaries: dict) -> None:
 
 async def member_status(node, member: int):
     """A dict; the member's fault if it has no heap for one; None if it doesn't reply."""
+    status = await _page(node, member, b"")
+    for _ in range(MAX_PAGES):
+        request = isinstance(status, dict) and next_request(status)
+        page = request and await _page(node, member, request)
+        if not (isinstance(page, dict) and add_page(status, page)):
+            break
+    return status
+
+
+async def _page(node, member: int, request: bytes):
     if IS_CLIENT:
         for _ in range(ATTEMPTS):
-            reply = await node.connection.ask(member, STATUS, b"", WAIT_MS, POLL_MS)
+            reply = await node.connection.ask(member, STATUS, request, WAIT_MS, POLL_MS)
             if reply and reply[0] == OK:
                 return json.loads(reply[1])
             if reply and reply[0] == BUSY:
@@ -131,10 +143,10 @@ async def member_status(node, member: int):
 
         return status(node)
     address = node.clients.get(member)
-    return address and await _request(node, member, address)
+    return address and await _request(node, member, address, request)
 
 
-async def _request(node, member: int, address):
+async def _request(node, member: int, address, request: bytes):
     if node not in _callers:
         _callers[node] = caller_of(node)
     caller, number = _callers[node], draw(2, MAX_NUMBER)
@@ -142,7 +154,7 @@ async def _request(node, member: int, address):
     endpoint.joins = False  # the length field of a reply may include a pace
     try:
         for _ in range(ATTEMPTS):
-            endpoint.send(caller.frame(caller.request(member, STATUS, number)), address)
+            endpoint.send(caller.frame(caller.request(member, STATUS, number, request)), address)
             sent, reply = ticks_ms(), None
             while not reply and ticks_diff(ticks_ms(), sent) < WAIT_MS:
                 await sleep_ms(POLL_MS)

@@ -7,18 +7,26 @@ from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import LAST_INDEX
 from raft.values.summaries import UNREACHABLE, schedule_names, summary  # noqa: F401 - released here
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.values.summaries import Summary
+
 # The types of problems (manual/troubleshooting.md), and what each says of its subject
 PHRASES = {
     "no_majority": "has no majority",
     "no_leader": "has no leader",
+    "slow": "has a leader that hasn't replied in time",
     "last_index": "has used up its log indexes",
     "unreachable": "doesn't answer",
     "busy": "is too busy to send its status",
+    "incomplete": "hasn't reported all of its state",
+    "no_member": "is no member",
     "damaged": "can't trust its flash",
     "empty": "has an empty log, and no vote until it has caught up",
     "foreign": "has the log of another founding",
     "overfull": "is overfull",
     "lagging": "doesn't keep up",
+    "app_failed": "has an app that has failed",
     "disabled": "has disabled its app or a task",
     "machine": "has a faulty state machine",
     "inconsistent": "differ in their keys and values",
@@ -39,8 +47,12 @@ PHRASES = {
     "misfit": "has a value that its app doesn't allow",
     "failing": "keeps failing",
     "no_value": "has no current value",
+    "no_sensor": "has no sensor that has delivered a sample yet",
+    "silent": "delivers no samples",
+    "differs": "differs from the sensor in use",
     "no_time": "is unknown",
 }
+_RELAY_FAULTS = "no_proof", "stuck"
 START_MS = 60000  # in which a board that has started may lack an input that the others have
 
 
@@ -51,81 +63,133 @@ def member_ids(members) -> list:
     )
 
 
-def judge(members, leader: int, last: int, summaries, runs, clients=()) -> dict:
+def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=()) -> dict:
     """The verdict: `healthy`, `spare`, `problems` and `text`.
 
-    leader: 0 if there is none. last: the log's last index. summaries: by id, of the boards that
-    have replied. runs: (result, problem) of each schedule's record. clients: the ids of the client
-    boards that should have replied.
+    leader: 0 if none has replied. last: the log's last index. summaries: by id, of the boards that
+    have replied. runs: (result, problem) of each schedule's record; None if the leader hasn't
+    served that read. clients: the ids of the client boards that should have replied. listed: the
+    ids of the nodes that should be members.
     """
-    voters, problems = members["voters"], []
-    jobs: dict = {}
-    able: dict = {}  # by job: how many boards could do it
-    troubles: dict = {}  # by job: one that any board sees
-    apps = []
+    voters, ids, problems = members["voters"], member_ids(members), []
+    everyone, sound = [], []  # The latter has (name, summary) of each board without a fault.
     voting = fit = 0
-    for board in member_ids(members) + list(clients):
-        fault, follows, is_disabled, own, _, doubted, seen = summaries.get(board, UNREACHABLE)[:7]
-        if leader and not follows:
-            fault = fault or "lagging"
+    for board in ids + list(clients):
+        one = summaries.get(board, UNREACHABLE)
+        fault = one.fault or ("lagging" if leader and not one.leader else "")
         if board in voters:
             voting += fault not in ("unreachable", "damaged", "empty", "foreign")
             fit += not fault
         subject = ("client %d" if board in clients else "node %d") % board
+        everyone.append(one)
         if fault:
             problems.append((subject, fault))
         else:
-            apps.append((subject,) + summaries[board][7])
-        if is_disabled:
-            problems.append((subject, "disabled"))
-        if doubted:
-            sources = doubted[0], subject, doubted[1]
-            problems.append(("the time from %s on %s and that from %s" % sources, "clock"))
-        unable = []
-        for name, trouble in seen:
-            if trouble in ("no_proof", "stuck"):
-                problems.append(("job %s on %s" % (name, subject), trouble))
-                unable.append(name)
-            elif trouble in PHRASES:
-                troubles[name] = trouble
-        for name in own:
-            is_able = own[name][0] in ("running", "waiting") and not (fault or name in unable)
-            able[name] = able.get(name, 0) + is_able
-            jobs.setdefault(name, []).append(own[name])
-    for board in sorted(summaries):
-        if summaries[board][0] == "foreign" and board not in member_ids(members):
-            problems.append(("node %d" % board, "foreign"))
-    problems += _replica_problems(summaries)
+            sound.append((subject, one))
+        problems += _board_problems(subject, one)
+    problems += _non_members(ids, listed, summaries) + _replica_problems(summaries)
     needed = len(voters) // 2 + 1
-    if voting < needed or not leader:
-        # No job can run then, so the jobs' own problems would add nothing.
-        return _verdict(
-            0, [("cluster", "no_majority" if voting < needed else "no_leader")] + problems
-        )
+    if voting < needed or not leader or runs is None:
+        # No job is known to run then, so the jobs' own problems would add nothing.
+        is_led = leader or any([one.leader and one.leader not in summaries for one in everyone])
+        fault = "no_majority" if voting < needed else "slow" if is_led else "no_leader"
+        return _verdict(0, [("cluster", fault)] + problems)
     if last + 1 >= LAST_INDEX:
         problems.append(("cluster", "last_index"))
-    for name in sorted({name for found in summaries.values() for name in found[4]}):
+    for name in sorted({name for one in summaries.values() for name in one.misfits}):
         problems.append(("setting " + name, "misfit"))
-    # A busy node doesn't list its jobs, and may hold any of them.
-    unseen = [("running", 0, "") for found in summaries.values() if found[0] == "busy"]
-    for name in sorted(jobs):
-        fault = _job_fault(jobs[name] + unseen, *runs.get(name, ("", ""))) or troubles.get(name)
+    # Such a board may hold any job, and may be the only one that has some other.
+    has_unseen = any([one.fault in ("busy", "incomplete") for one in everyone])
+    problems += _job_problems(everyone, runs, has_unseen)
+    problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
+    spare = 0 if has_unseen else min(fit - needed, _fewest_able(everyone, sound) - 1)
+    return _verdict(max(0, spare), problems)
+
+
+def _board_problems(board: str, one: "Summary") -> list:
+    problems = [(board, one.app_fault)] if one.app_fault else []
+    if one.doubted:
+        sources = one.doubted[0], board, one.doubted[1]
+        problems.append(("the time from %s on %s and that from %s" % sources, "clock"))
+    for name, trouble in one.troubles:
+        if trouble in _RELAY_FAULTS:
+            problems.append(("job %s on %s" % (name, board), trouble))
+    for name, state in one.sensors:
+        if state in PHRASES:
+            problems.append(("sensor %s on %s" % (name, board), state))
+    return problems
+
+
+def _non_members(ids: list, listed, summaries: dict) -> list:
+    types = {board: "no_member" for board in listed if ids}
+    types.update({board: "foreign" for board in summaries if summaries[board].fault == "foreign"})
+    return [("node %d" % board, types[board]) for board in sorted(types) if board not in ids]
+
+
+def _fewest_able(everyone: list, sound: list) -> int:
+    """The number of boards that can serve the job or the reading that has the fewest."""
+    able = [one for _, one in sound if not one.app_fault]
+    fewest = len(able)
+    for one in everyone:
+        for name in one.uses:
+            if (name, "differs") in one.sensors:  # The wrong sensor may be the next to take over.
+                return 0
+            fewest = min(fewest, sum([(name, "ok") in other.sensors for other in able]))
+        for job in one.jobs:
+            fewest = min(fewest, sum([_can_take(other, job) for other in able]))
+    return fewest
+
+
+def _can_take(one: "Summary", job: tuple) -> bool:
+    """Whether that board could do the job as another has it: with its function and its relays."""
+    wanted, _, _, _, needs_function, needed_outputs = job
+    broken, can = [name for name, trouble in one.troubles if trouble in _RELAY_FAULTS], False
+    for name, state, has_reason, _, has_function, outputs in one.jobs:
+        # Any job may need a lock that has no function, such as that of a shared pump.
+        if name in broken and (name == wanted or not has_function):
+            return False
+        if name == wanted and _is_ready(state, has_reason):
+            can = outputs >= needed_outputs and (has_function or not needs_function)
+    return can
+
+
+def _is_ready(state: str, has_reason: bool) -> bool:
+    """A board that waits without an obstacle takes the lock as soon as it is free."""
+    return state == "running" or state == "waiting" and not has_reason
+
+
+def _job_problems(everyone: list, runs: dict, has_unseen: bool) -> list:
+    problems = []
+    troubles = {
+        name: trouble
+        for one in everyone
+        for name, trouble in one.troubles
+        if trouble in PHRASES and trouble not in _RELAY_FAULTS
+    }
+    for name in sorted({job[0] for one in everyone for job in one.jobs}):
+        jobs = [job for one in everyone for job in one.jobs if job[0] == name]
+        fault = _job_fault(jobs, has_unseen, *runs.get(name, ("", ""))) or troubles.get(name)
         if fault:
             problems.append(("job " + name, fault))
-    problems += _app_problems(apps, "time" in [problem[1] for problem in problems])
-    return _verdict(max(0, min([fit - needed] + [count - 1 for count in able.values()])), problems)
+    return problems
 
 
-def _app_problems(apps: list, is_time_named: bool) -> list:
-    """apps: of each sound board, its name and the fields failing, readings, clock and uptime_ms."""
+def _app_problems(sound: list, is_time_named: bool) -> list:
     problems, readers, clocks = [], [], []
-    for board, failing, readings, clock, uptime_ms in apps:
-        problems += [("task %s on %s" % (name, board), "failing") for name in failing]
-        if readings is not None:
-            readers.append((board, uptime_ms, ["reading " + name for name in readings]))
-        if clock != 0 and not is_time_named:
-            clocks.append((board, uptime_ms, [] if clock else ["the time of day"]))
-    return problems + _missing(readers, "no_value") + _missing(clocks, "no_time")
+    has_started: dict = {}  # by reading: whether any of its sensors has
+    for board, one in sound:
+        problems += [("task %s on %s" % (name, board), "failing") for name in one.failing]
+        if one.no_values is not None:
+            readers.append((board, one.uptime_ms, ["reading " + name for name in one.no_values]))
+        if one.has_time is not None and not is_time_named:
+            clocks.append((board, one.uptime_ms, [] if one.has_time else ["the time of day"]))
+        for name, state in one.sensors:
+            has_started[name] = has_started.get(name) or state != "starting"
+    problems += _missing(readers, "no_value")
+    for name in sorted(has_started):
+        if not has_started[name] and ("reading " + name, "no_value") not in problems:
+            problems.append(("reading " + name, "no_sensor"))
+    return problems + _missing(clocks, "no_time")
 
 
 def _missing(users: list, type_: str) -> list:
@@ -145,14 +209,14 @@ def _replica_problems(summaries: dict) -> list:
     problems = []
     first: dict = {}
     for board in sorted(summaries):
-        store = summaries[board][8]
+        store = summaries[board].checksum
         sums = [("inconsistent", store[0], store[1])] if store else []
-        if MAY_ADD_MACHINE:
-            for applied, has_problem, platform, checksum in summaries[board][9:]:
-                if has_problem:
-                    problems.append(("node %d" % board, "machine"))
-                elif checksum is not None:
-                    sums.append(("diverged", (applied, platform), checksum))
+        if MAY_ADD_MACHINE and summaries[board].machines:
+            applied, has_problem, platform, checksum = summaries[board].machines
+            if has_problem:
+                problems.append(("node %d" % board, "machine"))
+            elif checksum is not None:
+                sums.append(("diverged", (applied, platform), checksum))
         for type_, point, checksum in sums:
             other, expected = first.setdefault(point, (board, checksum))
             if checksum != expected:
@@ -160,17 +224,18 @@ def _replica_problems(summaries: dict) -> list:
     return problems
 
 
-def _job_fault(jobs: list, result: str, problem: str) -> str:
-    """jobs: [state, pause, reason, ...] of each board that has this job."""
-    if any([job[0] == "failed" for job in jobs]):
+def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:
+    """jobs: this job's item of `Summary.jobs`, from each board that has one."""
+    if any([job[1] == "failed" for job in jobs]):
         return "failed"
-    # A board that waits without an obstacle takes the lock as soon as it is free. So the job is
-    # being handed over, or its holder is a board whose status is missing here.
-    if not any([job[0] == "running" or job[0] == "waiting" and not job[2] for job in jobs]):
+    # Boards that have only its output never take it. If one that would is ready, the job is being
+    # handed over, or its holder is a board whose status is missing here.
+    takers = [job for job in jobs if job[4] or job[1] == "running"] or jobs
+    if not (has_unseen or any([_is_ready(job[1], job[2]) for job in takers])):
         return "no_holder"
     if problem in PHRASES:
         return problem
-    if any([job[0] == "running" and job[2] and job[3:] for job in jobs]):
+    if any([job[1] == "running" and job[2] and job[3] for job in jobs]):
         return "blocked"
     return result if result in PHRASES else ""
 

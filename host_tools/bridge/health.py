@@ -14,6 +14,7 @@ from host_tools.client.settings import Statuses
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, survey, verdict
 
+HIDING_JOBS = "unreachable", "busy", "incomplete", "disabled", "app_failed"  # types of problems
 JITTER_S = 10  # of a time that is computed from a countdown: a smaller change isn't published
 
 
@@ -47,7 +48,7 @@ class Health:
             self.readings = surveyed.readings
         elif self.readings:
             self.readings = [replace(one, value=None) for one in self.readings]
-        is_absent = any(type_ in ("unreachable", "busy", "disabled") for _, type_ in found.problems)
+        is_absent = any(type_ in HIDING_JOBS for _, type_ in found.problems)
         holders = surveyed.busy_holders
         jobs = [replace(job, holder=holders.get(job.name, job.holder)) for job in surveyed.jobs]
         self._note_jobs(jobs, bool(surveyed.leader) and not is_absent)

@@ -17,7 +17,7 @@ from host_tools.client import operations, schedules
 from host_tools.client.pending import NotCommitted, Refused
 from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.settings import Statuses
-from host_tools.client.status import rightful
+from host_tools.client.status import Status, parsed, rightful
 from host_tools.raftlib import (
     control,
     counters,
@@ -43,7 +43,7 @@ HAS_NO_RUNS = "is an exclusive job or a lock, and only a schedule has runs; a pa
 CONTENDED = "the schedule's record keeps changing: try again"
 
 
-def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses:
+def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> dict[int, Status]:
     """Of nodes and client boards. Raises NotCommitted if no node answers, not even as busy."""
     asks = client._asks
     end = asks.now() + client.timeout
@@ -52,7 +52,7 @@ def statuses(client: Client, client_board_s: float = CLIENT_BOARD_S) -> Statuses
             break
         if asks.now() >= end:
             raise NotCommitted(f"no node answers: {client.advice}")
-    return {**rightful(nodes), **client._client_statuses(client_board_s)}
+    return parsed({**rightful(nodes), **client._client_statuses(client_board_s)})
 
 
 def read(client: Client, seen: Statuses | None = None) -> list[Job]:
@@ -88,12 +88,12 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
             job = replace(job, paused_s=schedules.pause_left_s(paused_s))
     if job.name and not job.holder:
         lock = client.get(job.name)
-        # A short status has no jobs, nor has one that would exceed a datagram.
+        # A short status has no jobs, and an incomplete one may lack them.
         holder = holder_of(lock)
         if holder in client.busy_nodes or "jobs" not in seen.get(holder, {"jobs": {}}):
             job = replace(job, holder=holder, boards=(*job.boards, holder))
         reports = schedules.reports_of(seen, job.name).values()
-        is_awaited = any(state == "waiting" and not reason for state, _, reason, *_ in reports)
+        is_awaited = any(one.state == "waiting" and not one.reason for one in reports)
         job = replace(job, is_free=is_awaited and schedules.is_free(lock))
     for run in _runs(client, job.name, bool(job.boards))[:1] if job.result else ():
         if run.number == job.runs or run.result == job.result == schedules.MISSED:
@@ -244,8 +244,8 @@ def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
         board
         for board, report in reports.items()
         # A board that has the output but not the schedule sends a short report too.
-        if len(report) < schedules.REPORT_SIZE
-        and (report[0] == "running" or seen[board].get("version") != version.VERSION)
+        if not report.takes_commands
+        and (report.state == "running" or seen[board].get("version") != version.VERSION)
     )
     if old:
         subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"

@@ -25,9 +25,10 @@ from host_tools.client.pending import (
 )
 from host_tools.client.protocol import Exchange
 from host_tools.config.cluster import Member
-from host_tools.raftlib import admin, kv, listing, messages, requests
+from host_tools.raftlib import admin, kv, listing, messages, requests, summaries
 from host_tools.raftlib import members as roles
 
+PAGE_S = 3.0  # for each page of a status after the first
 OPEN_CHANGE = "it may have taken effect, or may yet: see `raftctl members`, or try again"
 
 
@@ -128,7 +129,24 @@ def statuses(
         elif status == messages.BUSY:
             short[node] = busy.short_status(node, leader, result)
     asks.short_statuses = {n: s for n, s in asks.short_statuses.items() if n not in wanted} | short
+    yield from _later_pages(asks, found)
     return dict(sorted(found.items()))
+
+
+def _later_pages(asks: Exchange, found: dict[int, dict[str, Any]]) -> Steps[None]:
+    """Complete these statuses. One that still lacks a page afterwards keeps its field `more`."""
+    replying = list(found)
+    for _ in range(summaries.MAX_PAGES):
+        wanted, replying = {node: summaries.next_request(found[node]) for node in replying}, []
+        for request in sorted(set(wanted.values()) - {b""}):
+            nodes = [node for node in wanted if wanted[node] == request]
+            # A dead node may have used up the caller's time, so each page gets its own.
+            deadline = asks.now() + min(PAGE_S, asks.timeout)
+            question = Each(nodes, messages.STATUS, request, deadline, insists=True)
+            while reply := (yield question):
+                node, status, _, result = reply
+                if status == messages.OK and summaries.add_page(found[node], json.loads(result)):
+                    replying.append(node)
 
 
 def members(asks: Exchange) -> Steps[Membership]:

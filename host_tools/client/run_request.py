@@ -57,9 +57,9 @@ def _require_able(client: Client, name: str, board: int) -> None:
             raise Refused(f"{client.cluster.path.name} has no board {board}")
         raise Refused(f"board {board} doesn't answer: see `raftctl status`")
     report = schedules.reports_of(seen, name).get(board)
-    if not (report or schedules.may_omit_jobs(seen[board])):
+    if not report and seen[board].is_complete:
         raise Refused(f"board {board} doesn't have the job {name}: check its app")
-    if report and report[2] == NO_PINS:
+    if report and report.reason == NO_PINS:
         raise Refused(f"node {board} is a computer without real pins, so it never runs {name}")
     jobs.require_new(client, name, seen, "the choice of a board")
 

@@ -4,10 +4,10 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from host_tools.client.settings import Statuses
-from host_tools.client.status import rightful
+from host_tools.client.status import JobReport, parsed, rightful
 from host_tools.raftlib import control, counters, hold_format, ledger, padded
 
 PREFIX = ledger.PREFIX
@@ -15,7 +15,6 @@ NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
     "new", "running", "done", "cut", "failed", "missed", "skipped", "stopped",
 )  # fmt: skip
 MAX_NUMBER = 1 << 32  # in a record; also keeps its times within what `datetime` takes
-REPORT_SIZE = 5  # of a schedule's entry in a status, since version 0.4.0
 WAITING = "waiting"  # in the place of a problem, though it is none
 LOCK_PAUSED = "paused"  # likewise
 PROBLEMS = {
@@ -120,14 +119,9 @@ def pause_left_s(seconds: int) -> int | None:
     return None if seconds >= hold_format.FOR_EVER_S else max(0, seconds)
 
 
-def reports_of(statuses: Statuses, name: str) -> dict[int, list[Any]]:
+def reports_of(statuses: Statuses, name: str) -> dict[int, JobReport]:
     """That job's entry in each status that has one."""
-    return {b: one["jobs"][name] for b, one in statuses.items() if name in one.get("jobs", {})}
-
-
-def may_omit_jobs(status: Mapping[str, Any]) -> bool:
-    """Whether a node's status was too long for its jobs. Then it has left out this field too."""
-    return "room" in status and not status.keys() & {"jobs", "state_version"}
+    return {board: one.jobs[name] for board, one in parsed(statuses).items() if name in one.jobs}
 
 
 def record(value: bytes | None) -> Record | None:
@@ -162,19 +156,18 @@ def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
         for key, value in values.items()
         if key.startswith(PREFIX) and (found := record(value))
     }
-    reports: dict[str, dict[int, list[Any]]] = {name: {} for name in records}
-    for board, status in sorted(rightful(statuses).items()):
-        for name, report in status.get("jobs", {}).items():
+    reports: dict[str, dict[int, JobReport]] = {name: {} for name in records}
+    for board, status in sorted(parsed(rightful(statuses)).items()):
+        for name, report in status.jobs.items():
             reports.setdefault(name, {})[board] = report
     return [_job(name, reports[name], records.get(name)) for name in sorted(reports)]
 
 
-def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Job:
-    """reports: by board, as firmware/raft/report/job_fields.py gives them."""
-    holder = next((board for board, report in reports.items() if report[0] == "running"), None)
-    is_schedule = not reports or any(len(report) > 3 for report in reports.values())
+def _job(name: str, reports: Mapping[int, JobReport], last: Record | None) -> Job:
+    holder = next((board for board, report in reports.items() if report.state == "running"), None)
+    is_schedule = not reports or any(report.is_schedule for report in reports.values())
     relevant = [reports[holder]] if holder else reports.values()
-    reason = next((report[2] for report in relevant if report[2]), "")
+    reason = next((report.reason for report in relevant if report.reason), "")
     if not (last and is_schedule):
         return Job(name, is_schedule, tuple(reports), holder, reason)
     return Job(
@@ -189,7 +182,7 @@ def _job(name: str, reports: Mapping[int, list[Any]], last: Record | None) -> Jo
         last_utc=None if last.result == MISSED else last.due or None,
         done_s=last.done_s if last.done_s < ledger.ALL_DONE_S else 0,
         next_utc=None if last.problem == "setting" else last.next or None,
-        next_in_s=next(iter(reports[holder][3:]), None) if holder else None,
+        next_in_s=reports[holder].due_s if holder else None,
         missed=last.missed,
         cut=last.cut,
         is_requested=last.asked > 0,

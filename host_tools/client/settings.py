@@ -13,9 +13,9 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from host_tools.client import operations
-from host_tools.client.pending import NO_EFFECT, Each, NotCommitted, Steps, as_bytes
+from host_tools.client.pending import NO_EFFECT, NotCommitted, Steps, as_bytes
 from host_tools.client.protocol import Exchange
-from host_tools.raftlib import messages, setting_entry, setting_form, setting_publish, shared
+from host_tools.raftlib import setting_entry, setting_form, setting_publish, shared
 from host_tools.raftlib import setting_rules as rules
 
 Row = tuple[Any, ...]
@@ -120,7 +120,7 @@ def current(asks: Exchange, declared: Iterable[Declaration], seen: Statuses) -> 
 def declares(asks: Exchange, board: int, seen: Statuses, field: str) -> bool:
     """Whether that board's pages still count. field: what its status has if they do."""
     if board in seen:
-        return bool({field, "left_out"} & seen[board].keys())
+        return bool({field, "left_out", "more"} & seen[board].keys())
     members = [status["members"] for status in seen.values() if "members" in status]
     roles = "voters", "standby", "learners", "dead"
     is_member = any(board in one[role] for one in members for role in roles)
@@ -135,14 +135,7 @@ def confirmed(
         return []
     boards = asks.nodes() & {board for one in declared for board in one.boards}
     wait_s = min(STATUS_S, (deadline - asks.now() if deadline else asks.timeout) / 2)
-    question = Each(
-        boards or {asks.leader} & asks.nodes(), messages.STATUS, b"", asks.now() + wait_s
-    )
-    seen = {}
-    while reply := (yield question):
-        node, status, _, result = reply
-        if status == messages.OK:
-            seen[node] = json.loads(result)
+    seen = yield from operations.statuses(asks, boards or {asks.leader}, asks.now() + wait_s)
     return current(asks, declared, seen)
 
 

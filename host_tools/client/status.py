@@ -1,6 +1,6 @@
 """What statuses say: who leads, who is a member, how full the store is, how worn a flash."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -9,6 +9,69 @@ from host_tools.raftlib import summaries
 ENDURANCE = 100_000  # erases that a sector takes at least (W25Q32 datasheet, "Features")
 LEAST_UPTIME_MS = 60_000  # what a node has done in less tells nothing of years
 MS_PER_YEAR = 365.25 * 24 * 3600 * 1000
+
+
+@dataclass(frozen=True)
+class JobReport:
+    """One board's part in a job (firmware/raft/report/job_fields.py)."""
+
+    state: str  # "waiting", "running", "done", "failed" or "declined"
+    retry_s: int  # for which the lock must be free before this board takes it again
+    reason: str
+    trouble: str  # a type of problem that this board sees, or ""
+    is_schedule: bool
+    takes_commands: bool  # Only a schedule of version 0.4.0 or later does.
+    due_s: int | None
+    paused_s: int
+
+    @classmethod
+    def parse(cls, entry: list[Any], trouble: str) -> "JobReport":
+        state, retry_s, reason, *schedule = entry
+        return cls(
+            state,
+            retry_s,
+            reason,
+            trouble,
+            is_schedule=bool(schedule),
+            takes_commands=len(schedule) > 1,
+            due_s=schedule[0] if schedule else None,
+            paused_s=schedule[1] if schedule[1:] else 0,
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class Status(Mapping[str, Any]):
+    """The status of a node or a client board of any version. As a mapping it has the raw fields."""
+
+    fields: Mapping[str, Any]
+    is_complete: bool  # If not, a missing job or field means nothing.
+    jobs: Mapping[str, JobReport]
+    summary: summaries.Summary  # its app, sensors and faults, as the verdict reads them
+
+    @classmethod
+    def parse(cls, fields: Mapping[str, Any]) -> "Status":
+        """A status that is parsed already is returned as it is."""
+        if isinstance(fields, Status):
+            return fields
+        troubles = dict(fields.get("troubles", ()))
+        jobs = {
+            name: JobReport.parse(entry, troubles.get(name, ""))
+            for name, entry in fields.get("jobs", {}).items()
+        }
+        return cls(fields, summaries.is_complete(fields), jobs, summaries.summary(fields))
+
+    def __getitem__(self, name: str) -> Any:
+        return self.fields[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.fields)
+
+    def __len__(self) -> int:
+        return len(self.fields)
+
+
+def parsed(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, Status]:
+    return {board: Status.parse(fields) for board, fields in statuses.items()}
 
 
 @dataclass(frozen=True)
@@ -82,6 +145,11 @@ def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
     leaders = {s["term"]: node for node, s in statuses.items() if s["role"] == "leader"}
     newest = max((s["term"] for s in statuses.values()), default=0)
     return leaders.get(newest, 0)
+
+
+def silent_leaders(statuses: Mapping[int, Mapping[str, Any]]) -> set[int]:
+    """The nodes that others follow, but that have sent no status."""
+    return {status["leader"] for status in rightful(statuses).values()} - {0, *statuses}
 
 
 def members_of(statuses: Mapping[int, Mapping[str, Any]]) -> dict[str, Any]:

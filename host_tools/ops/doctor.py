@@ -26,7 +26,7 @@ from host_tools.text import failed
 ERROR, WARNING = "error", "warning"
 SEVERITIES = (ERROR, WARNING)
 NOTE = "note"  # worth knowing, though the cluster is healthy
-SILENCE = "unreachable", "no_majority", "no_leader"  # types of problems, like the next
+SILENCE = "unreachable", "no_majority", "no_leader", "slow"  # types of problems, like the next
 GRAVE = *SILENCE, "overfull", "foreign", "empty"
 
 WEAK_DBM = -75  # below it, Wi-Fi falls back to slow rates, and sends much of it again

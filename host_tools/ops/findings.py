@@ -1,6 +1,6 @@
 """Remarks of `raftctl status` that are no part of the verdict."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -22,8 +22,9 @@ CAUSES = {
 
 
 def remarks(survey: Survey) -> Iterator[str]:
-    for of_nodes in silences, strangers, refusals, key_changes:
+    for of_nodes in silences, refusals, key_changes:
         yield from of_nodes(survey.nodes)
+    yield from strangers(survey.nodes, survey.cluster.voters)
     yield from unpublished(survey.boards)
     for node, status in {**survey.nodes, **survey.clients}.items():
         if sentence := failed(status.get("restarts", 0), status.get("failures", 0)):
@@ -47,14 +48,14 @@ def silences(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
     ]
 
 
-def strangers(statuses: Mapping[int, Mapping[str, Any]]) -> list[str]:
-    """A sentence for each node that is no member."""
+def strangers(statuses: Statuses, voters: Collection[int] = ()) -> list[str]:
+    """A sentence for each node that is no member, except `voters`, which the verdict names."""
     members = members_of(statuses)
     known = {node for ids in members.values() if isinstance(ids, list) for node in ids}
     return [
         f"node {node} is no member: `raftctl add {node}`"
         for node in rightful(statuses)
-        if node not in known
+        if node not in known and node not in voters
     ]
 
 

@@ -45,8 +45,8 @@ def _board_of(survey: Survey, where: str, type_: str) -> int | None:
     if match := re.search(r"(?:node|client) (\d+)$", where):
         return int(match[1])
     name = where.removeprefix("job ")
-    for board, (state, *_) in schedules.reports_of(survey.boards, name).items():
-        if state == type_ or [name, type_] in survey.boards[board].get("troubles", ()):
+    for board, report in schedules.reports_of(survey.boards, name).items():
+        if type_ in (report.state, report.trouble):
             return board
     return next((job.last_board for job in survey.jobs if job.name == name), None)
 
@@ -129,7 +129,9 @@ def _apps(survey: Survey) -> Iterator[Trouble]:
     for board, status in survey.boards.items():
         where = jobs.title(survey.boards, board)
         for what, remedy in app_failures.troubles(status):
-            yield Trouble(where, what, remedy, "disabled" * ("left_out" in status))
+            yield Trouble(
+                where, what, remedy, "disabled" * (status.summary.app_fault == "disabled")
+            )
         for source, against, step_s, *_ in filter(None, [status.get("doubted")]):
             both = f"the time from {source} on {where} and that from {against}"
             way = "ahead" if step_s > 0 else "behind"

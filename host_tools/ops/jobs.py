@@ -8,6 +8,7 @@ from host_tools import text
 from host_tools.client import schedules
 from host_tools.client.run_request import NO_PINS
 from host_tools.client.settings import Statuses
+from host_tools.client.status import parsed
 from host_tools.ops.problems import Trouble
 from host_tools.raftlib import CLIENT, hold_format
 
@@ -35,12 +36,12 @@ def summaries(
     busy_holders: by job, as far as they are known; None if no node is busy. holds: as in a Survey.
     """
     jobs = defaultdict(list)
-    for node, status in sorted(statuses.items()):
+    for node, status in sorted(parsed(statuses).items()):
         board = title(statuses, node)
-        for name, (state, seconds, reason, *more) in status.get("jobs", {}).items():
-            paused_s = more[1] if more[1:] else 0
-            reason = text.reason(reason)
-            jobs[name].append(_Job(node, board, state, seconds, reason, bool(more), paused_s))
+        for name, one in status.jobs.items():
+            reason = text.reason(one.reason)
+            job = _Job(node, board, one.state, one.retry_s, reason, one.is_schedule, one.paused_s)
+            jobs[name].append(job)
     for name, boards in sorted(jobs.items()):
         what, remedy = _summary(boards, name in free)
         if holder := (busy_holders or {}).get(name):
@@ -80,7 +81,7 @@ def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:
     if is_free and any(job.state == "waiting" and not job.reason for job in jobs):
         others = [_why(job) for job in jobs if job.state != "waiting" or job.reason]
         return "; ".join(["its lock is free", *others]), ""
-    # Not "no board runs it": the holder may be unreachable, or its status too long for its jobs.
+    # Not "no board runs it": the holder may be unreachable, or its status incomplete.
     return "; ".join([UNREPORTED, *map(_why, jobs)]), _remedy(jobs)
 
 

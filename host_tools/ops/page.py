@@ -48,7 +48,9 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
     names = {board_names(board)[0] for board in (*described.nodes, *ports, member.id)}
     names |= {one.host.lower() for one in boards if one.host != AUTO and not is_address(one.host)}
     with_app = [id for id, one in described.everyone.items() if described.app_of(one)]
+    unseen = [id for id, one in described.clients.items() if id != member.id and not one.sleeps]
     return {
+        **({"unseen": ", ".join(map(str, unseen))} if unseen else {}),
         **({} if member.id in with_app else {"with_app": with_app}),
         "entry": entry,
         "port": described.page_port(member),

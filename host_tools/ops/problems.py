@@ -19,18 +19,23 @@ TABLE = {
     "cluster": {
         "no_majority": "start the missing voters; `raftctl status` says what to do if they're lost",
         "no_leader": "try again in a moment; if that lasts, check the links with `raftctl doctor`",
+        "slow": "try again with a longer `--timeout`; if that lasts, check the leader's link",
         "last_index": "start a new log with `raftctl export`, `erase` of every board, `up` and "
         "`import` (`raftctl manual backup`)",
     },
     "board": {
         "unreachable": "check its power and its network, or `raftctl replace` it",
         "busy": f"if that lasts, {HEAP_REMEDY}",
+        "incomplete": "try again, and check its link; if it has version 0.5.0 or earlier, upgrade "
+        "it with `raftctl deploy`",
+        "no_member": "`raftctl add BOARD`, or delete it from the cluster's file",
         "damaged": f"keep all other voters running; {DAMAGE_MANUAL}",
         "empty": f"if its log is in another folder, start it with that; {LOG_MANUAL}",
         "foreign": LOG_MANUAL,
         "overfull": "give a node more room (a smaller app, `state_kb`), and restart it",
         "lagging": "its link probably loses long datagrams, so move it nearer to the access point, "
         "or check the network's MTU",
+        "app_failed": "`raftctl logs BOARD` shows the traceback; the board retries by itself",
         "disabled": "see why with `raftctl logs BOARD`",
         "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
     },
@@ -61,7 +66,14 @@ TABLE = {
     },
     "task": {"failing": "`raftctl logs BOARD` shows the traceback"},
     "setting": {"misfit": "`put` a value that `raftctl settings` shows as allowed"},
-    "reading": {"no_value": "check its sensor and board, its range, and that the store has room"},
+    "reading": {
+        "no_value": "check its sensor and board, its range, and that the store has room",
+        "no_sensor": "wait for the first sample after the board's start",
+    },
+    "sensor": {
+        "silent": "check the sensor, its wires, and that its values are in the reading's range",
+        "differs": "either may be wrong: compare both with a third, or raise `tolerance`",
+    },
     "time of day": {"no_time": TIME_REMEDY},
     "two sources of time": {"clock": "correct the one that is wrong, or run `raftctl time --set`"},
 }

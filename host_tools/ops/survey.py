@@ -11,7 +11,7 @@ from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.readings import Reading
 from host_tools.client.settings import Statuses
-from host_tools.client.status import leader_of, rightful
+from host_tools.client.status import Status, leader_of, parsed, rightful, silent_leaders
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
 from host_tools.ops.jobs import title
@@ -38,9 +38,9 @@ class Survey:
     readings: list[Reading] | None = None
 
     @cached_property
-    def boards(self) -> Statuses:
+    def boards(self) -> dict[int, Status]:
         """The statuses that describe this cluster, of nodes and client boards."""
-        return {**rightful(self.nodes), **self.clients}
+        return parsed({**rightful(self.nodes), **self.clients})
 
     @property
     def leader(self) -> int:
@@ -60,10 +60,8 @@ class Survey:
         return {
             name: board
             for board, status in self.boards.items()
-            for name, report in status.get("jobs", {}).items()
-            if lacks_holds(status)
-            and report[0] == "running"
-            and len(report) < schedules.REPORT_SIZE
+            for name, report in status.jobs.items()
+            if lacks_holds(status) and report.state == "running" and not report.takes_commands
         }
 
     @cached_property
@@ -74,8 +72,10 @@ class Survey:
             for name, board in sorted(self.old_holders.items())
             if schedules.held_s(self.holds.get(name))
         ]
+        nodes = {node: self.boards.get(node, status) for node, status in self.nodes.items()}
+        clients, voters = {board: self.boards[board] for board in self.clients}, self.cluster.voters
         return judge(
-            self.nodes, self.clients, awake, self.records, self.misfits, self.busy, listed, more
+            nodes, clients, awake, self.records, self.misfits, self.busy, listed, more, voters
         )
 
 
@@ -90,6 +90,10 @@ def steps(
     asks: Exchange, nodes: Statuses, clients: Statuses, lists_store: bool, wait_s: float = 0.0
 ) -> Steps[Survey]:
     """Complete a round of statuses. lists_store: also find what only silent boards declare."""
+    if not leader_among(nodes, asks.short_statuses) and (late := silent_leaders(nodes)):
+        # The leader is slow, or it has died and the others have elected another meanwhile.
+        deadline = asks.now() + REPEAT_S
+        nodes = {**nodes, **(yield from operations.statuses(asks, {*nodes, *late}, deadline))}
     membership, others = None, unlisted(asks.cluster, nodes)
     if others or leader_of(nodes) and asks.cluster.nodes.keys() - nodes.keys():
         with suppress(ClusterError):
@@ -123,9 +127,9 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
         keys = yield from operations.keys(asks, schedules.PREFIX)
     for key in keys:
         records[key] = (yield from operations.get(asks, key, 0)) or b""
-    found.records = records
     sleepers = [board.id for board in asks.cluster.clients.values() if board.sleeps]
     found.misfits = yield from settings.misfits(asks, sleepers)
+    found.records = records
     for name in [job.name for job in found.jobs if job.name and not job.holder]:
         found.locks[name] = yield from operations.get(asks, name, 0)
     for name in [*found.locks, *found.old_holders]:

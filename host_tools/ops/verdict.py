@@ -9,7 +9,7 @@ from typing import Any
 from host_tools.client import schedules
 from host_tools.client.busy import detailed, newest
 from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of, leader_of, members_of, rightful
+from host_tools.client.status import foreign_of, leader_of, members_of, parsed, rightful
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.problems import PHRASES
@@ -36,26 +36,30 @@ def judge(
     busy: Statuses | None = None,
     listed: Collection[int] = (),
     more: Collection[tuple[str, str]] = (),
+    voters: Collection[int] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
     records: of the schedules, by key; None if no leader has served that read. misfits: those
     of sleeping boards. busy: a client's `short_statuses`. listed: the nodes of cluster.toml.
-    more: the problems that only the host can find.
+    more: the problems that only the host can find. voters: those of cluster.toml.
     """
     busy = busy or {}
-    leader = 0 if records is None else leader_among(nodes, busy)
-    jobs = schedules.jobs({**nodes, **clients}, records or {})
-    runs = {job.name: (job.result or "", job.problem) for job in jobs}
-    summaries = {board: rules.summary(status) for board, status in {**nodes, **clients}.items()}
-    summaries |= dict.fromkeys(foreign_of(nodes), summary_rules.FOREIGN)
+    leader, boards = leader_among(nodes, busy), parsed({**nodes, **clients})
+    runs = None
+    if records is not None:
+        runs = {
+            job.name: (job.result or "", job.problem) for job in schedules.jobs(boards, records)
+        }
+    summaries = {board: status.summary for board, status in boards.items()}
+    summaries |= dict.fromkeys(foreign_of(nodes), summary_rules.Summary("foreign"))
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
     for node, short in busy.items():
         fault = "damaged" if short.get("doubt") else "busy"
-        summaries.setdefault(node, (fault, short["leader"], *rules.UNREACHABLE[2:]))
+        summaries.setdefault(node, summary_rules.Summary(fault, short["leader"]))
     last = max((status["last"] for status in rightful(nodes).values()), default=0)
     members = members_among(nodes, busy, listed)
-    found = rules.judge(members, leader, last, summaries, runs, expected)
+    found = rules.judge(members, leader, last, summaries, runs, expected, voters if nodes else ())
     if more:
         before, problems = _sentence(found["problems"]), [*found["problems"], *more]
         text = _sentence(problems) + found["text"].removeprefix(before)

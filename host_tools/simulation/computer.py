@@ -47,8 +47,8 @@ class Computer:
         task.add_done_callback(note_error)
         return task
 
-    def exchange(self, timeout: float) -> Exchange:
-        return Exchange(self.cluster, timeout, self.loop.time, self._random.randint)
+    def exchange(self, timeout: float, cluster: Cluster | None = None) -> Exchange:
+        return Exchange(cluster or self.cluster, timeout, self.loop.time, self._random.randint)
 
     def socket(self) -> Socket:
         return Socket(self.network, self.host, self.loop.now)
@@ -61,8 +61,9 @@ class Computer:
 
 
 class BlockingClient(Client):
-    def __init__(self, computer: Computer, timeout: float) -> None:
-        HasExchange.__init__(self, computer.exchange(timeout))
+    def __init__(self, computer: Computer, timeout: float, cluster: Cluster | None = None) -> None:
+        HasExchange.__init__(self, computer.exchange(timeout, cluster))
+        self._computer = computer
         self._locks = {}
         self._session = Session()
         self._timeline = computer.network.timeline
@@ -73,8 +74,12 @@ class BlockingClient(Client):
         self._timeline.run_until(self._timeline.now + round(1000 * seconds))
 
     def _client_statuses(self, timeout: float) -> dict[int, dict[str, Any]]:
-        """None, since those requests would need real sockets."""
-        return {}
+        statuses: dict[int, dict[str, Any]] = {}
+        for board in self.cluster.clients.values():
+            if not board.sleeps:
+                with BlockingClient(self._computer, timeout, self.cluster.around(board.id)) as own:
+                    statuses |= own.statuses([board.id])
+        return statuses
 
     def _wait(self) -> None:
         asks, timeline = self._asks, self._timeline

@@ -3,7 +3,7 @@
 import math
 import os
 from collections.abc import Callable, Iterable
-from dataclasses import replace
+from dataclasses import asdict, replace
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
@@ -13,6 +13,7 @@ from host_tools.client import Client, operations
 from host_tools.config import boards, cluster
 from host_tools.config.model import DEFAULT_FILE, WIFI, Cluster, Member
 from host_tools.device import heaps
+from host_tools.ops import survey
 from host_tools.raftlib import shared
 from host_tools.simulation import Simulation, kinds
 from host_tools.testing.board import Board
@@ -32,6 +33,7 @@ T = TypeVar("T")
 USUAL_KIND = "esp32_generic"  # of nodes that cluster.toml gives no board
 QUIRKS = "empty", "mailbox", "mtu", "wakeups", "wrap"  # of virtual/habits.py
 POLL_S = 0.01  # between two checks of a condition
+STATUS_S = 2.0  # for which `health` waits for a node
 TIMEOUT_S = 30.0  # of `get`, `set` and `delete`
 
 
@@ -43,7 +45,7 @@ class Project:
     cluster's time zone. Raises ClusterFileError, or ValueError for a bad date.
 
     The boards get their power at time 0. Time passes only in `run`, `wait_for`, the jumps, `get`,
-    `set` and `delete`. Nothing is written to the project's folder, and no socket is opened.
+    `set`, `delete` and `health`. It writes nothing to the project's folder, and opens no socket.
 
     boards: by id. has_router: false between `cut_router` and `restore_router`.
     """
@@ -200,6 +202,10 @@ class Project:
     def findings(self) -> list[Finding]:
         """So far: mistakes in the apps, resets that they caused, overlaps of guarded outputs."""
         return self._observer.all_findings()
+
+    def health(self) -> dict[str, Any]:
+        """The verdict of `raftctl status`: `healthy`, `spare`, `problems` and `text`."""
+        return asdict(survey.take(self._client, STATUS_S).verdict)
 
     # Keys and values, as `node.dict` has them. These raise what `host_tools.client` does.
 

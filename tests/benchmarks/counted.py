@@ -51,8 +51,11 @@ def count() -> None:
         self.bytes += len(data)
         send(self, data, address)
 
-    def counted_parts(node):  # type: ignore[no-untyped-def]
-        return [*parts(node), {"bytes": node.endpoint.bytes, "cpu_s": time.process_time()}]
+    def counted_parts(node, *options):  # type: ignore[no-untyped-def]
+        return [
+            *parts(node, *options),
+            {"bytes": node.endpoint.bytes, "cpu_s": time.process_time()},
+        ]
 
     Endpoint.bytes = 0  # type: ignore[attr-defined]
     Endpoint.send = counted_send  # type: ignore[method-assign]

@@ -88,7 +88,7 @@ def test_the_host_shows_no_value_that_has_outlived_an_outage_and_exports_none(tm
         client.put("readings/mine", "[1, 2, 3, 4]")
         project.run(3)
         assert [one.value for one in survey.take(client, 1).readings] == [1e-7] + [None] * 4
-        assert "reading of 1 more sensor has no" in survey.take(client, 1).verdict.text
+        assert project.health()["problems"] == [(f"reading {name}", "no_value") for name in "bcde"]
         assert [*restore.exported(client, b"").entries] == [b"readings/mine"]
 
         board.cut_power()

@@ -15,6 +15,7 @@ WELL_MS = 3600 * 1000  # an app that has run for so long gets the first pause ag
 def schedule(tasks, wifi, events) -> None:
     """tasks: the board's tasks.Tasks. wifi: None on a computer."""
     if not (tasks.probation and tasks.probation.is_app_out):  # which restarts the board itself
+        tasks.lives.facts["app"] = "failed"
         tasks.parts.append(Relaunch(tasks, wifi, events.uptime()))
 
 

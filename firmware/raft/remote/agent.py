@@ -4,8 +4,6 @@ To raftctl the board is a cluster of one, with a key of its own. That key is der
 the cluster's, so a stolen board gives no access to nodes or to other client boards.
 """
 
-import json
-
 from raft.interpreter import draw, ticks_ms
 from raft.wire import messages
 from raft.wire.access import OWNER, UNKNOWN, Gate
@@ -35,7 +33,7 @@ class Agent:
         if kind == UNKNOWN:
             status, result = messages.STALE, gate.challenge
         elif kind == messages.STATUS:
-            status, result = messages.OK, _packed(node.describe())
+            status, result = messages.OK, self._status_page(payload)
         elif kind == messages.ADMIN and payload[:1] == UPDATE and node.on_update:
             status, result = messages.OK, node.on_update(payload)
             if result is None:
@@ -43,9 +41,8 @@ class Agent:
         size = gate.reply(guest, number, status, 0, result)
         node.connection.endpoint.send(gate.frame(size), sender)
 
+    def _status_page(self, request: bytes) -> bytes:
+        from raft.report.pages import cursor_in, packed
 
-def _packed(status: dict) -> bytes:
-    for name in "active", "jobs", "outputs":  # their names are the app's, and may be long
-        if len(json.dumps(status).encode()) > messages.MAX_REPLY:
-            status.pop(name, None)
-    return json.dumps(status).encode()
+        room = self._gate.frame(messages.MAX_REPLY)
+        return bytes(packed([self._node.describe()], room, cursor_in(request)))

@@ -6,10 +6,11 @@ from raft import interpreter, requests
 from raft.consensus.state import FOLLOWER
 from raft.fsm.machines import EXPIRING
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES
-from raft.interpreter import MAY_DECLARE, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import DELETE
 from raft.loader import unload_idle
 from raft.remote.connection import TIMEOUT_MS, Connection, Session
+from raft.report.app_fields import app_fields
 from raft.report.events import Events
 from raft.report.job_fields import job_fields
 from raft.requests import ClusterError
@@ -202,17 +203,9 @@ class Driver:
         }  # fmt: skip
         for facts in [self.about] + self.facts:
             status.update(facts)
-        if MAY_DECLARE:
-            declared = getattr(self, "declared", None)
-            if declared:
-                status.update(declared.status_fields())
+        status.update(app_fields(self))  # type: ignore[arg-type]
         if self.known_jobs:
             status.update(job_fields(self.known_jobs, self.events.uptime()))
-        runner = getattr(self, "runner", None)
-        if runner and runner.has_failures:
-            from raft.report.task_fields import task_fields
-
-            status.update(task_fields(self))  # type: ignore[arg-type]
         return status
 
     def _report(self) -> None:

@@ -1,7 +1,6 @@
 """What a board's status says of its jobs (locks/job.py). A node loads this with its status."""
 
 FAILED_MS = 3600000  # for which a failure shows, since no other board need ever hold the job
-MAX_TROUBLES = 2
 
 
 def job_fields(jobs: dict, now_ms: int) -> dict:
@@ -10,10 +9,14 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     troubles = [(key.decode(), _trouble(jobs[key], now_ms)) for key in jobs]
     troubles = [one for one in troubles if one[1]]
     if troubles:
-        found["troubles"] = troubles[:MAX_TROUBLES]
+        found["troubles"] = troubles
     active = {key.decode(): _activity(jobs[key]) for key in jobs if jobs[key].state == "running"}
     if active:
         found["active"] = active
+    # An output or `node.lock` makes a job too, but no function then waits to take it over.
+    locks = [key.decode() for key in jobs if not (jobs[key].ttl_s or jobs[key].schedule)]
+    if locks:
+        found["locks"] = locks
     return found
 
 

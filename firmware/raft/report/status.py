@@ -1,15 +1,16 @@
 """What a node knows of itself. Loaded when somebody asks: a board may do without it."""
 
-import json
 import struct
 
 from raft import interpreter
-from raft.interpreter import MAY_ADD_MACHINE, MAY_DECLARE
+from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep
 from raft.members import DEAD, LEARNER, STANDBY
+from raft.report.app_fields import app_fields
 from raft.report.io_fields import flash_fields, named_fields, udp_fields
 from raft.report.job_fields import job_fields
+from raft.report.pages import AFTER_CHECKSUMS, cursor_in, packed
 from raft.report.store_fields import store_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
@@ -17,22 +18,15 @@ from raft.wire.udp import host_of
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
-# What is left out of a status that is too long, in this order. The first two stay as empty objects.
-# MEMBERS tells `silent` too, and `stat` events have the eleven from `gc` on.
-SPARABLE = (
-    "hosts", "silent", "active", "long_values", "state_version", "repaired",
-    "gc", "gc_ms", "blocked_ms", "blocked", "left_out", "retry_s", "espnow", "channel",
-    "healed", "idf_min", "idf_free", "last_failure", "checksum",
-    "clock", "jobs", "outputs", "settings",
-    "idf_taken", "doubted", "troubles", "failing", "no_values", "readings", "unshown", "machines",
-)  # fmt: skip
 
 
-def result_for(node, kind: int):
+def result_for(node, kind: int, request: bytes):
     """Of a STATUS or MEMBERS request. A status lies in the buffer that its reply is sent from."""
     if kind != STATUS:
         return members(node.core)
-    return packed(parts(node), node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:])
+    cursor = cursor_in(request)
+    found = parts(node, cursor < AFTER_CHECKSUMS)
+    return packed(found, node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:], cursor)
 
 
 def status(node):
@@ -43,22 +37,18 @@ def status(node):
 # In small dicts, by short functions: a fragmented heap has no free piece for large ones.
 
 
-def parts(node) -> list:
-    """The same as a list of dicts."""
+def parts(node, has_checksums: bool = True) -> list:
+    """The same as a list of dicts. The checksums take the longest, so later pages omit them."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep(__name__)  # whoever requests a status usually polls
-    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, store_fields, _trouble
+    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, _trouble, app_fields
     found = [make(node) for make in makers]
-    if MAY_DECLARE and getattr(node, "declared", None):
-        found.append(node.declared.status_fields())
-    if MAY_ADD_MACHINE:
+    if has_checksums:
+        found.append(store_fields(node))
+    if MAY_ADD_MACHINE and has_checksums:
         from raft.report.machine_fields import machine_fields
 
         found.append(machine_fields(node))
-    if getattr(node, "runner", None) and node.runner.has_failures:
-        from raft.report.task_fields import task_fields
-
-        found.append(task_fields(node))
     return found + [node.about, _jobs(node)] + node.facts
 
 
@@ -133,33 +123,6 @@ def _trouble(node) -> dict:
 def _jobs(node) -> dict:
     jobs = getattr(node, "known_jobs", None)  # a node without an app has none
     return job_fields(jobs, node.events.uptime()) if jobs else {}
-
-
-def packed(found: list, room: memoryview) -> memoryview:
-    """The `parts` of a status as JSON: the first part of `room`, which has MAX_REPLY bytes."""
-    for count in range(len(SPARABLE) + 1):
-        end = _pack(found, room, SPARABLE[:count])
-        if end:
-            return room[:end]
-    raise ValueError("the status doesn't fit into a datagram")
-
-
-def _pack(found: list, room: memoryview, spared: tuple) -> int:
-    """Write it field by field. Returns its length, or 0 if it doesn't fit."""
-    end = 0
-    for part in found:
-        for name in part:
-            if name in spared[2:]:
-                continue
-            field = {name: {} if name in spared else part[name]}
-            text = json.dumps(field, separators=(",", ":")).encode()
-            if end + len(text) > len(room):
-                return 0
-            room[end : end + len(text)] = text
-            if end:
-                room[end] = 44  # a comma, in place of the two braces between the fields
-            end += len(text) - 1
-    return end + 1
 
 
 def _roles(core):

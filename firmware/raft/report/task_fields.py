@@ -6,7 +6,7 @@ if TYPE_CHECKING:
 
 WITHIN_MS = 3600000  # for three failures
 SLACK_MS = 30000
-MAX_TASKS, NAME_CHARACTERS = 3, 20
+NAME_CHARACTERS = 20
 
 
 def task_fields(node: "Node") -> dict:
@@ -17,7 +17,7 @@ def task_fields(node: "Node") -> dict:
             # A job's task has the job's key among its arguments, and job_fields.py reports on it.
             if not [key for key in args if type(key) is bytes and key in (node.known_jobs or ())]:
                 names.append(name[:NAME_CHARACTERS])
-    return {"failing": sorted(set(names))[:MAX_TASKS]} if names else {}
+    return {"failing": sorted(set(names))} if names else {}
 
 
 def _keeps_failing(now_ms: int, first: int, second: int, third: int) -> bool:

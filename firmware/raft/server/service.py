@@ -146,7 +146,7 @@ class Service:
         elif kind == messages.WRITE:
             self._write(client, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
-            self._tell(client, kind)
+            self._tell(client, kind, payload)
         elif (
             kind != messages.ADMIN
             and not self._core.leader
@@ -161,7 +161,7 @@ class Service:
             self._has_begun = True
             self._order(client, payload)
 
-    def _tell(self, client, kind):
+    def _tell(self, client, kind, payload):
         # Both sockets fill up while a status is computed, also with copies of its request.
         node, told = self.node, self.told
         recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
@@ -171,7 +171,7 @@ class Service:
             return self.reply(client, messages.BUSY, self._short_status())
         from raft.report import status
 
-        self.reply(client, messages.OK, status.result_for(node, kind))
+        self.reply(client, messages.OK, status.result_for(node, kind, payload))
         node.pass_time()
         self.told = (node.now, client[1]) + recent
 

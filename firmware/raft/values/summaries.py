@@ -4,42 +4,107 @@ from raft.interpreter import MAY_ADD_MACHINE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Iterable, Mapping
+    from typing import Iterable, Mapping, Sequence
 
-UNREACHABLE: tuple = "unreachable", 0, False, {}, (), (), (), ((), None, 0, 0), ()  # as a `summary`
-FOREIGN: tuple = ("foreign",) + UNREACHABLE[1:]
 CHECKSUM_ROUNDS = 8  # of statuses at most, until `are_compared`
+MAX_PAGES = 64  # of one status
 
 
-def summary(status: "Mapping") -> tuple:
-    """What `judge` needs of a status: a board has no room for several whole ones.
+class Summary:
+    """What the verdict needs of a status: a board has no room for several whole ones."""
 
-    Returns (its fault as a member or "", its leader, whether its app is disabled, its jobs, the
-    settings whose values don't fit, the sources of time that disagree, its jobs' troubles,
-    what `verdict._app_problems` needs, and its store's checksum).
-    """
-    fault = ""
+    app_fault = ""  # "app_failed" or "disabled"
+    # For each job: (name, state, whether it gives a reason, whether it is a schedule, whether a
+    # function waits for its lock, the number of its outputs)
+    jobs: "Sequence[tuple]" = ()
+    troubles: "Sequence" = ()  # (job, type of problem)
+    misfits: "Sequence[str]" = ()  # the settings whose values don't fit
+    doubted: "Sequence[str]" = ()  # two sources of time that disagree
+    failing: "Sequence[str]" = ()  # tasks
+    uses: "Sequence[str]" = ()  # the readings that it declares
+    no_values: "Sequence[str] | None" = None  # the readings that it lacks; None if it has none
+    sensors: "Sequence[tuple]" = ()  # (reading, state)
+    has_time: "bool | None" = None  # None if it needs no time of day
+    uptime_ms = 0
+    checksum: "Sequence[int]" = ()
+    machines: "Sequence" = ()  # the applied index, and then that field of the status
+
+    def __init__(self, fault: str, leader: int = 0) -> None:
+        """fault: the type of its problem as a member, or "". leader: the one that it follows."""
+        self.fault, self.leader = fault, leader
+
+
+UNREACHABLE = Summary("unreachable")
+
+
+def next_request(status: "Mapping") -> bytes:
+    """The payload that requests the next page of that status; empty if it has all."""
+    return status["more"].to_bytes(3, "little") if "more" in status else b""
+
+
+def add_page(status: dict, page: dict) -> bool:
+    """Merge the next page into the status, unless the board has restarted since the first."""
+    if "node" in page or page.pop("uptime_ms") < status["uptime_ms"]:
+        return False
+    del status["more"]
+    for name in page:
+        if name not in status:
+            status[name] = page[name]
+        elif isinstance(page[name], dict):
+            status[name].update(page[name])
+        else:
+            status[name] += page[name]
+    return True
+
+
+def is_complete(status: "Mapping") -> bool:
+    """Whether the status says how the board's app and all of its jobs are."""
+    if "more" in status:
+        return False
+    if "app" in status or "jobs" in status:
+        return True
+    # Versions up to 0.5.0 drop fields from a long status, and don't say whether the app runs.
+    is_cut = "room" in status and "state_version" not in status and "gc" not in status
+    may_be_dead = status.get("last_failure", [""])[0] == "app" and status.get("failures")
+    return not (is_cut or may_be_dead or "outputs" in status)
+
+
+def _fault(status: "Mapping") -> str:
     if status.get("doubt"):
-        fault = "damaged"
-    elif status.get("empty"):
-        fault = "empty"
-    elif status.get("overfull"):
-        fault = "overfull"
-    elif status.get("behind") or status.get("log_full"):
-        fault = "lagging"
-    misfits = status.get("settings", ())[1:]
-    doubted = tuple(status.get("doubted", ())[:2])
-    jobs, troubles = status.get("jobs", {}), status.get("troubles", ())
-    failing, readings = status.get("failing", ()), status.get("readings", status.get("unshown"))
-    unnamed: int = readings and bin(status.get("no_values", 0)).count("1") - len(readings)  # type: ignore[assignment]
-    if readings and unnamed > 0:
-        readings = readings + ["of %d more sensor%s" % (unnamed, "s" * (unnamed > 1))]
-    app = failing, readings, status.get("clock", 0), status.get("uptime_ms", 0)
-    found: tuple = fault, status["leader"], "left_out" in status, jobs, misfits, doubted, troubles
-    found += app, status.get("checksum", ())
+        return "damaged"
+    if status.get("empty"):
+        return "empty"
+    if status.get("overfull"):
+        return "overfull"
+    if status.get("behind") or status.get("log_full"):
+        return "lagging"
+    return "" if is_complete(status) else "incomplete"
+
+
+def summary(status: "Mapping") -> Summary:
+    get, one = status.get, Summary(_fault(status), status.get("leader", 0))
+    one.app_fault = "app_failed" if get("app") == "failed" else "disabled" * ("left_out" in status)
+    guarded, locks = [output[1] for output in get("outputs", ())], get("locks", ())
+    one.jobs = [
+        (name, job[0], bool(job[2]), len(job) > 3, name not in locks, guarded.count(name))
+        for name, job in get("jobs", {}).items()
+    ]
+    one.troubles, one.failing = get("troubles", ()), get("failing", ())
+    one.misfits, one.doubted = get("settings", ())[1:], get("doubted", ())[:2]
+    one.uptime_ms, one.checksum = get("uptime_ms", 0), get("checksum", ())
+    one.sensors = sorted(get("sensors", {}).items())
+    if "uses" in status:
+        one.uses, bits = status["uses"], get("no_values", -1)
+        one.no_values = [name for number, name in enumerate(one.uses) if bits >> number & 1]
+    elif "readings" in status:  # Version 0.5.0 names neither all readings nor their sensors.
+        one.uses, one.no_values = ["?"], status["readings"]
+    else:
+        one.no_values = get("unshown")
+    if "clock" in status:
+        one.has_time = bool(status["clock"])
     if MAY_ADD_MACHINE and "machines" in status:
-        return found + ([status["applied"]] + status["machines"],)
-    return found
+        one.machines = [status["applied"]] + status["machines"]
+    return one
 
 
 def are_compared(statuses: "Iterable") -> bool:
@@ -47,7 +112,7 @@ def are_compared(statuses: "Iterable") -> bool:
     sums = {
         tuple(one["checksum"])
         for one in statuses
-        if isinstance(one, dict) and "checksum" in one and one["leader"] and not summary(one)[0]
+        if isinstance(one, dict) and "checksum" in one and one["leader"] and not _fault(one)
     }
     return len(sums) < 2 and () not in sums or len({one[:1] for one in sums}) < len(sums)
 
@@ -73,6 +138,6 @@ def foreign_among(standings: dict) -> list:
     return [node for node in refused if node in standings and standings[node][0]]
 
 
-def schedule_names(summaries: dict[int, tuple]) -> set:
+def schedule_names(summaries: dict[int, Summary]) -> set:
     """The schedules that these boards have. Records of any others are left over."""
-    return {name for found in summaries.values() for name in found[3] if len(found[3][name]) > 3}
+    return {job[0] for one in summaries.values() for job in one.jobs if job[3]}

@@ -70,7 +70,7 @@ Between clients and nodes (`request` is the client's own number, given back in t
              old state; 1 the leader alone; 2 the node that is asked, from its own copy. Then the
              query (`machines.py`, `kv.py`). The answer to 2 begins with u32: the copy's age in
              ms, 2^30 - 1 if that isn't known
-    STATUS   u32 request
+    STATUS   u32 request; for a later page, u24 cursor (`pages.py`)
     WATCH    u32 request, question (`watchers.py`)
     ADMIN    u32 request, order (`admin.py`)
     MEMBERS  u32 request (the answer: `status.py`)

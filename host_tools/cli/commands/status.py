@@ -137,6 +137,8 @@ def _require_service(found: Survey, client: Client) -> None:
     if lack := majority.missing(found.nodes, found.busy, found.cluster.voters):
         raise Failure(f"{lack.what}: {lack.remedy}", NOT_COMMITTED)
     if not (leader := found.leader):
+        if ("cluster", "slow") in found.verdict.problems:
+            raise Failure(problem("cluster", "slow").line, NOT_COMMITTED)
         raise Failure("no leader: try again in a moment", NOT_COMMITTED)
     if found.nodes.get(leader, {}).get("overfull"):
         raise Failure(f"node {leader} leads, and is overfull: it answers no client", NOT_COMMITTED)

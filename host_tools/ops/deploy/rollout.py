@@ -379,7 +379,8 @@ class Rollout:
         if self._force or not (outputs := self._outputs(job)):
             return
         olds = output_survey.reported(self._cluster, job.member, reached)
-        if olds is None and levels is None and reached.status.get("left_out") == "app":
+        is_out = reached.status.get("left_out") == "app" and reached.status.get("app") != "failed"
+        if olds is None and levels is None and is_out:
             raise DeployError(f"it was left as it is: {output_changes.UNKNOWN_LEVELS}")
         self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels or [])])
         if olds is None:  # The survey may have relied on a stale record for the locks.

@@ -50,7 +50,7 @@ export class App {
     this.refusal = ""; // why the latest reply is missing or incomplete, if a board has said so
     this.picture = ""; // all that shows here of what a verdict depends on
     this.changedAt = this.readAt = this.sentAt = this.polledAt = this.ageS = 0;
-    this.isPolling = this.isOn = this.isHealthy = this.hasVerdict = this.hasFailed = false;
+    this.isPolling = this.isOn = this.isHealthy = this.hasVerdict = this.hasFailed = this.hasLeader = false;
     setInterval(() => this.tick(), HURRIED_MS / 4);
   }
 
@@ -85,6 +85,7 @@ export class App {
     if (began < this.sentAt) return; // it may show what was there before that change
     this.polledAt = Date.now();
     if (rows) this.draw(rows);
+    this.drawAge();
   }
 
   drawAge() {
@@ -96,7 +97,13 @@ export class App {
       if (this.readAt && this.hasFailed) text += ` What you see is ${age}.`;
     } else if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
     else if (this.hasFailed || silentMs > STALE_MS) text = `No reply: what you see is ${age}.`;
-    else if (this.ageS >= CURRENT_S) text = `No leader is in reach: jobs and settings are ${age}.`;
+    else if (this.ageS >= CURRENT_S) {
+      text = `${this.hasLeader ? "The leader's replies are late" : "No leader is in reach"}: jobs and settings are ${age}.`;
+    }
+    if (text && this.isHealthy) {
+      setText(at("verdict"), "The health is unknown.");
+      at("verdict").className = "old";
+    }
     setText(at("stale"), text);
     document.body.classList.toggle("stale", !!text);
   }
@@ -108,6 +115,7 @@ export class App {
     const settings = rowsOf(rows, "setting");
     this.readAt = Date.now();
     this.ageS = ageS;
+    this.hasLeader = boards.some((board) => board.role === "leader");
     setText(at("name"), document.title = name);
     const readings = rowsOf(rows, "reading");
     setChildren(at("readings"), readings.map(readingLine));

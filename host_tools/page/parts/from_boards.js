@@ -3,6 +3,7 @@
 import { App, CURRENT_S, Refusal, rowsOf } from "./app.js";
 import { at, button, setText } from "./dom.js";
 import { proofKey, signed } from "./proof.js";
+import { ASKING } from "./words.js";
 
 /**
  * @typedef {import("./app.js").Rows} Rows
@@ -51,19 +52,30 @@ async function fetchRows(url, body) {
 async function post(peer, action, name = "", value = "") {
   for (let tries = 1; ; tries++) {
     try {
-      const [[, challenge, salt]] = await fetchRows(`${peer.url}/challenge`, "");
+      const url = peer.url;
+      const [[, challenge, salt]] = await fetchRows(`${url}/challenge`, "");
       // A line break in a challenge would let its sender choose the request that is signed.
       if (!new RegExp(`^${+peer.id || "\\d+"}-[0-9a-f]{16}$`).test(challenge)) {
+        if (url === peer.url) noteMove(peer, peers.get(parseInt(challenge)));
         throw new Error("another device has its address now");
       }
       if (password) setKey(proofKey(password, salt));
       if (!signingKey) throw new Error("the owner has signed out");
-      return await fetchRows(`${peer.url}/signed`, signed(signingKey, challenge, [action, name, value].join("\n")));
+      return await fetchRows(`${url}/signed`, signed(signingKey, challenge, [action, name, value].join("\n")));
     } catch (error) {
       if (!(error instanceof Refusal && [BUSY, EXPIRED].includes(error.status)) || tries === BUSY_TRIES) throw error;
     }
     await new Promise((resume) => setTimeout(resume, BUSY_MS * (1 + Math.random())));
   }
+}
+
+/**
+ * Another board replies at this peer's address. If that board is missing too, they exchange their
+ * addresses: none is forgotten, so the page finds all boards however a router has shuffled them.
+ * @param {Peer} peer @param {Peer|undefined} replying
+ */
+function noteMove(peer, replying) {
+  if (replying && !replying.row) [replying.url, peer.url] = [peer.url, replying.url || peer.url];
 }
 
 /** @param {Peer} peer @param {unknown} error */
@@ -108,7 +120,7 @@ function follow(peer, rows) {
     /** @type {Peer} */
     const known = peers.get(other) ?? { id: other, url: "", dueAt: 0 };
     const address = host || hosts[other];
-    if (known !== serving && address && port) known.url = `http://${address}:${port}`;
+    if (!known.row && address && port) known.url = `http://${address}:${port}`;
     peers.set(other, known);
   }
   const why = lost?.row ? "is cut off from the others" : lost?.refusal ? "refuses this page" : "has stopped answering";
@@ -122,7 +134,7 @@ function follow(peer, rows) {
 /** @param {Peer} peer @param {number} leader */
 function otherRow({ id, url, row, refusal }, leader) {
   if (row === null) return ["other", id, refusal || "doesn't answer", true];
-  return ["other", id, url ? "…" : `${id === leader ? "leader; " : ""}no page in reach`, false];
+  return ["other", id, url ? ASKING : `${id === leader ? "leader; " : ""}no page in reach`, false];
 }
 
 /** In the background, so that a dead board delays nothing. @param {Peer} peer */

@@ -1,7 +1,7 @@
 // The card of a job: its state, its next run, its buttons and its history.
 
 import { button, element, setText } from "./dom.js";
-import { capitalized, duration, moment } from "./words.js";
+import { ASKING, capitalized, duration, moment } from "./words.js";
 
 /** @typedef {import("./app.js").Board} Board */
 
@@ -78,7 +78,9 @@ export class JobCard {
     this.unpause.hidden = !isPaused;
     if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, report?.[3]));
     else if (isSchedule) setText(this.next, "Its state isn't known now.");
-    else setText(this.next, holder ? "" : "No board that this page can read is running it.");
+    else if (holder) setText(this.next, "");
+    else if (boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
+    else setText(this.next, "No board that this page can read is running it.");
     if (state && isSchedule) this.followHistory(state);
   }
 

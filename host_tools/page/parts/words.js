@@ -34,3 +34,5 @@ export function moment(ms) {
 
 /** @param {string} text */
 export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+export const ASKING = "still asking…"; // in place of the role of a board that has yet to reply

@@ -73,7 +73,7 @@ def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads
         nodes = [project.boards[id] for id in (1, 2, 3)]
         short = next(board for board in nodes if (board is project.leader) == leads)
         service = project._simulation.boards[short.id].node.service
-        service._tell = lambda client, kind: service.reply(client, messages.BUSY)
+        service._tell = lambda client, *_: service.reply(client, messages.BUSY)
 
         others = [board for board in project.boards.values() if board is not short]
         until_all_say(project, f"Not healthy: node {short.id} is too busy to send its", others)
@@ -90,14 +90,16 @@ def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
         until_all_say(project, HEALTHY)
 
 
-def test_over_esp_now_the_leader_still_knows(tmp_path):
+def test_over_esp_now_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_path):
     file = projects.make(tmp_path, ASKING) / "cluster.toml"
     file.write_text(file.read_text().replace("[cluster]", '[cluster]\nlink = "both"'))
     with Project(tmp_path) as project:
         until_all_say(project, HEALTHY)
         project.cut_router()
+        for board in project._simulation.boards.values():  # The simulator has only one link.
+            board.node.service._tell = lambda *_: None
         project.run(30)
-        until_all_say(project, HEALTHY, [project.leader])
+        until_all_say(project, "hasn't reported all of its state. The", [project.leader])
 
 
 @contextmanager

@@ -4,7 +4,8 @@ import json
 
 from raft import members
 from raft.members import MAX_MEMBERS
-from raft.report import status
+from raft.report import pages, status
+from raft.values.summaries import add_page, is_complete, next_request
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
 
@@ -18,8 +19,59 @@ def widened(found: object) -> object:
     return MAX_NUMBER if isinstance(found, int) and found > 255 or found == 0 else found
 
 
-def through_a_reply(found):
-    return json.loads(bytes(status.packed([found], memoryview(bytearray(MAX_REPLY)))))
+def through_a_reply(found, request=b""):
+    room = memoryview(bytearray(MAX_REPLY))
+    return json.loads(bytes(pages.packed([found], room, pages.cursor_in(request))))
+
+
+def with_jobs(count, reason):
+    names = ["room %d" % number for number in range(count)]
+    found = status.status(largest())
+    found["jobs"] = {name: ["failed", 5, reason] for name in names}
+    found["troubles"] = [[name, "no_proof"] for name in names]
+    found["sensors"] = {name: "silent" for name in names}
+    return json.loads(json.dumps(found))
+
+
+def completed(first, later):
+    while next_request(first):
+        assert not is_complete(first)
+        assert add_page(first, through_a_reply(later, next_request(first)))
+    return first
+
+
+def test_pages_lose_nothing_and_the_first_has_only_whole_fields():
+    for count in range(70):
+        whole = with_jobs(count, '"é' * (count % 31))
+        first = through_a_reply(whole)
+
+        assert "silent" in first and "hosts" in first
+        assert first.get("jobs", whole["jobs"]) == whole["jobs"]
+        assert completed(first, whole) == whole
+
+
+def test_no_job_is_lost_when_lengths_change_between_pages():
+    before, after = with_jobs(40, "x" * 60), with_jobs(40, "")
+    found = through_a_reply(before)
+    while "jobs" not in found:
+        add_page(found, through_a_reply(before, next_request(found)))
+    after["uptime_ms"] = before["uptime_ms"]
+
+    assert len(found["jobs"]) < 40
+    assert len(completed(found, after)["jobs"]) == 40
+
+
+def test_a_page_from_after_a_restart_completes_nothing():
+    whole = with_jobs(9, "x" * 60)
+    first = through_a_reply(dict(whole, uptime_ms=MAX_NUMBER))
+
+    assert not add_page(first, through_a_reply(whole, next_request(first)))
+    assert not is_complete(first)
+
+
+def test_any_cursor_gets_a_page():
+    for request in b"\1", b"\xff" * 9, b"\xff\xff\x0d":
+        assert "uptime_ms" in through_a_reply(with_jobs(9, ""), request)
 
 
 def test_the_status_of_the_largest_cluster_fits_into_a_datagram() -> None:

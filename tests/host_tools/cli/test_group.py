@@ -326,9 +326,9 @@ def test_status_tells_members_apart_and_names_those_that_are_unheard_of(file: Pa
         ["1", "leader"], ["2", "unreachable"], ["3", "standby"], ["4", "learner"], ["5", "dead"],
         ["6", "out"],
     ]  # fmt: skip
-    unheard, stranger = result.stdout.splitlines()[8:]
+    stranger, unheard = result.stdout.splitlines()[8:]
     assert unheard.startswith("node 2, a voter, has been silent for 12m00s: start it, or `raftctl ")
-    assert stranger == "node 6 is no member: `raftctl add 6`"
+    assert stranger.startswith("node 6 is no member: `raftctl add 6`")
     assert "1 of 2 voters answer" in result.stderr
 
 

@@ -19,7 +19,7 @@ from host_tools.ops.script_advice import adapted
 from host_tools.raftlib import hold_format, limits, messages
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import answers_status, run
-from tests.host_tools.ops.test_verdict import HOLDS, record
+from tests.host_tools.ops.test_verdict import HOLDS, members, record
 from tests.support.clusters import free_cluster
 
 PAGE = MANUAL_FOLDER / "troubleshooting.md"
@@ -29,6 +29,13 @@ PUMP = {"jobs": {"pump": HOLDS}}
 CASES = {
     "no_majority": {2: None, 3: None},
     "no_leader": {1: {"role": "follower"}},
+    "slow": {1: None},
+    "incomplete": {2: {"more": 1}},
+    "no_member": {1: {"members": members(2, index=2)}},
+    "app_failed": {2: {"app": "failed"}},
+    "no_sensor": {2: {"sensors": {"air": "starting"}}},
+    "silent": {2: {"sensors": {"air": "silent"}}},
+    "differs": {2: {"sensors": {"air": "differs"}}},
     "last_index": {1: {"last": limits.LAST_INDEX}},
     "unreachable": {2: None},
     "busy": {2: None},

@@ -53,12 +53,56 @@ def test_spares_are_the_voters_beyond_a_majority(voters, spare):
         ({"log_full": True}, "lagging", 1),
         ({"leader": 0}, "lagging", 1),
         ({"left_out": "app"}, "disabled", 2),
+        ({"app": "failed", "left_out": "app"}, "app_failed", 2),
+        ({"app": "running", "more": 1}, "incomplete", 0),
+        # Version 0.5.0 has dropped its jobs, or its app may be dead.
+        ({"room": 2048}, "incomplete", 0),
+        ({"outputs": [[26, "pump", 0]]}, "incomplete", 0),
+        ({"last_failure": ["app", "OSError(19)"], "failures": 1}, "incomplete", 0),
     ],
 )
 def test_a_sick_voter_is_no_spare(fields, problem, spare):
     found = verdict.judge(statuses({}, fields, {}, {}, {}), {}, [], {})
 
     assert (found.healthy, found.spare, found.problems) == (False, spare, [("node 2", problem)])
+
+
+ABLE = {
+    "jobs": {"heat": WAITS, "pump": WAITS[:3]}, "locks": ["pump"], "outputs": [[26, "heat", 0]],
+    "uses": ["air"], "no_values": 0, "sensors": {"air": "ok"},
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    "lack",
+    [
+        {},
+        {"outputs": []},
+        {"locks": ["heat", "pump"]},
+        {"jobs": ABLE["jobs"] | {"heat": ["waiting", 0, "its cache is incomplete"]}},
+        {"troubles": [["heat", "no_proof"]]},
+        {"left_out": "task"},
+        {"uses": ["air", "of a board that sleeps"]},
+        {"sensors": {}},
+        *[{"sensors": {"air": state}} for state in ("starting", "silent", "differs")],
+    ],
+)
+def test_a_spare_has_the_function_the_relay_and_the_sensor(lack):
+    client = ABLE | {"leader": 1} | lack
+
+    assert verdict.judge(statuses(ABLE, {}, {}), {21: client}, [21], {}).spare == (not lack)
+
+
+def test_a_spare_needs_the_shared_pump_on_the_same_board():
+    broken = [ABLE | {"troubles": [[name, "no_proof"]]} for name in ("heat", "pump")]
+
+    assert verdict.judge(statuses(ABLE, *broken), {}, [], {}).spare == 0
+
+
+def test_no_spare_is_promised_while_a_wrong_sensor_could_take_over():
+    nodes = statuses(ABLE, ABLE, ABLE | {"sensors": {"air": "differs"}})
+
+    assert verdict.judge(nodes, {}, [], {}).spare == 0
 
 
 def test_boards_without_a_vote_are_missed_but_cost_no_spare():
@@ -73,8 +117,9 @@ def test_boards_without_a_vote_are_missed_but_cost_no_spare():
     [
         ({}, {}, "no_majority"),
         (statuses({}, {"doubt": 1}, None), {}, "no_majority"),
-        (statuses(None, {}, {}), {}, "no_leader"),
-        (statuses({}, {}, {}), None, "no_leader"),
+        (statuses(None, {}, {}), {}, "slow"),
+        (statuses(None, {"leader": 0}, {"leader": 0}), {}, "no_leader"),
+        (statuses({}, {}, {}), None, "slow"),
         (statuses({"last": limits.LAST_INDEX}), {}, "last_index"),
     ],
 )

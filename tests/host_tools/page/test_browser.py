@@ -3,6 +3,7 @@
 import hashlib
 import json
 import threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -18,6 +19,7 @@ pytestmark = pytest.mark.slow
 PASSWORD = "rain or shine ☂"
 NONCE = "0123456789abcdef"
 NUMBER = {"name": "every", "type": "number", "min": 1, "max": None, "unit": "s"}
+ALONE = ["board", 1, "precandidate", 0, [], {}, {}, None]
 STATE = [
     ["cluster", "garden", 0, []],
     ["board", 1, "leader", 1, [], {"pump": ["running", 0, "", 9, 0]}, {}, {"pump": [True, 65]}],
@@ -35,10 +37,13 @@ class Board(BaseHTTPRequestHandler):
         board, body = self.server, self.rfile.read(int(self.headers["Content-Length"])).decode()
         board.bodies.append(body)
         rows = board.state if "\nstate\n" in body else [["committed"]]
+        if "\nboard\n" in body:
+            rows = board.state[1:2]
         if self.path == "/challenge":
             rows = [["challenge", board.challenge, "salt"]]
         text = "\n".join(map(json.dumps, rows)) if board.status == 200 else "Not today."
-        self.wfile.write(f"HTTP/1.0 {board.status} \r\n\r\n{text}".encode())
+        head = f"HTTP/1.0 {board.status} \r\nAccess-Control-Allow-Origin: *"
+        self.wfile.write(f"{head}\r\n\r\n{text}".encode())
 
 
 @pytest.fixture(scope="module")
@@ -47,16 +52,22 @@ def browser():
         yield made
 
 
-@pytest.fixture
-def board(browser):
+@contextmanager
+def served():
     with ThreadingHTTPServer(("127.0.0.1", 0), Board) as server:
         vars(server).update(bodies=[], state=STATE, status=200, challenge=f"1-{NONCE}")
         threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def board(browser):
+    with served() as server:
         browser.driver.get(f"http://127.0.0.1:{server.server_port}/")
         Owner(browser).sign_in(PASSWORD)
         Owner(browser).sees(".job", "1 min 5 s left")
         yield server
-        server.shutdown()
     assert not any("rain" in body for body in server.bodies)
 
 
@@ -102,7 +113,8 @@ def test_a_challenge_of_another_board_or_form_is_not_signed(browser, board, chal
         ({"status": 403}, "Refused: Not today."),
         ({"status": 404}, "another version"),
         ({"state": [*STATE[:2], ["refused", "no time"]]}, "Refused: no time."),
-        ({"state": [["cluster", "garden", 60, []], STATE[1]]}, "No leader is in reach"),
+        ({"state": [["cluster", "garden", 60, []], STATE[1]]}, "replies are late"),
+        ({"state": [["cluster", "garden", 60, []], ALONE]}, "No leader is in reach"),
     ],
 )
 def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, change, banner):
@@ -111,6 +123,35 @@ def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, cha
     Owner(browser).sees("#stale", banner)
 
     assert browser.button("Stop") and browser.button("Pause")
+
+
+def test_healthy_goes_with_the_replies(browser, board):
+    board.state = [*STATE, ["verdict", {"healthy": True, "text": "Healthy."}, 0]]
+    Owner(browser).sees("#verdict", "Healthy.")
+
+    board.status = 500
+
+    Owner(browser).sees("#verdict", "The health is unknown.")
+
+
+def test_a_job_is_not_called_abandoned_before_all_boards_have_replied(browser, board):
+    board.state = [*STATE, ["exclusive", "heat", {"paused_s": 0}], ["other", 2, "still asking…", 0]]
+
+    Owner(browser).sees("#jobs", "Still asking the boards")
+
+
+def test_boards_that_swap_their_addresses_are_found_again(browser, board):
+    with served() as other:
+        boards = [[1, "127.0.0.1", board.server_port], [2, "127.0.0.1", other.server_port]]
+        cluster = ["cluster", "garden", 0, boards]
+        board.state = [cluster, *STATE[1:]]
+        other.state, other.challenge = [cluster, ["board", 2, *ALONE[2:]]], f"2-{NONCE}"
+        Owner(browser).sees("#boards", "looks for a leader")
+
+        board.state, other.state = other.state, board.state
+        board.challenge, other.challenge = other.challenge, board.challenge
+
+        Owner(browser).sees("#source", f"From board 1, at 127.0.0.1:{other.server_port}")
 
 
 def test_controls_suit_a_phone_and_a_keyboard(browser, board):

@@ -1,0 +1,87 @@
+"""Splits a status into pages of one datagram each (manual/protocol.md).
+
+A board keeps nothing between two requests. A page ends with a cursor, which names a field and an
+item in it, so a value that grows meanwhile can't push another one out of the status.
+"""
+
+import json
+
+# The fields that may be on a later page, in the order in which they are sent. Tools up to 0.5.0
+# read only the first page, so what they need most comes first, and new fields go to the end.
+ORDER = (
+    "machines checksum left_out unshown readings no_values failing troubles doubted idf_taken "
+    "settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s "
+    "blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts "
+    "sensors uses locks"
+)
+# These grow with the app, so a later page may end in the middle of one.
+DIVISIBLE = "unshown readings failing troubles settings outputs jobs active sensors uses locks"
+ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
+AFTER_CHECKSUMS = 3 * ITEMS
+TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
+
+
+def cursor_in(request: bytes) -> int:
+    return int.from_bytes(bytes(request[:3]), "little")
+
+
+def packed(parts: list, room: memoryview, cursor: int = 0) -> memoryview:
+    """Write the page at that cursor into `room` as JSON. parts: dicts with the status's fields."""
+    order, end = ORDER.split(), 0
+    for part in parts:
+        for name in part:
+            if name == "uptime_ms" or not (cursor or name in order):
+                end = _append(room, end, {name: part[name]})
+    if end > len(room) - TRAILER_BYTES:
+        raise ValueError("the status doesn't fit into a datagram")
+    end, more = _fill(parts, order, room, end, cursor)
+    if more:
+        end = _append(room, end, {"more": more})
+        for name in "silent", "hosts":  # Older tools expect these in every status.
+            if not cursor and name in order[more // ITEMS - 1 :]:
+                end = _append(room, end, {name: {}})
+    room[0], room[end] = 123, 125  # the braces
+    return room[: end + 1]
+
+
+def _fill(parts: list, order: list, room: memoryview, end: int, cursor: int) -> tuple:
+    """Append fields while they fit. Returns the new end, and the next page's cursor or 0."""
+    room, divisible = room[:-TRAILER_BYTES], DIVISIBLE.split()
+    for position in range(max(1, cursor // ITEMS), len(order) + 1):
+        name, at = order[position - 1], position * ITEMS
+        for value in [part[name] for part in parts if name in part][-1:]:
+            if value and name in divisible:
+                after, index = _append_items(room, end, name, value, max(0, cursor - at))
+                if index < len(value):  # An older tool would take a part for the whole field.
+                    return (after, at + index) if cursor else (end, at)
+            else:
+                after = _append(room, end, {name: value})
+                if after > len(room):
+                    return end, at
+            end = after
+    return end, 0
+
+
+def _append_items(room: memoryview, end: int, name: str, value: "dict | list", index: int) -> tuple:
+    """Append a field's items from that index on. Returns the new end and the next index."""
+    keys = sorted(value) if isinstance(value, dict) else None
+    opening = last = _append(room, end, {name: 0}) - 1  # The bracket replaces the 0.
+    while index < len(value):
+        after = _append(room, last, {keys[index]: value[keys[index]]} if keys else [value[index]])
+        if after >= len(room):
+            break
+        last, index = after, index + 1
+    if last == opening:
+        return end, index
+    room[opening], room[last] = b"{}" if keys else b"[]"
+    return last + 1, index
+
+
+def _append(room: memoryview, end: int, item: "dict | list") -> int:
+    """Write a comma and the container's content, if they fit. Returns where they would end."""
+    text = json.dumps(item, separators=(",", ":")).encode()
+    after = end + len(text) - 1
+    if after <= len(room):
+        room[end:after] = memoryview(text)[:-1]
+        room[end] = 44
+    return after
