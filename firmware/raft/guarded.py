@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from raft._hints import Buffer
     from raft._types import StateMachine
+    from raft.fsm.checksum import Checksum
     from raft.node import Node
 
     T = TypeVar("T")
@@ -53,7 +54,8 @@ class Guarded:
         self.machine = machine
         self.max_bytes = machine.max_bytes
         self.problem = self._reported = ""
-        self.used = self._unmeasured = self._restored_sum = 0
+        self.used = self._unmeasured = 0
+        self._restored_sum: Checksum | None = None
         self._node, self._name = node, name
         self._is_halted = False  # This copy lacks a part of the state, until it is restored again.
 
@@ -102,7 +104,7 @@ class Guarded:
         return iter(chunks)
 
     def reset(self) -> None:
-        self._is_halted, self.problem, self._restored_sum = False, "", 0
+        self._is_halted, self.problem, self._restored_sum = False, "", None
         try:
             _truth(self.machine.reset())
         except _ERRORS as e:
@@ -112,7 +114,8 @@ class Guarded:
         if not self._is_halted:
             try:
                 _truth(self.machine.restore(bytes(chunk)))
-                self._restored_sum += _checksum(bytes(chunk))
+                self._restored_sum = self._restored_sum or _checksum()
+                self._restored_sum.add_chunk(bytes(chunk))
             except _ERRORS as e:
                 self._halt("restore", e)
 
@@ -124,7 +127,8 @@ class Guarded:
         node = self._node
         if self._is_halted or not node.compaction.restored:
             return None
-        expected, self._restored_sum, self._unmeasured = self._restored_sum, 0, 0
+        expected = self._restored_sum.sum_of_chunks() if self._restored_sum else 0
+        self._restored_sum, self._unmeasured = None, 0
         checksum = self._call("snapshot", lambda: self._read(chunks, is_summed or expected > 0))
         self.problem = self._reported if checksum is None else ""
         if checksum is not None and expected and checksum != expected:
@@ -142,7 +146,7 @@ class Guarded:
         return checksum
 
     def _read(self, chunks: "list[bytes] | None", is_summed: bool) -> int:
-        size = checksum = 0
+        size, checksum = 0, _checksum() if is_summed else None
         store = self._node.store
         taken = self.machine.snapshot()
         if isinstance(taken, (str, dict)):  # Either would pass for a list, and lose the state.
@@ -154,11 +158,12 @@ class Guarded:
             # The second condition ends an endless iterator.
             if len(chunk) > MAX_CARRIED_CHUNK or sectors_needed(size // 2) > store.sectors:
                 raise ValueError("a chunk or the snapshot is too long")
-            checksum += _checksum(chunk) if is_summed else 0
+            if checksum:
+                checksum.add_chunk(chunk)
             if chunks is not None:
                 chunks.append(chunk)
         self.used = size
-        return checksum
+        return checksum.sum_of_chunks() if checksum else 0
 
     def _call(self, method: str, call: "Callable[[], T]") -> "T | None":  # type: ignore[return]
         """Returns None if the call fails."""
@@ -186,10 +191,10 @@ class Guarded:
             self._node.events("machine_fault", name=self._name, call=method, error="%.80r" % error)
 
 
-def _checksum(chunk: bytes) -> int:
-    from raft.fsm.checksum import chunk_checksum
+def _checksum() -> "Checksum":
+    from raft.fsm.checksum import Checksum
 
-    return chunk_checksum(chunk)
+    return Checksum()
 
 
 def _reply(value: object) -> "bytes | None":

@@ -1,12 +1,36 @@
-"""A checksum of a chunk of an app's snapshot, which ignores the order of dicts and sets."""
+"""A checksum of an app's snapshot, which ignores the order of dicts and sets.
+
+That order decides where an item stands in a chunk, and in which chunk. So each part has two hashes:
+a *grouped* one, and an *additive* one, whose sum stays the same when items move between chunks.
+"""
 
 import json
 from binascii import crc32
 
 from raft.interpreter import IS_CPYTHON
 
+# Longer chunks may be batches or slices of the state. JSON and pickles may have twice this length.
+ITEM_BYTES = 32
 
-def chunk_checksum(chunk: bytes) -> int:
+
+class Checksum:
+    def __init__(self) -> None:
+        self._grouped = self._additive = self._chunks = 0
+        self._has_batches = False
+
+    def add_chunk(self, chunk: bytes) -> None:
+        parsed = _of_known_format(chunk)
+        grouped, additive = parsed or _of_unknown_format(chunk)
+        self._grouped += grouped * grouped
+        self._additive += additive
+        self._chunks += 1
+        self._has_batches = self._has_batches or len(chunk) > ITEM_BYTES * (2 if parsed else 1)
+
+    def sum_of_chunks(self) -> int:
+        return self._additive if self._has_batches and self._chunks > 1 else self._grouped
+
+
+def _of_known_format(chunk: bytes) -> "tuple[int, int] | None":
     try:
         if chunk[:1] in (b"{", b"["):
             return _of_value(json.loads(chunk), {})
@@ -16,24 +40,47 @@ def chunk_checksum(chunk: bytes) -> int:
         raise
     except Exception:  # It only starts like one of those formats.
         pass
-    total = sum(chunk)
-    for separator in b";\n{}[]":
-        chunk = chunk.replace(bytes((separator,)), b",")
-    return total + sum(crc32(item.strip()) ** 2 for item in chunk.split(b","))
+    return None
 
 
-def _of_value(value: object, known: dict) -> int:
+def _of_unknown_format(chunk: bytes) -> "tuple[int, int]":
+    """Any byte may start an item, unless the chunk is plainly a text of names and values."""
+    grouped = additive = _of_bytes(chunk)
+    if chunk and min(chunk.replace(b"\n", b" ")) >= 32 and max(chunk) < 127:
+        separator = b"\n" if b"\n" in chunk else b";" if b";" in chunk else b", "
+        items = chunk.replace(b"{", b"").replace(b"}", b"").strip(separator).split(separator)
+        if len(items) == chunk.count(b"=") + chunk.count(b":"):
+            grouped += sum(_of_bytes(item.strip()) ** 2 for item in items)
+        if IS_CPYTHON:  # A computer has the time to tell 19 from 91 as well.
+            grouped += sum(map(int, __import__("re").findall(rb"\d{1,6}", chunk)))
+    return grouped, additive
+
+
+def _of_bytes(data: bytes) -> int:
+    """The squares tell 1 and 3 from 2 and 2. Builtins do the loops, to be fast on a board."""
+    return len(data) + 1021 * sum(data) + sum(map(pow, data, b"\2" * len(data)))
+
+
+def _of_value(value: object, known: dict) -> "tuple[int, int]":
     """known: the results so far by id, because a pickle can refer to one object many times."""
     if id(value) in known:
         return known[id(value)]
-    form = value
+    grouped = additive = 0
     if isinstance(value, dict):
-        form = sum((2 * _of_value(k, known) + _of_value(v, known)) ** 3 for k, v in value.items())
-    elif isinstance(value, (list, set, frozenset)):  # A list is often made from a set.
-        form = sum(_of_value(item, known) ** 2 for item in value)
-    elif isinstance(value, tuple):
-        form = [_of_value(item, known) for item in value]
-    result = crc32(repr(form).encode(), form is value)
+        for key, item in value.items():
+            name, hashes = _of_value(key, known)[0], _of_value(item, known)
+            grouped += (2 * name + hashes[0]) ** 3
+            additive += name * hashes[1]
+    elif isinstance(value, (list, tuple, set, frozenset)):  # A sequence is often made from a set.
+        for item in value:
+            hashes = _of_value(item, known)
+            grouped += hashes[0] ** 2
+            additive += hashes[1]
+    else:
+        text = repr(value).encode()
+        is_joined = isinstance(value, (str, bytes)) and not (value.isalpha() or value.isdigit())
+        grouped = additive = (_of_bytes(text) if is_joined else crc32(text)) ** 2
+    result = crc32(str(grouped).encode()), additive
     if IS_CPYTHON:
         known[id(value)] = result
     return result

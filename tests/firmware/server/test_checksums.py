@@ -1,6 +1,9 @@
 """Equal states have equal checksums, and others don't."""
 
-from raft.fsm.checksum import chunk_checksum
+import json
+import struct
+
+from raft.fsm.checksum import Checksum
 from raft.interpreter import IS_CPYTHON, SMALL_HEAP
 from raft.kv import KeyValue
 from raft.report.store_fields import KEYS_PER_STATUS, store_fields
@@ -65,14 +68,55 @@ def test_only_checksums_of_one_index_are_compared():
         assert verdict["healthy"] == is_healthy
 
 
+def checksum(*chunks):
+    total = Checksum()
+    for chunk in chunks:
+        total.add_chunk(chunk)
+    return total.sum_of_chunks()
+
+
+def parts(whole, size):
+    return [whole[at : at + size] for at in range(0, len(whole), size)]
+
+
+def test_no_format_makes_the_order_of_a_dict_a_difference():
+    items = [(number * 7, number * number) for number in range(40)]
+    changed = items[:]
+    changed[2:4] = (14, 5), (21, 8)  # with the same sum of bytes
+    for encode in (
+        lambda pairs: b"".join([struct.pack("<HI", *pair) for pair in pairs]),
+        lambda pairs: b" ".join([b"%d=%d" % pair for pair in pairs]),
+        lambda pairs: b"|".join([b"%d,%d" % pair for pair in pairs]),
+        lambda pairs: b"".join([b"%d:%d\n" % pair for pair in pairs]),
+        lambda pairs: json.dumps(pairs).encode(),
+        lambda pairs: json.dumps({"counts": {str(k): v for k, v in pairs}}).encode(),
+    ):
+        sums = [
+            (
+                checksum(encode(pairs)),
+                checksum(*parts(encode(pairs), 100)),
+                checksum(*map(encode, parts(pairs, 16))),
+                checksum(*map(encode, parts(pairs, 1))),
+            )
+            for pairs in (items, items[1::2] + items[::2], changed)
+        ]
+        for one, reordered, other in zip(*sums):
+            assert reordered == one != other
+
+
+def test_values_that_have_changed_places_between_short_chunks_are_a_difference():
+    assert checksum(b"1 beans", b"2 peas") != checksum(b"2 beans", b"1 peas")
+
+
 def test_a_chunk_may_list_its_items_in_any_order():
     for chunk, equal, other in (
         (b'{"a": [1, 3], "b": [2]}', b'{"b": [2], "a": [3, 1]}', b'{"a": [2], "b": [1, 3]}'),
         (b"{'a': 1, 'b': 2}", b"{'b': 2, 'a': 1}", b"{'a': 2, 'b': 1}"),
         (b"a=1\nb=2", b"b=2\na=1", b"a=2\nb=1"),
-        (b"\x80\1\0.", b"\x80\1\0.", b"\x80\0\1."),
+        (b'["a b"]', b'["b a"]', b'["a c"]'),
+        (b"\x80\1\3.", b"\x80\3\1.", b"\x80\2\2."),
     ):
-        assert chunk_checksum(equal) == chunk_checksum(chunk) != chunk_checksum(other)
+        assert checksum(equal) == checksum(chunk) != checksum(other)
 
 
 if IS_CPYTHON:
@@ -86,5 +130,5 @@ if IS_CPYTHON:
             values = "on", b"on".decode(), "no"
             shared, copied, other = [pickle.dumps(make(a="on", b=value)) for value in values]
             assert shared != copied
-            assert chunk_checksum(shared) == chunk_checksum(copied) != chunk_checksum(other)
-        assert chunk_checksum(b"\x80\2csys\nexit\n)R.")
+            assert checksum(shared) == checksum(copied) != checksum(other)
+        assert checksum(b"\x80\2csys\nexit\n)R.")
