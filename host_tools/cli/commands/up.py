@@ -297,7 +297,7 @@ def _done(job: Job) -> str:
     if job.was_up:
         return "nothing: it was up" + next_step
     done = ["MicroPython flashed"] if job.flashed else []
-    done += ["raft log wiped"] if job.wiped else []
+    done += ["new raft log"] if job.wiped else []
     if job.problem and not job.asked and not job.reached and job.was_tried:
         return "not found"
     if job.problem:

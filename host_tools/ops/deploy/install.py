@@ -140,7 +140,21 @@ def take_over(job: Job, is_flashing: bool) -> None:
         return
     with Repl(job.port, fresh=False, reset=detect.Resetter()) as repl:
         _check_mac(repl, job)
-        job.notes += backup.boot_warnings(repl.retrying(backup.set_boot_aside))
+        job.old_boot = repl.retrying(backup.set_boot_aside)
+        job.notes += backup.boot_warnings(job.old_boot)
+        repl.restart()
+
+
+def give_back(job: Job) -> None:
+    """Undo `take_over` if the board hasn't become ours. Raises PortError, ReplError, FlashError."""
+    # Without Bluetooth's memory, a boot.py that uses it would crash the chip at every start.
+    if not job.old_boot or job.written or job.flashed and job.releases:
+        return
+    with Repl(job.port, fresh=False, reset=detect.Resetter()) as repl:
+        _check_mac(repl, job)
+        if repl.retrying(backup.strange):
+            backup.put_boot_back(repl, job.old_boot)
+            job.notes = tuple(n for n in job.notes if n not in backup.boot_warnings(job.old_boot))
         repl.restart()
 
 

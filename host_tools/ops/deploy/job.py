@@ -45,6 +45,7 @@ class Job:
     # What was done
     flashed: tuple[str, ...] = ()
     wiped: bool = False
+    old_boot: str = ""  # the name under which another program's boot.py was set aside
     written: tuple[str, ...] = ()  # paths on the board
     removed: tuple[str, ...] = ()
     has_vote: bool = False

@@ -15,6 +15,7 @@ doesn't know waits until it is added, or else new boards could make a second clu
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -440,6 +441,8 @@ class Rollout:
                 job.was_tried = not isinstance(e, NotTried)
                 if isinstance(e, ProgramError):
                     self._failed_on = job.member
+                with suppress(*TROUBLE):  # The job's warning then names the renamed file.
+                    install.give_back(job)
 
         left = [job for job in jobs if not job.is_done]
         if len(left) == 1:

@@ -83,6 +83,7 @@ def test_a_board_whose_boot_file_never_ends_is_saved_and_becomes_a_node(
 
     assert [file.read_text() for file in tmp_path.glob("saved/*/boot.py")] == [boot]
     assert ("boot.py.old" in desk.said[-1]) == (table == OUR_TABLE)
+    assert "wiped" not in desk.said[-1]
     desk.told("put", "a", "1", "--timeout", "60")
 
 
@@ -102,6 +103,21 @@ def test_a_node_that_was_given_an_endless_boot_file_can_be_deployed_to(plug_in, 
     desk.told("deploy")
 
     assert "boot.py.old" in desk.said[-1]
+
+
+def test_boards_keep_their_boot_files_if_the_app_is_refused(plug_in, tmp_path):
+    desk = Desk(tmp_path, [plug_in(OUR_TABLE, boot=LOOP) for _ in range(2)])
+    desk.init()
+    (tmp_path / "apps").mkdir()
+    (tmp_path / "apps/needy.py").write_text("import absent_driver\n")
+    desk.file.write_text(desk.file.read_text() + '[app]\nname = "needy"\n')
+
+    for command in ["deploy"], ["up", "--firmware", desk.firmware]:
+        refused = desk.run(*command, "--yes")
+
+        assert "absent_driver" in refused.stderr and "boot.py.old" not in refused.stderr
+        for board in desk.boards:
+            until_it_runs(board)
 
 
 def test_a_program_runs_again_if_its_board_is_refused_after_the_backup(plug_in, tmp_path):
