@@ -61,8 +61,9 @@ def _salvage(replies: Statuses) -> str:
     holders = [node for node, one in replies.items() if one.get("last") or one.get("doubt")]
     if not holders and any(one.get("no_vote") == "cluster_exists" for one in replies.values()):
         return (
-            f"start afresh without their data: set `founders = {sorted(replies)}` in cluster.toml "
-            f"or in the script, and deploy by cable or restart the nodes; {LOG_MANUAL}"
+            f"start afresh without their data: list only {text.nodes(sorted(replies))} in "
+            "cluster.toml and in any script's addresses, and deploy by cable or restart the "
+            f"nodes; {LOG_MANUAL}"
         )
     source = text.nodes(holders) if holders else "any node that still has a log"
     return (

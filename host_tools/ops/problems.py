@@ -40,7 +40,8 @@ TABLE = {
         "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
     },
     "two nodes": {
-        "inconsistent": "stop the one that differs from most nodes, and give it an empty log; "
+        "inconsistent": "stop the one that differs from most nodes, save its keys with "
+        "`raftctl salvage` since they may be the newest, and give it an empty log; "
         'see "Replicas that differ" in `raftctl manual health`',
         "diverged": f"make the machine and its snapshot deterministic {MACHINE_MANUAL}",
     },

@@ -7,7 +7,8 @@ from host_tools.ops.problems import Trouble
 
 NEW_KEY = (
     "A script doesn't read secrets.toml: first copy the key from there to where the script gets "
-    "the key for `Node.from_addresses`, such as raft.key."
+    "the key for `Node.from_addresses`, such as raft.key. Also pass `founders=[]` on all nodes, or "
+    "the erased ones may found a second cluster."
 )
 # By pattern in a remedy: what the owner of a script does instead
 INSTEAD = {

@@ -388,7 +388,8 @@ def test_a_lost_majority_is_salvaged_and_recovered_as_advised(tmp_path):
         assert "visits" in CliRunner().invoke(main, ["salvage", f"{tmp_path}/raft-log-2"]).stdout
 
         recover = ["recover", "--yes", "--cluster", f"{tmp_path}/cluster.toml", "--timeout", "3"]
-        until(lambda: "raft.key" in CliRunner().invoke(main, recover).output)
+        advice = "raft.key. Also pass `founders=[]`"
+        until(lambda: advice in CliRunner().invoke(main, recover).output)
         nodes.kill(1)
         key = re.search("[0-9a-f]{64}", (tmp_path / "secrets.toml").read_text("utf-8"))[0]
         (tmp_path / "raft.key").write_text(key, "utf-8")

@@ -241,9 +241,25 @@ def test_a_grown_cluster_starts_afresh_only_with_the_word_of_every_voter():
         site.erase(1, 2, 3)
         site.start(1, 2)
 
-        assert "`founders = [1, 2]`" in site.report()[1] and not site.votes(1)
+        assert "list only nodes 1 and 2" in site.report()[1] and not site.votes(1)
         site.start(3)
         site.until(lambda: all(map(site.votes, site.boards)))
+
+
+@pytest.mark.parametrize("left", [(1,), (1, 2), (2, 3)], ids=str)
+def test_empty_nodes_start_afresh_once_the_lost_ones_are_not_listed(left):
+    with site_of(3, joining=(2, 3)) as site:
+        grow(site)
+        site.erase(1, 2, 3)
+        site.start(*left)
+        assert "list only node" in site.report()[1]
+
+        for id in left:
+            config = site.simulation.config(id)
+            listed = {key: one for key, one in config["nodes"].items() if int(key) in left}
+            site.start(id, config={**config, "nodes": listed})
+
+        site.until(lambda: all(map(site.votes, left)))
 
 
 @pytest.mark.parametrize("count", [3, 5])
