@@ -20,7 +20,7 @@ ZONES = {4: 25, 5: 25, 13: 25}
 
 
 def has(seed, needs):
-    return all(part in repr(plan(Random(seed))) for part in needs.split("&"))
+    return all(part in repr(plan(seed, Random(seed))) for part in needs.split("&"))
 
 
 @pytest.mark.parametrize("seed", range(1, 4))

@@ -9,6 +9,7 @@ TTL_S = 10
 PROOF_S = 2
 FIRST_DUE_S = 12
 MAX_SETTING_S = 25
+MAX_AGE_S = 30  # of the heating's reading
 
 
 @dataclass(frozen=True)
@@ -51,6 +52,7 @@ class App:
 
     is_declared: whether it declares its settings. has_chips: whether its boards read clock chips.
     computer: the id of a member whose pins are imitated and drive nothing, or 0.
+    rooms: the number of jobs of a heating (heating.py). sensors, relays: the boards with its parts.
     """
 
     programs: tuple
@@ -59,6 +61,9 @@ class App:
     is_declared: bool = False
     has_chips: bool = False
     computer: int = 0
+    rooms: int = 0
+    sensors: list = field(default_factory=list)
+    relays: list = field(default_factory=list)
 
 
 # Each is the body of a function, with its pins as `a` and `b`. The mistakes happen in odd runs.
@@ -112,6 +117,33 @@ async def read_chip():
         if reading := probe.read_chip():
             node.set_time(reading)
         await asyncio.sleep(6)
+"""
+
+
+HEATING = """\
+if probe.has("dead app"):
+    raise OSError(19)
+
+def measure():
+    if probe.has("dead sensor") or probe.has("glitches") and node.events.uptime() % 20000 < 4000:
+        raise OSError(116)
+    return 35 if probe.has("stuck sensor") else 10
+
+own = measure if node.id in {app.sensors} else None
+air = node.reading("air", max_age_s={max_age_s}, tolerance=3, measure=own)
+
+def room(name, pin):
+    valve = node.output(pin, lock=name)
+
+    @node.exclusive(name)
+    async def heat(number):
+        while not probe.has("failing jobs"):
+            valve.value(air.value is not None and air.value < 20)
+            await asyncio.sleep(2)
+        raise ValueError("the thermostat of %s sends nothing that makes sense" % name)
+
+for pin in {pins} if node.id in {app.relays} else ():
+    room("room_at_pin_%d" % pin, pin)
 """
 
 
@@ -184,6 +216,8 @@ def with_other_options(app, random):
 
 def source(app):
     lines = [HEAD, *[CHIPS] * app.has_chips]
+    if app.rooms:
+        lines.append(HEATING.format(app=app, max_age_s=MAX_AGE_S, pins=PINS[: app.rooms]))
     for pin, default in app.defaults.items():
         line = f"s{pin} = lambda: settings.local('s{pin}', {default})"
         if app.is_declared:

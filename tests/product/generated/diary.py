@@ -37,6 +37,16 @@ class Relay:
 
 
 @dataclass
+class Defect:
+    """type: "dead board", or one of `heating.DEFECTS`."""
+
+    board: int
+    type: str
+    start_s: float
+    end_s: float = math.inf
+
+
+@dataclass
 class Verdict:
     at_s: float
     is_healthy: bool
@@ -62,6 +72,7 @@ class Diary:
     periods: dict = field(default_factory=dict)
     clocks: list = field(default_factory=list)
     relays: list = field(default_factory=list)
+    defects: list = field(default_factory=list)
     verdicts: list = field(default_factory=list)
     missed_s: dict = field(default_factory=dict)
     paused: set = field(default_factory=set)

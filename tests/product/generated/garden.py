@@ -13,15 +13,16 @@ from host_tools.config.cluster import Member
 from host_tools.config.model import CLIENT_BOARD_PORT
 from host_tools.device.log_parser import parse
 from host_tools.folders import FIRMWARE
-from host_tools.ops import verdict
+from host_tools.ops import survey, verdict
 from host_tools.raftlib import requests
 from host_tools.simulation import Simulation, pins
 from tests.product.generated import apps, owner, verdicts
-from tests.product.generated.diary import Diary, Fault, Run, Verdict
+from tests.product.generated.diary import Defect, Diary, Fault, Run, Verdict
 from tests.product.pump import Pump, cluster
 from tests.product.scenes import SNTP
 
 HOLDING_PINS = "reset", "stall", "update"
+VERDICT_S = 4  # between two
 RECOVERY_S = 330  # for a run, a takeover, a pause after failures and an interval
 
 
@@ -50,8 +51,10 @@ class Garden(Pump):
         self.app = app
         self.diary = Diary(skew=0.001, boards=nodes + clients, has_bad_input=app.has_chips)
         self._pins = [apps.PUMP, *(pin for program in app.programs for pin in program.pins)]
+        self._pins += apps.PINS[: app.rooms]
         self._folder = tempfile.TemporaryDirectory(prefix="raft-generated-")
         self._applied, self._records = 0, {}
+        self._verdict_s = 0
         self.chips = {}  # by board: what reads its clock chip
         self.use(app, firmware)
         for program in app.programs:
@@ -77,12 +80,15 @@ class Garden(Pump):
             self.simulation.run(0.1)
             if self.simulation.now % 1000 < 100:
                 self._read_clocks()
-            if self.simulation.now % 4000 < 100 and self.now_s > self.diary.calm_s:
+            if self.now_s > max(self._verdict_s + VERDICT_S, self.diary.calm_s):
                 self._read_verdict()
         return self.now_s < end_s
 
     def holder(self):
         return next((b for b in self.boards if any(map(b.pins.get, self._pins))), None)
+
+    def is_heating(self):
+        return all(any(b.pins.get(pin) for b in self.boards) for pin in apps.PINS[: self.app.rooms])
 
     def finished_pins(self):
         return [pin for pin in self.app.defaults if any(p[1] < self.now_s for p in self._on(pin))]
@@ -108,7 +114,7 @@ class Garden(Pump):
         for board in self.boards:
             self.inflict("reset", board, 0)
             self.start([board])
-            self.run(3)
+            self.run(3 + board.join_ms // 1000)
 
     def write(self, name, value):
         """value: seconds, or a tuple of times of day."""
@@ -147,10 +153,34 @@ class Garden(Pump):
             function(client, name, *arguments)
 
     def inflict(self, fault, board, ms):
-        end_s = self.now_s + ms / 1000 + 3
+        end_s = self.now_s + (ms + max(one.join_ms for one in self.boards)) / 1000 + 3
         self.diary.faults.append(Fault(board.id, self.now_s, end_s, fault in HOLDING_PINS))
         self.diary.calm_s = max(self.diary.calm_s, end_s)
         super().inflict(fault, board, ms)
+
+    def break_part(self, board, type):
+        if self._trace:
+            self._trace(f"{self.simulation.now:7} -- {type} {board.id}")
+        self.happened[type] += 1
+        self.diary.defects.append(Defect(board.id, type, self.now_s))
+        return self.diary.defects[-1]
+
+    def use_up_spares(self, random):
+        """Kill as many boards as the verdict allows, useful ones first. Returns its text if any."""
+        self._read_verdict()
+        promise, broken = self.diary.verdicts[-1], {one.board for one in self.diary.defects}
+        useful = random.choice(
+            [self.app.sensors, [b.id for b in self.boards if b is self.holder()]]
+        )
+        boards = random.sample(self.boards, len(self.boards))
+        boards.sort(key=lambda board: (board.id in broken, board.id not in useful))
+        for board in boards[: promise.spare]:
+            self.break_part(board, "dead board")
+            self.inflict("kill", board, 0)
+        return promise.text if promise.spare else ""
+
+    def kill(self, board, ms):
+        board.cut_power()
 
     def blackout(self, board, ms):
         for one in self.boards:
@@ -190,9 +220,13 @@ class Garden(Pump):
         def read_chip():
             return self.chips.get(boot.board.id, int)()
 
+        def has(type):
+            present = [one for one in self.diary.defects if one.end_s > self.now_s]
+            return any((one.board, one.type) == (boot.board.id, type) for one in present)
+
         if boot.board.id == self.app.computer:
             _become_computer(boot.importer)
-        return SimpleNamespace(read_chip=read_chip, flows=self._flows)
+        return SimpleNamespace(read_chip=read_chip, flows=self._flows, has=has)
 
     def _flows(self, pin):
         """One sensor serves all boards."""
@@ -201,13 +235,20 @@ class Garden(Pump):
         return "welded" in broken.values() or any(id not in broken for id in driving)
 
     def _read_verdict(self):
+        if self.app.rooms:
+            with self.computer.client(1) as client:
+                found = survey.take(client, 1).verdict
+        else:  # The plots for schedules act at exact moments, so no time may pass here.
+            found = self._instant_verdict()
+        self._verdict_s = self.now_s
+        self.diary.verdicts.append(Verdict(self.now_s, found.healthy, found.spare, found.text))
+        self.happened["verdicts " + ("healthy" if found.healthy else "not healthy")] += 1
+
+    def _instant_verdict(self):
         statuses = {board.id: self._status(board) for board in self.boards if board.node}
         nodes = {id: statuses[id] for id in statuses if id in self.simulation.cluster.nodes}
         clients = {id: statuses[id] for id in statuses.keys() - nodes.keys()}
-        if nodes:
-            found = verdict.judge(nodes, clients, [*self.simulation.cluster.clients], self._records)
-            self.diary.verdicts.append(Verdict(self.now_s, found.healthy, found.spare, found.text))
-            self.happened["verdicts " + ("healthy" if found.healthy else "not healthy")] += 1
+        return verdict.judge(nodes, clients, [*self.simulation.cluster.clients], self._records)
 
     def _status(self, board):
         if board.member.is_client:

@@ -29,7 +29,7 @@ def complaints(app, diary):
         for run in runs:
             for text in (*_doses(program, run, diary), *_overruns(program, run, diary)):
                 yield f"run {run.number} of {program.name}, which is {run.result}: {text}"
-    if app.programs[0].pump:
+    if app.programs and app.programs[0].pump:
         yield from _shared_pump(app, diary)
 
 

@@ -7,7 +7,7 @@ from random import Random
 
 from host_tools.folders import FIRMWARE
 from tests.product import orders
-from tests.product.generated import apps
+from tests.product.generated import apps, heating
 from tests.product.generated.diary import Relay
 from tests.product.generated.garden import Garden
 from tests.product.generated.mutants import GENERATED_MUTANTS
@@ -17,24 +17,28 @@ from tests.product.seeds import Result
 SHAPES = (1, 0), (1, 0), (1, 1), (1, 1), (1, 2), (3, 0), (3, 0)  # nodes and client boards
 FAULTS = "cut_power", "cut_power", "reset", "isolate", "lose_link", "stall", "update", "blackout"
 BAD_VALUES = "600", "60", "-1", '"05"', "true", "off", "2.5", "[3]"
+JOIN_MS = 300, 10000
 CLOCK_ERRORS_S = 12 * 3600, -3600, 600, -3 * 86400, 3650 * 86400
 
 
 def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None):
     """As `tests.product.seeds.simulate`."""
     random, began = Random(seed), time.process_time()
-    plot, app, nodes, clients = plan(random)
+    plot, app, nodes, clients = plan(seed, random)
     with Garden(seed, app, nodes, clients, trace, firmware) as garden:
         for board in garden.boards:
             board.habits = {"flash", "wakeups", "wrap"}
             board.clock_rate = 1 + random.choice((-1, 1)) * garden.diary.skew
+            board.join_ms = Random(f"{seed} {board.id}").randint(*JOIN_MS)
             board.edit = edited(GENERATED_MUTANTS[mutant].edits if mutant else ())
         failure = plot(garden, random) or garden.judge()
         return Result(seed, failure, garden.now_s, time.process_time() - began, garden.happened)
 
 
-def plan(random):
+def plan(seed, random):
     """(what happens, the app, the numbers of nodes and of client boards)"""
+    if seed % 9 in (5, 7):
+        return heating.plan(random)
     app = apps.generate(random)
     nodes, clients = random.choice(SHAPES)
     if app.programs[0].pump == "own":  # a borrower needs both locks on one board
@@ -80,6 +84,8 @@ def _storm(garden, random):
             board = random.choice([garden.holder()] * 4 + [None]) or random.choice(garden.boards)
             garden.inflict(random.choice(FAULTS), board, random.randint(500, 9000))
         garden.run(20, lambda: garden.now_s > garden.diary.calm_s and garden.holder())
+    if garden.now_s > garden.diary.calm_s and random.random() < 0.5:
+        garden.use_up_spares(random)
     return garden.recover()
 
 
@@ -162,11 +168,11 @@ def _repair(garden, random):
     node, name = garden.boards[0], garden.app.programs[0].name
     node.deploy({k: v for k, v in garden.simulation.config(node.id).items() if k != "app"})
     node.restore_power()
-    garden.run(3)
+    garden.run(3 + node.join_ms / 1000)
     with garden.computer.client() as client:
         client.lock(name, "repair", 600)
         garden.start(garden.boards[1:])
-        garden.run(6)
+        garden.run(6 + garden.boards[1].join_ms / 1000)
         client.unlock(name, "repair")
         client.lock(name, "other", apps.TTL_S)
     return garden.recover()
@@ -175,7 +181,7 @@ def _repair(garden, random):
 def _bad_spare(garden, random):
     """One board gives way in each run. The other fails for a while, and then has to come back."""
     garden.start()
-    garden.run(5)
+    garden.run(5 + garden.boards[0].join_ms / 1000)
     (name,), (pin,) = garden.diary.runs, garden.app.programs[0].pins
     with garden.computer.client() as client:
         client.put(f"settings/s{pin}", "soon")
