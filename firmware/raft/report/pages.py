@@ -8,16 +8,17 @@ import json
 
 # The fields that may be on a later page, in the order in which they are sent. Tools up to 0.5.0
 # read only the first page, so what they need most comes first, and new fields go to the end.
+# Each name has a space on both sides. A list of them would take a kilobyte of heap.
 ORDER = (
-    "machines checksum left_out unshown readings no_values failing troubles doubted idf_taken "
+    " machines checksum left_out unshown readings no_values failing troubles doubted idf_taken "
     "settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s "
     "blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts "
-    "sensors uses locks"
+    "sensors uses locks "
 )
 # These grow with the app, so a later page may end in the middle of one.
-DIVISIBLE = "unshown readings failing troubles settings outputs jobs active sensors uses locks"
-ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
-AFTER_CHECKSUMS = 3 * ITEMS
+DIVISIBLE = " unshown readings failing troubles settings outputs jobs active sensors uses locks "
+ITEMS = 1 << 14  # A cursor is ITEMS * the offset of the field's name in ORDER + the item's index.
+AFTER_CHECKSUMS = ITEMS * len(" machines checksum")
 TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
 
 
@@ -27,30 +28,31 @@ def cursor_in(request: bytes) -> int:
 
 def packed(parts: list, room: memoryview, cursor: int = 0) -> memoryview:
     """Write the page at that cursor into `room` as JSON. parts: dicts with the status's fields."""
-    order, end = ORDER.split(), 0
+    end = 0
     for part in parts:
         for name in part:
-            if name == "uptime_ms" or not (cursor or name in order):
+            if name == "uptime_ms" or not (cursor or " %s " % name in ORDER):
                 end = _append(room, end, {name: part[name]})
     if end > len(room) - TRAILER_BYTES:
         raise ValueError("the status doesn't fit into a datagram")
-    end, more = _fill(parts, order, room, end, cursor)
+    end, more = _fill(parts, room, end, cursor)
     if more:
         end = _append(room, end, {"more": more})
         for name in "silent", "hosts":  # Older tools expect these in every status.
-            if not cursor and name in order[more // ITEMS - 1 :]:
+            if not cursor and ORDER.find(name) >= more // ITEMS:
                 end = _append(room, end, {name: {}})
     room[0], room[end] = 123, 125  # the braces
     return room[: end + 1]
 
 
-def _fill(parts: list, order: list, room: memoryview, end: int, cursor: int) -> tuple:
+def _fill(parts: list, room: memoryview, end: int, cursor: int) -> tuple:
     """Append fields while they fit. Returns the new end, and the next page's cursor or 0."""
-    room, divisible = room[:-TRAILER_BYTES], DIVISIBLE.split()
-    for position in range(max(1, cursor // ITEMS), len(order) + 1):
-        name, at = order[position - 1], position * ITEMS
+    room, offset = room[:-TRAILER_BYTES], max(1, cursor // ITEMS)
+    while offset < len(ORDER):
+        name, at = ORDER[offset : ORDER.find(" ", offset)], offset * ITEMS
+        offset += len(name) + 1
         for value in [part[name] for part in parts if name in part][-1:]:
-            if value and name in divisible:
+            if value and " %s " % name in DIVISIBLE:
                 after, index = _append_items(room, end, name, value, max(0, cursor - at))
                 if index < len(value):  # An older tool would take a part for the whole field.
                     return (after, at + index) if cursor else (end, at)
