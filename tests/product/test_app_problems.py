@@ -76,7 +76,10 @@ def test_a_reading_is_a_problem_while_it_has_no_value(tmp_path):
         assert problems(pump, 5) == [("reading air", "no_value")]
         pump.boards[0].node.air.report(3)
         assert problems(pump, 3) == []
-        assert problems(pump, 20) == [("reading air", "no_value")]
+        assert problems(pump, 20) == [
+            ("sensor air on node 1", "silent"),
+            ("reading air", "no_value"),
+        ]
 
 
 def test_the_host_shows_no_value_that_has_outlived_an_outage_and_exports_none(tmp_path):
@@ -96,3 +99,41 @@ def test_the_host_shows_no_value_that_has_outlived_an_outage_and_exports_none(tm
         board.restore_power()
         project.run(8)
         assert client.get("readings/a") and survey.take(client, 1).readings[0].value is None
+
+
+MANY = """
+    import asyncio
+
+    async def heat(number):
+        raise ValueError("x" * 60)
+
+    for number in range(14):
+        node.exclusive("room %d of board %d" % (number, node.id))(heat)
+    node.reading("air", measure=lambda: 1 / (node.id < 10), max_age_s=20)
+
+    @node.task
+    async def check():
+        await asyncio.sleep(25)
+        node.verdict = await node.health()
+"""
+
+
+def test_long_statuses_reach_the_host_and_other_boards_whole(tmp_path):
+    with Project(projects.make(tmp_path, MANY, 2, more=projects.CLIENT), check=False) as project:
+        first, _, client = project.boards.values()
+        project.run(29)
+
+        found = project.health()["problems"]
+
+        assert found[0] == (f"sensor air on client {client.id}", "silent")
+        assert [type_ for _, type_ in found[1:]] == ["failed"] * 3 * 14
+        assert client._inner.node.verdict["problems"] == found
+        assert len(first._inner.node.verdict["problems"]) == 2 * 14
+
+
+def test_an_app_that_dies_at_its_start_is_a_problem_on_nodes_and_client_boards(tmp_path):
+    folder = projects.make(tmp_path, "raise OSError(19)", 1, more=projects.CLIENT)
+    with Project(folder, check=False) as project:
+        project.run(5)
+
+        assert [type_ for _, type_ in project.health()["problems"]] == ["app_failed"] * 2
