@@ -16,8 +16,7 @@ HAS_READINGS = True
 
 class Api:
     """config: `boards`, with [id, host, the port of its page or 0] of each; and `current_s`, an age
-    that the local copy doesn't reach while there is a leader. `unseen`, if there are any: the
-    client boards whose statuses this board can't request.
+    that the local copy doesn't reach while there is a leader.
     """
 
     def __init__(self, node, config: dict) -> None:
@@ -108,8 +107,6 @@ class Api:
         """A task of its own, because a survey waits for seconds for each dead board."""
         try:
             self._verdict = await self._node.health()
-            if "unseen" in self._config:
-                self._verdict["text"] += " Client boards not checked: %s." % self._config["unseen"]
         except (ClusterError, MemoryError, OSError) as e:
             self._verdict = {"healthy": False, "text": "The health is unknown: %s." % e}
         finally:

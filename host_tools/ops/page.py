@@ -47,10 +47,9 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
     boards = [*described.nodes.values(), *clients]
     names = {board_names(board)[0] for board in (*described.nodes, *ports, member.id)}
     names |= {one.host.lower() for one in boards if one.host != AUTO and not is_address(one.host)}
+    awake = [one for one in described.everyone.values() if not one.sleeps]
     with_app = [id for id, one in described.everyone.items() if described.app_of(one)]
-    unseen = [id for id, one in described.clients.items() if id != member.id and not one.sleeps]
     return {
-        **({"unseen": ", ".join(map(str, unseen))} if unseen else {}),
         **({} if member.id in with_app else {"with_app": with_app}),
         "entry": entry,
         "port": described.page_port(member),
@@ -61,8 +60,13 @@ def config(described: Cluster, member: Member, secrets: Secrets, entry: str) -> 
         "current_s": _current_s(described, member),
         "names": " ".join(sorted(names)),
         "ports": " ".join(map(str, sorted(set(ports.values())))),
-        "boards": [[one.id, one.host * (one.host != AUTO), ports.get(one.id, 0)] for one in boards],
+        "boards": [_entry(one, ports.get(one.id, 0) * (one in boards)) for one in awake],
     }
+
+
+def _entry(member: Member, port: int) -> list[Any]:
+    """A client board is marked, because no other board's verdict covers it."""
+    return [member.id, member.host * (member.host != AUTO), port, *["client"] * member.is_client]
 
 
 def proof_key(password: str, salt: str) -> str:

@@ -14,7 +14,7 @@ def job_fields(jobs: dict, now_ms: int) -> dict:
     if active:
         found["active"] = active
     # An output or `node.lock` makes a job too, but no function then waits to take it over.
-    locks = [key.decode() for key in jobs if not (jobs[key].ttl_s or jobs[key].schedule)]
+    locks = [key.decode() for key, job in jobs.items() if not (job.ttl_s or job.schedule)]
     if locks:
         found["locks"] = locks
     return found

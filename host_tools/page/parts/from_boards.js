@@ -116,7 +116,9 @@ function follow(peer, rows) {
   if (peer !== serving) lost = serving;
   else if (lost?.row?.[3]) lost = null;
   peers.set(peer.id = id, serving = peer);
-  for (const [other, host, port] of rowsOf(rows, "cluster")[0][2]) {
+  /** @type {Rows} */
+  const boards = rowsOf(rows, "cluster")[0][2];
+  for (const [other, host, port] of boards) {
     /** @type {Peer} */
     const known = peers.get(other) ?? { id: other, url: "", dueAt: 0 };
     const address = host || hosts[other];
@@ -128,6 +130,10 @@ function follow(peer, rows) {
   setText(at("source"), `From board ${id}, at ${new URL(peer.url).host}.`);
   const others = [...peers.values()].filter((other) => other !== serving);
   others.forEach(refresh);
+  const unchecked = boards.filter(([other, , , type]) => type === "client" && other !== id).map(([other]) => other);
+  for (const [verdict] of unchecked.length ? rowsOf(rows, "verdict") : []) {
+    verdict.text += ` Client boards not checked: ${unchecked.join(", ")}.`;
+  }
   return [...rows, ...others.map((other) => other.row ?? otherRow(other, leader))];
 }
 

@@ -126,8 +126,9 @@ def test_a_banner_gives_the_reason_and_leaves_stop_and_pause(browser, board, cha
 
 
 def test_healthy_goes_with_the_replies(browser, board):
-    board.state = [*STATE, ["verdict", {"healthy": True, "text": "Healthy."}, 0]]
-    Owner(browser).sees("#verdict", "Healthy.")
+    cluster = ["cluster", "garden", 0, [[21, "", 0, "client"]]]
+    board.state = [cluster, *STATE[1:], ["verdict", {"healthy": True, "text": "Healthy."}, 0]]
+    Owner(browser).sees("#verdict", "Healthy. Client boards not checked: 21.")
 
     board.status = 500
 
