@@ -82,24 +82,28 @@ def _fault(status: "Mapping") -> str:
 
 
 def summary(status: "Mapping") -> Summary:
-    get, one = status.get, Summary(_fault(status), status.get("leader", 0))
-    one.app_fault = "app_failed" if get("app") == "failed" else "disabled" * ("left_out" in status)
-    guarded, locks = [output[1] for output in get("outputs", ())], get("locks", ())
+    one = Summary(_fault(status), status.get("leader", 0))
+    if status.get("app") == "failed":
+        one.app_fault = "app_failed"
+    elif "left_out" in status:
+        one.app_fault = "disabled"
+    guarded = [output[1] for output in status.get("outputs", ())]
+    locks = status.get("locks", ())
     one.jobs = [
         (name, job[0], bool(job[2]), len(job) > 3, name not in locks, guarded.count(name))
-        for name, job in get("jobs", {}).items()
+        for name, job in status.get("jobs", {}).items()
     ]
-    one.troubles, one.failing = get("troubles", ()), get("failing", ())
-    one.misfits, one.doubted = get("settings", ())[1:], get("doubted", ())[:2]
-    one.uptime_ms, one.checksum = get("uptime_ms", 0), get("checksum", ())
-    one.sensors = sorted(get("sensors", {}).items())
+    one.troubles, one.failing = status.get("troubles", ()), status.get("failing", ())
+    one.misfits, one.doubted = status.get("settings", ())[1:], status.get("doubted", ())[:2]
+    one.uptime_ms, one.checksum = status.get("uptime_ms", 0), status.get("checksum", ())
+    one.sensors = sorted(status.get("sensors", {}).items())
     if "uses" in status:
-        one.uses, bits = status["uses"], get("no_values", -1)
+        one.uses, bits = status["uses"], status.get("no_values", -1)
         one.no_values = [name for number, name in enumerate(one.uses) if bits >> number & 1]
     elif "readings" in status:  # Version 0.5.0 names neither all readings nor their sensors.
         one.uses, one.no_values = ["?"], status["readings"]
     else:
-        one.no_values = get("unshown")
+        one.no_values = status.get("unshown")
     if "clock" in status:
         one.has_time = bool(status["clock"])
     if MAY_ADD_MACHINE and "machines" in status:
