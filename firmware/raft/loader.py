@@ -130,6 +130,15 @@ def keep(name: str, is_needed: bool = True) -> None:
         _checked = 0
 
 
+def keep_status_code(is_needed: bool) -> None:
+    """`keep` the modules that answer a request for the status."""
+    keep("raft.report.status", is_needed)
+    keep("raft.report.app_fields", is_needed)
+    keep("raft.report.job_fields", is_needed)
+    keep("raft.report.store_fields", is_needed)
+    keep("raft.report.pages", is_needed)
+
+
 def unload_idle() -> None:
     """Unload the on-demand modules that aren't kept. It allocates nothing if there are none."""
     for name in _kept:

@@ -8,7 +8,7 @@ import machine
 from board.radio.health import measure_radio
 from raft.interpreter import IS_CLIENT, free_heap
 from raft.interpreter import NAME as INTERPRETER
-from raft.loader import keep, unload_idle
+from raft.loader import keep_status_code, unload_idle
 
 
 def introduce(node, events, deployed, wifi, counts):
@@ -40,7 +40,7 @@ def introduce(node, events, deployed, wifi, counts):
 
 def memory(node):
     """(free bytes of heap, bytes that more keys and values may still take of them)"""
-    keep("raft.report.status", False)  # the polls of a deployment would keep it loaded
+    keep_status_code(False)  # the polls of a deployment would keep it loaded
     unload_idle()
     gc.collect()  # what is garbage isn't in use
     if IS_CLIENT:

@@ -42,7 +42,7 @@ class Agent:
         node.connection.endpoint.send(gate.frame(size), sender)
 
     def _status_page(self, request: bytes) -> bytes:
-        from raft.report.pages import cursor_in, packed
+        from raft.report.pages import packed
 
         room = self._gate.frame(messages.MAX_REPLY)
-        return bytes(packed([self._node.describe()], room, cursor_in(request)))
+        return bytes(packed([self._node.describe()], room, bytes(request)))

@@ -6,51 +6,63 @@ item in it, so a value that grows meanwhile can't push another one out of the st
 
 import json
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Iterator
+
 # The fields that may be on a later page, in the order in which they are sent. Tools up to 0.5.0
 # read only the first page, so what they need most comes first, and new fields go to the end.
-# Each name has a space on both sides. A list of them would take a kilobyte of heap.
+# A list of the names would take a kilobyte, and one text a larger block than a heap may have.
 ORDER = (
-    " machines checksum left_out unshown readings no_values failing troubles doubted idf_taken "
-    "settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s "
-    "blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts "
-    "sensors uses locks "
+    " machines checksum left_out unshown readings no_values failing troubles doubted idf_taken ",
+    " settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s ",
+    " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
+    " sensors uses locks ",
 )
 # These grow with the app, so a later page may end in the middle of one.
 DIVISIBLE = " unshown readings failing troubles settings outputs jobs active sensors uses locks "
-ITEMS = 1 << 14  # A cursor is ITEMS * the offset of the field's name in ORDER + the item's index.
-AFTER_CHECKSUMS = ITEMS * len(" machines checksum")
+ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
 TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
 
 
-def cursor_in(request: bytes) -> int:
-    return int.from_bytes(bytes(request[:3]), "little")
-
-
-def packed(parts: list, room: memoryview, cursor: int = 0) -> memoryview:
-    """Write the page at that cursor into `room` as JSON. parts: dicts with the status's fields."""
-    end = 0
+def packed(parts: list, room: memoryview, request: bytes) -> memoryview:
+    """Write the page that is requested into `room`. parts: dicts with the status's fields."""
+    cursor, end = int.from_bytes(request[:3], "little"), 0
     for part in parts:
         for name in part:
-            if name == "uptime_ms" or not (cursor or " %s " % name in ORDER):
+            if name == "uptime_ms" or not (cursor or _may_wait(name)):
                 end = _append(room, end, {name: part[name]})
     if end > len(room) - TRAILER_BYTES:
         raise ValueError("the status doesn't fit into a datagram")
     end, more = _fill(parts, room, end, cursor)
     if more:
         end = _append(room, end, {"more": more})
-        for name in "silent", "hosts":  # Older tools expect these in every status.
-            if not cursor and ORDER.find(name) >= more // ITEMS:
+        for _, name in _fields_from(more):
+            if not cursor and name in ("silent", "hosts"):  # Older tools require these.
                 end = _append(room, end, {name: {}})
     room[0], room[end] = 123, 125  # the braces
     return room[: end + 1]
 
 
+def _may_wait(name: str) -> bool:
+    word = " %s " % name
+    return any([word in line for line in ORDER])
+
+
+def _fields_from(cursor: int) -> "Iterator[tuple]":
+    """The cursor and the name of each field from there on."""
+    at = 0
+    for line in ORDER:
+        for name in line.split():
+            at += ITEMS
+            if at + ITEMS > cursor:
+                yield at, name
+
+
 def _fill(parts: list, room: memoryview, end: int, cursor: int) -> tuple:
     """Append fields while they fit. Returns the new end, and the next page's cursor or 0."""
-    room, offset = room[:-TRAILER_BYTES], max(1, cursor // ITEMS)
-    while offset < len(ORDER):
-        name, at = ORDER[offset : ORDER.find(" ", offset)], offset * ITEMS
-        offset += len(name) + 1
+    room = room[:-TRAILER_BYTES]
+    for at, name in _fields_from(cursor):
         for value in [part[name] for part in parts if name in part][-1:]:
             if value and " %s " % name in DIVISIBLE:
                 after, index = _append_items(room, end, name, value, max(0, cursor - at))

@@ -5,28 +5,28 @@ import struct
 from raft import interpreter
 from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import KEEP_STATUS_BYTES
-from raft.loader import keep
+from raft.loader import keep_status_code
 from raft.members import DEAD, LEARNER, STANDBY
-from raft.report.app_fields import app_fields
 from raft.report.io_fields import flash_fields, named_fields, udp_fields
-from raft.report.job_fields import job_fields
-from raft.report.pages import AFTER_CHECKSUMS, cursor_in, packed
-from raft.report.store_fields import store_fields
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA, MAX_REPLY, REPLY_BYTES, STATUS
 from raft.wire.udp import host_of
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
+LAST_CHECKSUM = b"\2"  # its position in pages.ORDER, as the third byte of a cursor
 
 
 def result_for(node, kind: int, request: bytes):
     """Of a STATUS or MEMBERS request. A status lies in the buffer that its reply is sent from."""
     if kind != STATUS:
         return members(node.core)
-    cursor = cursor_in(request)
-    found = parts(node, cursor < AFTER_CHECKSUMS)
-    return packed(found, node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:], cursor)
+    request = bytes(request[:3])
+    found = parts(node, request[2:] <= LAST_CHECKSUM)
+    # Imported late, so that in a short heap it takes the place of the code that made the parts.
+    from raft.report.pages import packed
+
+    return packed(found, node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:], request)
 
 
 def status(node):
@@ -40,10 +40,12 @@ def status(node):
 def parts(node, has_checksums: bool = True) -> list:
     """The same as a list of dicts. The checksums take the longest, so later pages omit them."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
-        keep(__name__)  # whoever requests a status usually polls
-    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, _trouble, app_fields
+        keep_status_code(True)  # whoever requests a status usually polls
+    makers = _raft, _process, flash_fields, udp_fields, _peers, _state, _trouble, _app
     found = [make(node) for make in makers]
     if has_checksums:
+        from raft.report.store_fields import store_fields
+
         found.append(store_fields(node))
     if MAY_ADD_MACHINE and has_checksums:
         from raft.report.machine_fields import machine_fields
@@ -120,9 +122,19 @@ def _trouble(node) -> dict:
     return found
 
 
+def _app(node) -> dict:
+    from raft.report.app_fields import app_fields
+
+    return app_fields(node)
+
+
 def _jobs(node) -> dict:
     jobs = getattr(node, "known_jobs", None)  # a node without an app has none
-    return job_fields(jobs, node.events.uptime()) if jobs else {}
+    if not jobs:
+        return {}
+    from raft.report.job_fields import job_fields
+
+    return job_fields(jobs, node.events.uptime())
 
 
 def _roles(core):

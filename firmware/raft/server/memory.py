@@ -9,7 +9,7 @@ import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
 from raft.limits import CLIENT_CODE_BYTES
-from raft.loader import keep, unload_idle
+from raft.loader import keep_status_code, unload_idle
 
 
 def make_room(node, size: int) -> bool:
@@ -29,7 +29,7 @@ def make_room(node, size: int) -> bool:
 def has_room_for_status(node) -> bool:
     """Whether its code is loaded, or can be."""
     return (
-        not SMALL_HEAP or "raft.report.status" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
+        not SMALL_HEAP or "raft.report.pages" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
     )
 
 
@@ -38,7 +38,7 @@ def _evict_code(node) -> None:
     if node.evict:
         node.evict()
     node.service.watching = None
-    keep("raft.report.status", False)
+    keep_status_code(False)
     if not node.app_watches:
         node.changes = node.sessions.machine.default.on_change = None
     unload_idle()

@@ -20,7 +20,7 @@ NAMESAKES: Namesakes = {
     "raft.schedules.controller:Control.pause": ("connection",),
     "raft.lock:Lock.disarm": ("super", "taking", "raft.api.release:lock"),
     "raft.lock:Lock.left_ms": ("former", "job_taking", "taking"),
-    "raft.shared:Counter.value": ("button", "pin"),
+    "raft.shared:Counter.value": ("button", "pin", "reading"),
     "raft.shared:Dict.changes": ("cache", "cached", "leading", "node"),
     "raft.shared:Dict.keys": (NOT_AWAITED, "node", "seal"),
     # Built-in dicts, sets, hashes and events have methods of these names.

@@ -21,7 +21,7 @@ def widened(found: object) -> object:
 
 def through_a_reply(found, request=b""):
     room = memoryview(bytearray(MAX_REPLY))
-    return json.loads(bytes(pages.packed([found], room, pages.cursor_in(request))))
+    return json.loads(bytes(pages.packed([found], room, request)))
 
 
 def with_jobs(count, reason):
