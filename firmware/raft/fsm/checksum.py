@@ -11,6 +11,7 @@ from raft.interpreter import IS_CPYTHON
 
 # Longer chunks may be batches or slices of the state. JSON and pickles may have twice this length.
 ITEM_BYTES = 32
+MAX_DIGITS = 7  # More may be several numbers of a fixed width.
 
 
 class Checksum:
@@ -51,9 +52,18 @@ def _of_unknown_format(chunk: bytes) -> "tuple[int, int]":
         items = chunk.replace(b"{", b"").replace(b"}", b"").strip(separator).split(separator)
         if len(items) == chunk.count(b"=") + chunk.count(b":"):
             grouped += sum(_of_bytes(item.strip()) ** 2 for item in items)
-        if IS_CPYTHON:  # A computer has the time to tell 19 from 91 as well.
-            grouped += sum(map(int, __import__("re").findall(rb"\d{1,6}", chunk)))
+        grouped += _of_numbers(chunk)
     return grouped, additive
+
+
+def _of_numbers(text: bytes) -> int:
+    """Tells 12 from 21. It is 0 if a number runs into a name, as in items without separators."""
+    for mark in b"=:,;|/.-{}[]()'\"":
+        text = text.replace(bytes((mark,)), b" ")
+    numbers = [word for word in text.split() if 48 <= word[0] <= 57]
+    if not b"".join(numbers).isdigit():
+        return 0
+    return sum(crc32(number) for number in numbers if len(number) <= MAX_DIGITS)
 
 
 def _of_bytes(data: bytes) -> int:
