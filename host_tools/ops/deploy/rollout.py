@@ -282,8 +282,10 @@ class Rollout:
         def check(job: Job) -> None:
             node = job.member.id
             room = capacity.configured(job.config)
+            # A snapshot could take a busy board's radio, so `_deploy` first frees its app's heap.
+            may_compact = node in {*statuses, *short} and not (job.reached and job.reached.is_busy)
             try:
-                if capacity.shrinks(statuses, short, node, room) and node in {*statuses, *short}:
+                if capacity.shrinks(statuses, short, node, room) and may_compact:
                     self._reporter(job)("writing a snapshot", None)
                     capacity.compact(self._cluster, node)
             except capacity.TooSmall:
@@ -344,6 +346,11 @@ class Rollout:
             survey(job, self._cluster, self._secrets, None, force=True)
             if job.config != planned:
                 raise DeployError("its memory differs from what was planned for: deploy again")
+            node, room = job.member.id, capacity.configured(job.config)
+            with suppress(capacity.TooSmall):  # `_check_rooms` has judged that.
+                if capacity.shrinks({node: job.reached.status}, {}, node, room):
+                    report("writing a snapshot", None)
+                    capacity.compact(self._cluster, node)
         if job.reached:
             await_gap = partial(self._await_gap, job)
             check = partial(self._check_remote_levels, job, job.reached)

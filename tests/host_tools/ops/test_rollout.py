@@ -172,7 +172,8 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
 
 
 def test_a_busy_board_waits_its_turn_and_counts_towards_the_majority(roll_out, monkeypatch):
-    monkeypatch.setattr(capacity, "compact", lambda described, node: None)
+    compacted = []
+    monkeypatch.setattr(capacity, "compact", lambda described, node: compacted.append(node))
     boards = Boards({1: "follower"})
     boards.short = {2: {"role": "leader", "applied": 9, "used": 20_000, "outside": 19_000}}
 
@@ -180,6 +181,7 @@ def test_a_busy_board_waits_its_turn_and_counts_towards_the_majority(roll_out, m
 
     assert not boards.restarted and "without it 1 of 3 voters run" in jobs[0].problem
     assert "without it 1 of 3" in jobs[1].problem and "not found" in jobs[2].problem
+    assert 2 not in compacted, "it lacks the heap for a snapshot while its app runs"
 
 
 @pytest.mark.parametrize(
