@@ -8,10 +8,14 @@ import sys
 from board import versions
 from raft.interpreter import NAME, free_heap
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.supervision.tasks import Tasks
+
 LAYOUT = 3  # of the files (manual/storage.md)
 
 
-def as_json(with_room: bool = False) -> bytes:
+def as_json(tasks: "Tasks", with_room: bool) -> bytes:
     """with_room: add `free`, the free bytes of the file system, and `levels` (board/levels.py).
 
     littlefs can take seconds to count the bytes, so a board must hand its duties over first.
@@ -24,6 +28,7 @@ def as_json(with_room: bool = False) -> bytes:
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,
         "state": versions.now()[1],
+        "deployed": tasks.node.about.get("deployed"),
         "rom": "/rom" in sys.path,
     }
     if with_room:

@@ -24,7 +24,7 @@ def answer(tasks, order) -> "bytes | None":
     if what == FACTS or what == BEGIN and "/rom" in sys.path:
         from board.ota.facts import as_json
 
-        return _reply_of(lambda: as_json(what == BEGIN))  # raftctl 0.4.0 expects the room
+        return _reply_of(lambda: as_json(tasks, what == BEGIN))  # raftctl 0.4.0 expects the room
     try:
         from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
     except MemoryError:

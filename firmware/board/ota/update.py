@@ -164,7 +164,7 @@ class Update:
             return self._reused
         else:
             self._stop_reusing()
-            return as_json(True)
+            return as_json(self._tasks, True)
         return b""
 
     async def _reuse(self):

@@ -24,6 +24,8 @@ from host_tools.toolchain.firmware.linked_firmware import MAIN
 LOOK_S = 3.0  # for its status
 PAUSE_S = 0.5  # between two looks
 SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
+TRIAL_S = 150.0  # until every trial has ended, and freed the heap that an order needs
+GOOD = 0  # the state of an accepted version (firmware/board/versions.py)
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
 # The file with the reason is empty if the board has crashed or lost power while it wrote that.
 NO_REASON = "the board has rolled back without recording why, as it does when it runs out of memory"
@@ -37,13 +39,20 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
     """Wait until the node has found the version of that mark good; its status then.
 
     places: where it may be. switched: when it was told to start that one (s).
+    Of a node without the heap for a status, only `start_heap` is known.
     Raises GoneBack, UpdateError.
     """
+    was_busy = False
     with ExitStack() as stack:
         asking = [stack.enter_context(Updater(place, LOOK_S)) for place in places]
         while (passed := asking[0].now() - switched) < BACK_S:
             for asks in asking:
                 status = asks.statuses([node]).get(node)
+                if status is None and passed >= TRIAL_S:
+                    was_busy = was_busy or node in asks.busy_nodes
+                    facts = _facts(asks, node)
+                    if facts.get("deployed") == mark and facts["state"] == GOOD:
+                        return {"start_heap": (facts["heap"], 0)} if facts["heap"] else {}
                 if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
                     continue  # it has yet to start anew
                 if status.get("deployed") == mark and "trial" not in status:
@@ -56,12 +65,20 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
                         "has: deploy again"
                     )
             asking[0].pause(PAUSE_S)
-    if any(node in asks.busy_nodes for asks in asking):
+    if was_busy:
         raise UpdateError(busy.explained([node], "it is unknown whether it kept the new version"))
     raise UpdateError(
         f"node {node} has the new version, and isn't heard since: see what it says on its serial "
         "line, with `raftctl monitor`"
     )
+
+
+def _facts(asks: Updater, node: int) -> dict[str, Any]:
+    """They take less of the board's heap than a status. Empty if it doesn't send them."""
+    try:
+        return dict(json.loads(asks.order(node, FACTS)))
+    except UpdateError:
+        return {}
 
 
 def _why(asks: Updater, node: int) -> str:
