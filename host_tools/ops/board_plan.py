@@ -66,11 +66,13 @@ def fresh(described: Cluster, member: Member, built: Built) -> Plan:
     if any(not client.sleeps for client in described.clients.values()):
         watches = costs.of_parts("heap", {"watches": 1})
         plan = replace(plan, modules={**plan.modules, CLIENTS_ROW: watches})
-    own_keys = 0  # A node stores the keys of all boards' apps.
+    own_keys = full_keys = 0  # A node stores the keys of all boards' apps.
     for app in {described.app_of(other).get("name", "") for other in described.everyone.values()}:
         with suppress(BuildError):  # That board's build reports it.
-            own_keys = max(own_keys, building.own_keys(app, described.folder) if app else 0)
-    return replace(plan, min_kb=max(plan.min_kb, min_room_kb(own_keys)))
+            calls: dict[str, int] = building.calls_of(app, described.folder) if app else {}
+            own_keys = max(own_keys, costs.of_plain_keys(calls))
+            full_keys = max(full_keys, costs.of_parts("store", calls))
+    return replace(plan, min_kb=max(plan.min_kb, min_room_kb(own_keys)), full_keys=full_keys)
 
 
 def inputs(built: Built, board: Collection[str]) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Collection
 
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain.firmware.features import COUNTING_PARTS
+from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
 from host_tools.toolchain.memory.plan import NAMES_ROW, PAGE_ROW, TLS, TLS_BYTES, Plan
 
@@ -20,9 +21,10 @@ def refusal(plan: Plan, board: Collection[str]) -> str:
     if "small_heap" not in board or not plan.missing:
         return ""
     if 0 < 1024 * plan.chosen_kb < plan.own_keys:
+        enough_kb = memory.min_room_kb(costs.of_parts("store", plan.counts))
         return (
             f"{own_keys(plan)}, and `room_kb` in cluster.toml allows {1024 * plan.chosen_kb:,}: "
-            f"raise it to {memory.min_room_kb(plan.own_keys)}, or remove it"
+            f"raise it to {enough_kb}, or remove it"
         )
     figures = ", ".join(f"{name} {size:,}" for name, size in plan.rows()[:-1])
     keys = f"; {own_keys(plan)}, which have no room" if plan.own_keys and not plan.chosen_kb else ""

@@ -135,9 +135,9 @@ def jobs_of(app: str, machine_code: str, project: Path | None = None) -> jobs.Jo
     return jobs.find(_loaded(main_file(app, project), machine_code))
 
 
-def own_keys(app: str, project: Path | None = None) -> int:
-    """What its settings, readings and jobs take of the store. Links nothing. Raises BuildError."""
-    return costs.of_parts("store", _calls(conflicts.sources_beside(main_file(app, project))))
+def calls_of(app: str, project: Path | None = None) -> Counter[str]:
+    """How often it calls each method of its node. Links nothing. Raises BuildError."""
+    return _calls(conflicts.sources_beside(main_file(app, project)))
 
 
 def _calls(sources: Mapping[str, Path]) -> Counter[str]:
@@ -205,11 +205,11 @@ def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
     counts = calls | Counter([*used.parts, *["client"] * used.asks, *["clock"] * used.has_clock])
     counts["on_change"] = len(FOLLOWING & set(used.attributes))
     counts["task"] += calls["leader_only"] + calls["on_role"]
-    own_keys = 0 if CLIENT in board else costs.of_parts("store", calls)
+    own_keys = 0 if CLIENT in board else costs.of_plain_keys(calls)
     has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
     # A key that expires takes as much of the store as a reading does.
-    wanted = costs.of_parts("store", calls | Counter(reading=int(has_expiry)))
+    wanted = costs.of_parts("store", calls | Counter(reading=1)) if has_expiry else own_keys
     min_kb = plan.min_room_kb(0 if CLIENT in board else wanted)
     running = costs.of_parts("heap", counts)
     # An app whose files only fit without the modules for sharing gets warnings in their place.

@@ -25,6 +25,7 @@ from host_tools.toolchain.analysis.outputs import Declared
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory.plan import HEAP, Plan
 from host_tools.ui import tables
 
@@ -115,8 +116,11 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
         if is_small and not member.is_client:
             notes += _tls_notes(member.board, built, described.app_of(member))
             rooms.append(memory.room_kb)
-        elif app and described.room_kb:  # A small node's own plan refuses such an app.
-            needs.append(replace(memory, own_keys=building.own_keys(app, described.folder)))
+        if app and described.room_kb and not memory_advice.refusal(memory, board):
+            calls = building.calls_of(app, described.folder)
+            may_expire = described.room_kb > EXPIRY_KB
+            size = costs.of_parts("store", calls) if may_expire else costs.of_plain_keys(calls)
+            needs.append(replace(memory, own_keys=size))
         found[title, memory.room_kb, *sorted(board), *notes] = _Build(
             title, built, board, memory, notes
         )
@@ -125,9 +129,9 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
         for build in builds:
             build.notes.extend([_expiry_note(min(rooms))] * build.built.has_expiry)
     builds[0].notes.extend(
-        f"{memory_advice.own_keys(need)}: raise `room_kb` in cluster.toml"
-        for need in needs
-        if rooms and need.own_keys > 1024 * min(rooms)
+        f"{need}: raise `room_kb` in cluster.toml"
+        for need, size in {memory_advice.own_keys(one): one.own_keys for one in needs}.items()
+        if rooms and size > 1024 * min(rooms)
     )
     builds[0].notes.extend(key_notes(described))
     return builds

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from host_tools.raftlib import expiry
 from host_tools.toolchain import linker
 from host_tools.toolchain.analysis.expressions import Evaluator
 from host_tools.toolchain.mpy.bytecode import Module
@@ -13,6 +14,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 FILE = Path(__file__).with_name("costs.toml")
 MEASURED = tomllib.loads(FILE.read_text(encoding="utf-8"))
 CHIP_ALLOWANCE = 3_500  # A chip takes so much more than a virtual board (manual/firmware.md).
+EXPIRY_BYTES: int = expiry.CODE_BYTES  # of the store, while any key expires
 
 # The sizes of MicroPython's own objects, with 32 bits
 FUNCTION, MODULE, NAME = 32, 100, 8
@@ -41,6 +43,11 @@ def of_parts(table: str, counts: Mapping[str, int]) -> int:
     """The bytes that so many of each part take by that table, which is "heap" or "store"."""
     used = [(counts[part], *cost) for part, cost in MEASURED[table].items() if counts.get(part)]
     return sum(first + (count - 1) * further for count, first, further in used)
+
+
+def of_plain_keys(counts: Mapping[str, int]) -> int:
+    """What those parts take of a store that is too small for the keys of readings to expire."""
+    return of_parts("store", counts) - (EXPIRY_BYTES if counts.get("reading") else 0)
 
 
 def count_calls(trees: Mapping[str, ast.Module]) -> Counter[str]:

@@ -37,7 +37,8 @@ class Plan:
     node: int = 0  # the firmware's files and measured costs
     modules: Mapping[str, int] = field(default_factory=dict)  # of the app
     counts: Mapping[str, int] = field(default_factory=dict)  # of the parts that the app uses
-    own_keys: int = 0  # what the app's settings, readings and jobs take of the store
+    own_keys: int = 0  # what the app's settings, readings and jobs need of the store
+    full_keys: int = 0  # what any board's app takes of a store in which readings expire
     heap: int = HEAP  # with the gain, and without the loan
     gain: int = 0
     safe_loan: int = SAFE_LOAN
@@ -57,7 +58,10 @@ class Plan:
         """The store's capacity."""
         left_kb = (self.free + self.safe_loan - SAFE_RESERVE) // 1024
         left_kb = max(left_kb, min((self.free + self.max_loan - RESERVE) // 1024, MODEST_ROOM_KB))
-        return self.chosen_kb or max(self.min_kb, min(left_kb, self.max_kb))
+        room_kb = max(self.min_kb, min(left_kb, self.max_kb))
+        if 1024 * room_kb > costs.EXPIRY_BYTES:  # Readings would take the room of the other keys.
+            room_kb = max(room_kb, -(-self.full_keys // 1024))
+        return self.chosen_kb or room_kb
 
     @property
     def loan(self) -> int:

@@ -13,7 +13,7 @@ from host_tools.cli import main
 from host_tools.cli.commands.check import warn
 from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
-from host_tools.ops import capacity
+from host_tools.ops import board_plan, capacity
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.outcome import Heap
 from host_tools.raftlib import FIRMWARE, interpreter
@@ -114,14 +114,30 @@ def test_a_node_keeps_its_capacity_until_its_app_changes(
     assert deployed.config(house.described, 1)["room_kb"] == 2
 
 
-def test_an_app_whose_readings_have_no_room_is_refused_in_its_own_terms(tmp_path):
-    write(tmp_path, 'air = node.reading("air")\nsoil = node.reading("soil")\n')
-    described = deployed.cluster(tmp_path, 3, {"name": "mine"})
+def with_a_reading(folder, jobs):
+    job = '@node.exclusive("job%d")\nasync def job(number):\n    pass\n'
+    write(folder, 'air = node.reading("air")\n' + "".join(job % n for n in range(jobs)))
+    return deployed.cluster(folder, 3, {"name": "mine"})
 
-    refusal = plan.too_large(deployed.config(replace(described, room_kb=3), 1), tmp_path)
 
-    assert "for 2 readings" in refusal and "raise it to 5" in refusal and "ttl_s" not in refusal
-    assert deployed.config(described, 1)["room_kb"] >= 5
+def test_an_app_whose_keys_have_no_room_is_refused_in_its_own_terms(tmp_path):
+    described = replace(with_a_reading(tmp_path, 11), room_kb=2)
+
+    refusal = plan.too_large(deployed.config(described, 1), tmp_path)
+
+    assert "for 1 reading, 11 jobs" in refusal and "raise it to 7" in refusal
+    assert "ttl_s" not in refusal
+
+
+def test_readings_need_no_room_to_expire_and_leave_room_for_the_other_keys(tmp_path, capsys):
+    described = with_a_reading(tmp_path, 5)
+    planned = board_plan.fresh(described, described.nodes[1], deployed.build(described, 1))
+    roomy = replace(planned, node=0)
+
+    assert [replace(roomy, max_kb=kb).room_kb for kb in (3, 4, 5)] == [3, 5, 5]
+    assert not replace(roomy, chosen_kb=2).missing
+    warn(replace(described, room_kb=4))
+    assert capsys.readouterr().err.count("5 jobs: raise `room_kb`") == 1
 
 
 def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path):
@@ -132,6 +148,14 @@ def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path)
 
     assert "too little memory for a further update" in job.problem
     assert house.versions() == before
+
+
+def test_an_update_succeeds_although_it_leaves_no_heap_for_a_status(house, tmp_path):
+    write(tmp_path, HOARDING % (HEAP - 5500))
+
+    (job,) = house.deploy()
+
+    assert job.problem == ""
 
 
 def test_a_board_that_has_starved_its_radio_fails_although_its_heap_has_room():
