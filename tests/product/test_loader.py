@@ -39,6 +39,17 @@ def test_no_resident_module_shares_its_last_name_with_a_listed_one():
     assert matched == {*ON_DEMAND, *FOR_START}
 
 
+def test_a_hello_nests_at_most_two_imports():
+    def depth(name):
+        """The linker drops an import that has only constants."""
+        body = ast.parse((FIRMWARE / f"{name.replace('.', '/')}.py").read_bytes()).body
+        imports = [n for n in body if isinstance(n, ast.ImportFrom) and n.module in ON_DEMAND]
+        kept = [n.module for n in imports if not all(one.name.isupper() for one in n.names)]
+        return 1 + max(map(depth, kept), default=0)
+
+    assert max(depth("raft.founding.meeting"), depth("raft.founding.adoption")) <= 2
+
+
 def test_only_the_loader_frees_methods():
     freeing = re.compile(r"(\b[A-Z]\w+|\btype\(.*\))\.\w+ = (.* = )?None|\.__init__ = ")
 

@@ -1,6 +1,6 @@
 """Gives a node with an empty log the id that it proposes for a founding. Loaded for the start."""
 
-from raft.founding.claims import FRESH, LATE, MAX_ID, claim_in, record_of
+from raft.founding.claims import FRESH, LATE, MAX_ID, claim_in, own_claim, record_of
 from raft.founding.voting import AWAITED, review_vote
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -24,4 +24,4 @@ def prepare(node: "Wiring", cluster_exists: bool) -> None:
             store.save_founding(store.founding)
     if cluster_exists:
         node.greeter.replies = {id: AWAITED for id in core.members.voters if id != node.id}
-    review_vote(node)
+    review_vote(node, own_claim(node).stage)

@@ -40,7 +40,7 @@ def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
     will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
     is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
     note_foreign(node, peer, theirs.stage if is_foreign else 0)
-    review_vote(node)
+    review_vote(node, own_claim(node).stage)
     # A founder without a vote goes on asking, until it has one or has joined a leader.
     return is_same and not (node.core._is_new and own.stage == FRESH)
 

@@ -1,6 +1,8 @@
 """Says whether a node may vote, and why not (manual/raft.md, "Who may vote")."""
 
-from raft.founding.claims import FRESH, LATE, own_claim
+# The linker replaces constants. Any other name would nest a third import within a hello, and a
+# short heap would load that module a second time.
+from raft.founding.claims import FRESH, LATE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -29,12 +31,18 @@ def why_no_vote(is_out: bool, doubt: int, stage: int, replies: list, is_voter: b
 
 
 def no_vote(node: "Wiring") -> str:
+    from raft.founding.claims import own_claim
+
+    return _no_vote_at(node, own_claim(node).stage)
+
+
+def _no_vote_at(node: "Wiring", stage: int) -> str:
     core, replies = node.core, list(node.greeter.replies.values())
     is_voter = node.id in core.members.voters
-    return why_no_vote(core.is_out, core.doubt, own_claim(node).stage, replies, is_voter)
+    return why_no_vote(core.is_out, core.doubt, stage, replies, is_voter)
 
 
-def review_vote(node: "Wiring") -> None:
+def review_vote(node: "Wiring", stage: int) -> None:
     """Apply the rule to an empty log. The core applies it to all others."""
     if not (node.core.log.last or node.core.doubt):
-        node.core.withhold_vote(no_vote(node) != "")
+        node.core.withhold_vote(_no_vote_at(node, stage) != "")
