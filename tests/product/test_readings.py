@@ -5,6 +5,7 @@ import re
 import pytest
 
 from host_tools.folders import MANUAL_FOLDER
+from host_tools.simulation import Simulation
 from host_tools.testing import Project
 from tests.product.scenes import running, said, until
 from tests.product.test_schedules import blackout, call
@@ -44,6 +45,16 @@ def test_all_boards_get_it_by_few_writes_and_either_sensor_may_die(tmp_path):
         live(pump, 24)
         assert values(pump) == [None, None] and call(pump, "get", "readings/air") is None
         assert pump.boards[0].node.status()["readings"] == ["air"]
+
+
+@pytest.mark.parametrize("kb", [2, 3, 4])
+def test_a_small_store_never_loads_the_code_for_expiry(tmp_path, monkeypatch, kb):
+    config = Simulation.config
+    monkeypatch.setattr(Simulation, "config", lambda *args: config(*args) | {"state_kb": kb})
+    with running(tmp_path, PROGRAM, 1) as pump:
+        assert live(pump, 15, 1)[-1]
+        assert bool(pump.boards[0].node.own_kv.expiry) == (kb == 4)
+        assert live(pump, 25)[-1] is None
 
 
 def test_no_board_takes_an_old_value_for_a_current_one(tmp_path):

@@ -37,6 +37,7 @@ TAKEOVER_MS = 10000  # A spare sensor takes over this long before the shared val
 OUTAGE_MS = 5000  # A copy that is older than this has lost its leader.
 MAX_WAIT_MS = 600000  # for a first value; a job may be what reports it
 VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
+EXPIRY_BYTES = 3072  # CODE_BYTES of fsm/expiry.py, which an import would load
 NEVER_MS = -(1 << 29)
 
 
@@ -221,6 +222,8 @@ class Reading:
         if ttl_s > 0:
             value = json.dumps([number, node.id, draw(100000, 999999), age_s]).encode()
             value += b" " * (VALUE_BYTES - len(value))
+            if not IS_CLIENT and node.own_kv.max_bytes <= EXPIRY_BYTES:
+                self._expires = False  # Even a refusal would load that code into a short heap.
             try:
                 key = PREFIX + self.row[NAME].encode()
                 await node.client().command(
