@@ -29,6 +29,9 @@ class Cluster:
     def local(self, query):
         return self.store.query(query)
 
+    def _is_outdated(self, key):
+        return False
+
     # A client
 
     async def opened(self):

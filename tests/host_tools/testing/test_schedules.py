@@ -169,7 +169,11 @@ BUGS = {
         "min(1, record.booked_s - schedule.timing.ahead_s)",
     ),
     "lost: .* recorded as done": (DAILY, 'record, "cut")', 'record, "done")'),
-    "lost: .* as missed": (DAILY, "not 0 < record.next_due <=", "not now - 3 < record.next_due <="),
+    "lost: .* as missed": (
+        DAILY,
+        "not (0 < record.next_due <=",
+        "not (now - 3 < record.next_due <=",
+    ),
     "lost: .* was due": (HOURLY, "return wait_ms <= 0", "return not record.number"),
 }
 
