@@ -18,7 +18,9 @@ from tests.support.release import checked_out
 
 pytestmark = pytest.mark.slow
 
-RELEASES = FIRST, *_, LAST = "a351110", "9130dab", "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e"
+RELEASES = FIRST, *_, LAST = (
+    "a351110", "9130dab", "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb",
+)  # fmt: skip
 CABLE, NETWORK = "cable", "network"
 UPGRADES = [(one, CABLE) for one in RELEASES] + [(one, NETWORK) for one in RELEASES[1:]]
 SHOW_FILES = "import os; print(os.listdir('raft'), os.listdir('board'), 'versions' in os.listdir())"

@@ -28,7 +28,7 @@ class Echo:
 
 d, n, lock = node.dict("d"), node.counter("n"), node.lock("lock")
 s, relay, echo = node.setting("s", 1), node.output(26, "job"), node.machine("echo", Echo())
-air = node.reading("air", measure=lambda: 1)
+air = node.reading("air", measure=lambda: 1.5)
 
 @node.schedule("job", every_s=600)
 async def job(run: "Node.Run"):
