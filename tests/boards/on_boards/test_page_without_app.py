@@ -31,9 +31,9 @@ def frost_guard() -> str:
     """Only board 1 has a sensor, which reads -2.5 °C."""
     manual = (FIRMWARE.parent / "host_tools" / "manual" / "readings.md").read_text("utf-8")
     app = re.findall(r"```python\n(.*?)```", manual, re.S)[0]
-    app = re.sub(r"air\.report\(.*", "air.report(-2.5)", app).replace(", ds18x20, onewire", "")
-    app = re.sub(r" +bus\b.*\n", "", app).replace("min_off_s=30", "min_off_s=1")
-    return app.replace("in (1, 2)", "== 1").replace("max_age_s=60", "max_age_s=30")
+    sensor = "sensor = (lambda: -2.5) if node.id == 1 else None"
+    app = re.sub(r"(?s)bus = .*?else None", sensor, app).replace(", ds18x20, machine, onewire", "")
+    return app.replace("min_off_s=30", "min_off_s=1").replace("max_age_s=60", "max_age_s=30")
 
 
 @pytest.fixture
