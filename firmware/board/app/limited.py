@@ -7,7 +7,7 @@ The time on outlasts a lost lock. The holder shares it at the key `_on/N/LOCK`, 
 output number N, as the padded list [1, seconds, board]. A schedule's runs keep their own count.
 """
 
-from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import MAY_KEEP_LOCKS, sleep_ms, ticks_diff, ticks_ms
 from raft.kv import MAX_KEY
 from raft.locks.hold_format import NOT_ON, ON_PREFIX, ON_SIZE
 from raft.requests import ClusterError
@@ -29,10 +29,11 @@ class Limits:
         self._is_resting = self._is_wanted = False
         if output.rest_ms:
             node.beside("min_off_s", self._end_rests)
-        self._carried_ms = 0  # for which it was on before the lock was lost, on any board
-        self._carries = False
-        if output.max_on_ms:
-            node.beside("max_on_s", self._share)
+        if MAY_KEEP_LOCKS:
+            self._carried_ms = 0  # for which it was on before the lock was lost, on any board
+            self._carries = False
+            if output.max_on_ms:
+                node.beside("max_on_s", self._share)
 
     def may_switch_on(self) -> bool:
         """Call while it is off. If it may not, it is switched on when its rest is over."""
@@ -43,10 +44,11 @@ class Limits:
 
     def switched_off(self, was_on: bool) -> None:
         self._is_wanted = False
-        if was_on:
+        if MAY_KEEP_LOCKS and was_on:
             taking = self._output.taking
             is_lost = self._carries and taking.left_ms() <= 0 and not taking.has_failed
             self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
+        if was_on:
             self._switched_at, self._is_resting = ticks_ms(), True
 
     def is_resting(self) -> bool:
@@ -61,7 +63,8 @@ class Limits:
         """For how long it may stay on; left_ms: by its lock. An overrun loses the lock."""
         output = self._output
         if output.max_on_ms:
-            left_ms = min(left_ms, output.max_on_ms - self._on_ms())
+            on_ms = self._on_ms() if MAY_KEEP_LOCKS else ticks_diff(ticks_ms(), self._switched_at)
+            left_ms = min(left_ms, output.max_on_ms - on_ms)
         if left_ms <= 0:  # the load then rests until the lock has expired
             output.taking.abandon("pin %d was on for longer than max_on_s" % output.number)
         return left_ms

@@ -12,6 +12,8 @@ Years start on 1 March here, so that a leap day comes last. Minutes, unlike Unix
 integers on a 32-bit board and need no heap.
 """
 
+WEEK_S = 7 * 86400
+
 
 def next_time(plan: tuple, zone, utc: int) -> int:
     """Return the first time of the plan (spelling.py) after `utc`.

@@ -5,7 +5,7 @@ it has come, or no longer fits the settings or the clock, is in due.py.
 """
 
 from raft.daytime.timekeeper import JUMP_S
-from raft.daytime.timetable import next_time
+from raft.daytime.timetable import WEEK_S, next_time
 from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, UNKNOWN_UTC, VOID
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from raft.schedules.ledger import Record
     from raft.schedules.view import View
-
-WEEK_S = 7 * 86400
 
 
 class Daily:

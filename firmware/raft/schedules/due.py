@@ -4,8 +4,7 @@ Each function takes the daily.Daily. The memory (ledger.py) is stored before the
 result only once the stored record has it. So a failure between the two writes loses nothing.
 """
 
-from raft.daytime.timetable import local_time, next_time, offset_at
-from raft.schedules.daily import WEEK_S
+from raft.daytime.timetable import WEEK_S, local_time, next_time, offset_at
 from raft.schedules.decision import pass_over
 from raft.schedules.ledger import COUNTED, HANDLED, LAST, LAST_STAMP, VOID
 

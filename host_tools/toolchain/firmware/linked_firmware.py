@@ -192,6 +192,8 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
+    known |= {"MAY_READ_SENSORS": "reading" in used.parts}
+    known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
     known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
     known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}

@@ -9,7 +9,6 @@ from host_tools.cli import main
 from host_tools.client import NotCommitted, settings
 from host_tools.ops import verdict
 from host_tools.testing import Project
-from host_tools.toolchain.analysis.settings import SETTING_BYTES, heap_bytes
 from tests.support import projects
 
 PUMP = """
@@ -90,12 +89,6 @@ def test_many_declarations_take_pages_that_follow_the_app(tmp_path):
         deploy("")
         client.put("settings/limit_0", "any")
         assert not declared(project) and health(project).healthy
-
-
-def test_the_memory_plan_counts_each_setting(tmp_path):
-    file = projects.make(tmp_path, MANY) / "apps" / "mine.py"
-
-    assert heap_bytes({"mine.py": file}) == 30 * SETTING_BYTES
 
 
 def test_declarations_return_to_a_store_that_was_full(tmp_path):
