@@ -122,6 +122,8 @@ def _board_problems(board: str, one: "Summary") -> list:
 
 def _non_members(ids: list, listed, summaries: dict) -> list:
     types = {board: "no_member" for board in listed if ids}
+    for one in summaries.values():
+        types.update({board: "foreign" for board in one.refused if board not in summaries})
     types.update({board: "foreign" for board in summaries if summaries[board].fault == "foreign"})
     return [("node %d" % board, types[board]) for board in sorted(types) if board not in ids]
 

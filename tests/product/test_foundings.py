@@ -315,6 +315,23 @@ def test_an_erased_lone_founder_is_not_taken_for_the_cluster():
         assert problems == [("node 2", "foreign")] and "raftctl erase" not in advice
 
 
+def test_another_founding_that_the_host_does_not_ask_is_named_while_it_runs():
+    def problems_after(seconds):
+        site.simulation.run(seconds)
+        return verdict.judge({1: site.client.statuses()[1]}, {}, (), {}).problems
+
+    with site_of(3, joining=(2, 3)) as site:
+        outdated = grow(site)
+        site.stop(2, 3)
+        site.erase(1)
+        site.join(1, config=outdated)
+        site.join(2, 3)
+        assert problems_after(40) == [("node 2", "foreign"), ("node 3", "foreign")]
+
+        site.stop(2, 3)
+        assert problems_after(40) == []
+
+
 def test_a_follower_notices_that_its_leader_returns_with_an_older_copy(site):
     site.join(1, 2, 3)
     leader = site.boards[site.boards[1].node.core.leader]

@@ -87,3 +87,27 @@ def test_the_apps_own_off_restarts_max_on_s_for_the_next_board(tmp_path):
         drivers = {board for _ in range(24) for board in project.run(5) or project.driving(26)}
 
         assert len(drivers) == 3 and not has_overrun(project)
+
+
+def test_a_turn_that_leaves_the_output_off_ends_the_count(tmp_path):
+    program = """
+pump, low = node.output(26, lock="top", max_on_s=20), node.setting("low", 1)
+
+@node.exclusive("top", rotate=True)
+async def top(number):
+    while low.value:
+        pump.on()
+        await asyncio.sleep(0.5)
+    await asyncio.sleep(5)
+"""
+    with project_of(tmp_path, program) as project:
+        (holder,) = project.wait_for(lambda: project.driving(26))
+        project.run(15)
+        holder.cut_power()
+        project.set("settings/low", 0)
+        project.run(40)
+        project.set("settings/low", 1)
+        project.wait_for(lambda: project.driving(26))
+        project.run(18)
+
+        assert project.driving(26) and not has_overrun(project)

@@ -150,19 +150,75 @@ def test_a_board_reports_the_state_of_its_own_sensor(tmp_path):
         assert len(said(pump, " no_sample ")) == 1 and not said(pump, " failure ")
 
 
-def test_a_task_that_misses_samples_is_not_failing(tmp_path):
+@pytest.mark.parametrize("error, failing", [("OSError", None), ("NameError", ["measure"])])
+def test_a_task_that_only_misses_samples_is_not_failing(tmp_path, error, failing):
     program = f"""{PROGRAM}
     @node.task
     async def measure():
         for _ in range(3):
             node.air.report(1)
             await asyncio.sleep(1)
-        raise OSError("no sensor")
+        raise {error}("no sensor")
     """
     with running(tmp_path, program, 1) as pump:
         pump.simulation.run(20)
 
-        assert len(said(pump, " failure ")) > 3 and "failing" not in pump.boards[0].node.status()
+        assert len(said(pump, " failure ")) > 3
+        assert pump.boards[0].node.status().get("failing") == failing
+
+
+def test_a_sensor_whose_task_has_ended_is_silent(tmp_path):
+    program = f"""{PROGRAM}
+    @node.task
+    async def measure():
+        node.air.report(1)
+    """
+    with running(tmp_path, program, 1) as pump:
+        pump.simulation.run(MAX_AGE_S + 5)
+
+        assert pump.boards[0].node.status()["sensors"] == {"air": "silent"}
+
+
+IN_A_JOB = """
+    node.air = node.reading("air", max_age_s=60)
+
+    @node.exclusive("measure", rotate=True)
+    async def measure(number):
+        for _ in range(30):
+            node.air.report(node.id)
+            await asyncio.sleep(1)
+        print("is the source:", node.air.value == node.id)
+"""
+
+
+def test_the_source_moves_with_a_job_that_measures_and_an_outage_does_not_stall_it(tmp_path):
+    with running(tmp_path, IN_A_JOB, 2) as pump:
+        pump.simulation.run(135)
+        assert len(said(pump, "is the source: True")) == 2
+
+        pump.boards[0].lose_link(70_000)
+        pump.simulation.run(70 + 60)
+        assert len(said(pump, "is the source: True")) == 3
+
+
+def test_a_sensor_that_blocks_does_not_prolong_the_wait(tmp_path):
+    program = f"""{PROGRAM}
+    import time
+
+    @node.task
+    async def measure():
+        while True:
+            time.sleep(0.75)
+            await asyncio.sleep(0.3)
+
+    @node.exclusive("look")
+    async def look(number):
+        print("it runs")
+    """
+    with running(tmp_path, program, 1) as pump:
+        pump.simulation.run(MAX_AGE_S + 12)
+
+        assert said(pump, "it runs")
 
 
 @pytest.mark.parametrize("sample", [7, None])

@@ -13,7 +13,7 @@ So that even the third is in time, a guarded lock counts as lost SPARE_MS before
 import machine
 
 from board.supervision.watchdog import START_MS
-from raft.interpreter import on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import MAY_KEEP_LOCKS, on_stopped_clock, sleep_ms, ticks_diff, ticks_ms
 from raft.loader import WATCHDOG_CODE, free_code
 from raft.locks.locking import RENEWALS, Taking
 
@@ -65,6 +65,8 @@ class GuardedTaking(Taking):
         for output in self.observer.outputs:
             if output.taking is self:
                 output.take_away(output.jobs_in(self.holder))
+                if MAY_KEEP_LOCKS and output.limits:
+                    output.limits.note_release()
                 output.taking = None
         self._guard.enforce()
         super().disarm()

@@ -31,7 +31,7 @@ class Limits:
             node.beside("min_off_s", self._end_rests)
         if MAY_KEEP_LOCKS:
             self._carried_ms = 0  # for which it was on before the lock was lost, on any board
-            self._carries = False
+            self._carries = self._has_ended = False  # The latter holds until the store is read.
             if output.max_on_ms:
                 node.beside("max_on_s", self._share)
 
@@ -50,6 +50,11 @@ class Limits:
             self._carried_ms = self._on_ms() if is_lost and not self._output.job.paused_s else 0
         if was_on:
             self._switched_at, self._is_resting = ticks_ms(), True
+
+    def note_release(self) -> None:
+        """An app that gives the lock up ends the count, even if the output was never on here."""
+        if self._output.taking.left_ms() > 0 or self._output.job.paused_s:
+            self._carried_ms, self._has_ended = 0, True
 
     def is_resting(self) -> bool:
         taking = self._output.taking
@@ -85,14 +90,15 @@ class Limits:
             idle_ms = idle_ms + SHARE_MS if output.taking and not output.owners else 0
             if idle_ms >= min(IDLE_MS, output.max_on_ms) + output.rest_ms:
                 self._carried_ms = idle_ms = 0
-            if not output.taking and self._on_ms() // 1000 >= stored_s:
+            if not (output.taking or self._has_ended) and self._on_ms() // 1000 >= stored_s:
                 continue
             try:
                 value = await job.stored(key, False)
                 _, stored_s, board = fields_in(value, NOT_ON) or NOT_ON
-                if not has_read or value != known and board != job.node.id:
+                is_news = not has_read or value != known and board != job.node.id
+                if is_news and not self._has_ended:
                     self._carried_ms = 1000 * stored_s
-                known, has_read = value, True
+                known, has_read, self._has_ended = value, True, False
                 on_s = self._on_ms() // 1000
                 if not 0 <= on_s - stored_s < step_s:
                     stored_s = max(stored_s, on_s)  # The outcome of the write may stay unknown.

@@ -94,6 +94,7 @@ class Task:
                 try:
                     if runner.node and not getattr(e, "is_outage", False):
                         self.failed_call, runner.has_failures = (name, args), True
+                        self.failed_type = type(e)
                         self.failed_at = self.failed_at[-2:] + (runner.node.events.uptime(),)
                 except MemoryError:
                     pass

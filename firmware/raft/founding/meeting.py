@@ -18,6 +18,8 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft.runtime.wiring import Wiring
 
+FOREIGN_CHECKS = 6  # A refused peer asks again about once per check, and some hellos get lost.
+
 
 def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
     return compare(node, peer, Claim(claim))
@@ -68,6 +70,7 @@ def note_foreign(node: "Wiring", peer: int, stage: int) -> None:
     has_led = foreign.pop(peer, False)
     if stage:
         foreign[peer] = has_led or stage == LEADING
+        node.greeter.foreign_checks = FOREIGN_CHECKS
 
 
 def _check_age(node: "Wiring", peer: int, theirs: Claim) -> None:

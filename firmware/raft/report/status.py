@@ -119,6 +119,7 @@ def _trouble(node) -> dict:
         found["no_vote"] = no_vote(node)
     if node.greeter.foreign:
         found["foreign"] = sorted(node.greeter.foreign)
+        found["foreign_heard"] = node.greeter.foreign_checks > 0
     return found
 
 

@@ -17,8 +17,9 @@ from raft.requests import ClusterError
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Awaitable, Callable
+    from typing import Awaitable, Callable, Sequence
 
+    from raft.locks.job import Job
     from raft.program import Node
 
 PREFIX = b"readings/"
@@ -39,6 +40,7 @@ MAX_WAIT_MS = 600000  # for a first value; a job may be what reports it
 VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
 EXPIRY_BYTES = 3072  # CODE_BYTES of fsm/expiry.py, which an import would load
 NEVER_MS = -(1 << 29)
+MISTAKES = NameError, AttributeError, ImportError, KeyError  # in an app; no sensor causes these
 
 
 def declare_reading(
@@ -93,11 +95,14 @@ class Reading:
     _expires = True  # whether its key is written with a time to live
     _agreed_ms = 0  # when that last was within the tolerance of the shared value
     _reporter: "asyncio.Task | None" = None
+    _jobs: "Sequence[Job]" = ()  # that ran here at the last sample
+    _job: "Job | None" = None  # the one of them that is the reporter
     _failures: tuple = ()  # of the reporter, as of its last sample
 
     def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
         self._node = node
         self.row = row
+        self._refreshed_ms = 0
         self.allowed_difference = tolerance
         self._max_age_ms: int = 1000 * row[MAX_AGE_S]
         self._interval_ms = min(self._max_age_ms // WRITES, MAX_INTERVAL_MS)
@@ -131,9 +136,14 @@ class Reading:
             self._reporter = asyncio.current_task()
         except RuntimeError:  # An interrupt or a thread has no task.
             return
+        jobs = (self._node.known_jobs or {}).values()
+        self._jobs, self._job = [job for job in jobs if job.state == "running"], None
+        for job in self._jobs:
+            if job.taking.holder is self._reporter:
+                self._job = job
         for task in self._node.runner._running if self._node.runner else ():
             if task.handle is self._reporter and task.failed_at:
-                if task.failed_at is self._failures:
+                if task.failed_at is self._failures and task.failed_type not in MISTAKES:
                     task.failed_at = ()
                 self._failures = task.failed_at
 
@@ -169,9 +179,11 @@ class Reading:
 
     def _has_passed_on(self) -> bool:
         """Whether a job has reported the samples, which another board may be doing now."""
-        task = self._reporter
-        waiting = [one.holder for one in self._node.takings if one.observer]
-        return task is not None and (task.done() or task in waiting)
+        if self._job:
+            return True
+        # A task that has ended may have been started by a job.
+        has_ended = self._reporter is not None and self._reporter.done()
+        return has_ended and any([job.state != "running" for job in self._jobs])
 
     def refresh(self) -> None:
         """Call it every POLL_MS. A new value was written after the copy was last current."""
@@ -183,11 +195,13 @@ class Reading:
                 self._stored, self._measured_ms = stored, self._current_ms - 1000 * self._age_s
                 self._seen_ms = node.events.uptime()
             self._current_ms = node.events.uptime() - node.stale_ms()
-        # An outage takes the value away as a start does, so jobs wait after both.
-        has_value = self.value is not None
+        # An outage takes the value away as a start does, so jobs wait after both, unless a job
+        # is known to be what measures.
+        has_value, passed_ms = self.value is not None, self._age_ms(self._refreshed_ms)
+        self._refreshed_ms += passed_ms
         if node.stale_ms() < OUTAGE_MS:
-            self.awaited_ms = 0 if has_value else max(0, self.awaited_ms - POLL_MS)
-        elif has_value:
+            self.awaited_ms = 0 if has_value else max(0, self.awaited_ms - passed_ms)
+        elif has_value and not self._job:
             self.awaited_ms = min(self._max_age_ms, MAX_WAIT_MS)
 
     async def share(self) -> None:
@@ -209,7 +223,12 @@ class Reading:
             sampled_ms = self._seen_ms - 1000 * self._age_s
             is_newer = own[1] > sampled_ms
             is_running_out = is_newer and self._age_ms(sampled_ms) >= last_ms
+            # If a job measures, the source moves with it.
+            has_moved = is_newer and bool(
+                self._job and sampled_ms < self._job.started_ms + WRITE_MS
+            )
             is_due = is_running_out or self._age_ms(self._seen_ms) >= overdue_ms
+            is_due |= has_moved and self._age_ms(self._written_ms) >= RETRY_MS
         if not is_due:
             return None
         # The former source may have left a newer sample than this board has.

@@ -25,6 +25,7 @@ class Summary:
     no_values: "Sequence[str] | None" = None  # the readings that it lacks; None if it has none
     sensors: "Sequence[tuple]" = ()  # (reading, state)
     has_time: "bool | None" = None  # None if it needs no time of day
+    refused: "Sequence[int]" = ()  # the nodes of another founding, while it hears any of them
     uptime_ms = 0
     checksum: "Sequence[int]" = ()
     machines: "Sequence" = ()  # the applied index, and then that field of the status
@@ -104,6 +105,8 @@ def summary(status: "Mapping") -> Summary:
         one.uses, one.no_values = ["?"], status["readings"]
     else:
         one.no_values = status.get("unshown")
+    if status.get("foreign_heard"):
+        one.refused = status.get("foreign", ())
     if "clock" in status:
         one.has_time = bool(status["clock"])
     if MAY_ADD_MACHINE and "machines" in status:

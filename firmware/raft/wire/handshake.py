@@ -57,12 +57,13 @@ class Greeter:
     weren't admitted.
 
     foreign: for each peer with entries of another founding, whether it leads (raft/founding/).
+    foreign_checks: for how many more checks of who is silent such a peer counts as running.
     replies: what a node with an empty log has learnt from each peer (raft/founding/voting.py).
     """
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}
-        self.forged = self.refused = 0
+        self.forged = self.refused = self.foreign_checks = 0
         self.foreign = {}
         self.replies = {}
         self._node = node
@@ -112,6 +113,7 @@ class Greeter:
         self._since_check_ms += elapsed_ms
         if self._since_check_ms >= LAST_PAUSE_MS:
             self._since_check_ms = 0
+            self.foreign_checks = max(0, self.foreign_checks - 1)
             self._meet_silent()
         if self._left_ms or not (self.asked or is_alone):
             return
