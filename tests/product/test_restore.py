@@ -42,13 +42,15 @@ def test_no_job_runs_before_its_pause_and_its_settings_are_back(tmp_path, job):
             board.deploy(simulation.config(board.id))
             board.restore_power()
         simulation.run(15)
-        assert not client.keys("")
-        assert restore(client, file).steps[0].key == b"_hold/pump"
+        with pump.computer.client(30) as importer:  # `client` has a session of the old cluster.
+            assert not importer.keys("")
+            assert restore(importer, file).steps[0].key == b"_hold/pump"
         pump.start()
         simulation.run(40)
         assert all(period.start <= erased_at for period in relay_periods(pump.boards, 0))
 
-        assert client.unpause_job("pump")
+        with pump.computer.client(30) as owner:
+            assert owner.unpause_job("pump")
         until(pump, pump.holder)
         until(pump, lambda: not pump.holder(), 1.5)
 

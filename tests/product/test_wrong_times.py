@@ -247,7 +247,7 @@ def test_an_app_gets_no_time_from_a_chip_that_waits_for_the_server(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_mutes_no_run(tmp_path):
+def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_repeats_no_run(tmp_path):
     with running(tmp_path, dosing(), 1, date=SIX - 10) as pump:
         pump.simulation.run(15)
         pump.simulation.time_server.is_on = False
@@ -257,4 +257,5 @@ def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_mutes_no_run(
         until(pump, lambda: abs(error_s(pump)) < 2, 400)
         pump.simulation.run(3)
 
-        assert (doses(pump), record(pump).next) == (1, SIX + DAY_S)
+        # By the chip, the last run was an hour ago, so rule 2 skips the one in four hours.
+        assert (doses(pump), record(pump).next) == (1, SIX + 2 * DAY_S)

@@ -28,7 +28,7 @@ def as_json(tasks: "Tasks", with_room: bool) -> bytes:
         "interpreter": NAME,
         "mpy": sys.implementation._mpy & 0xFF,
         "state": versions.now()[1],
-        "deployed": tasks.node.about.get("deployed"),
+        "deployed": tasks.node.about.get("deployed"),  # type: ignore[attr-defined]
         "rom": "/rom" in sys.path,
     }
     if with_room:

@@ -65,7 +65,8 @@ def is_complete(status: "Mapping") -> bool:
     if "app" in status or "jobs" in status:
         return True
     # Versions up to 0.5.0 drop fields from a long status, and don't say whether the app runs.
-    is_cut = "room" in status and "state_version" not in status and "gc" not in status
+    has_versions = "room" in status and status.get("version", "")[:3] not in ("0.1", "0.2")
+    is_cut = has_versions and "state_version" not in status and "gc" not in status
     may_be_dead = status.get("last_failure", [""])[0] == "app" and status.get("failures")
     return not (is_cut or may_be_dead or "outputs" in status)
 

@@ -29,7 +29,7 @@ FIELDS = {"name": "air", "unit": "°C", "min": None, "max": None, "max_age_s": 2
 def test_a_reading_is_shown_until_its_sensor_dies_and_goes_with_its_app(tmp_path):
     need_mosquitto()
     (app := tmp_path / "frost.py").write_text(HEAD + APP, "utf-8")
-    with rigged(tmp_path, 1) as rig, closing(Owner(rig.file, lambda board: None)) as owner:
+    with rigged(tmp_path, 1) as rig, closing(Owner(rig.file, lambda board: None, str)) as owner:
         rig.configure("", "status_s = 5")
         rig.nodes.start(1, options=["--app", str(app)])
         rig.start_bridge()

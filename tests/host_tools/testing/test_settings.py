@@ -1,5 +1,6 @@
 """Declared settings on simulated boards."""
 
+import ast
 import json
 
 import pytest
@@ -9,6 +10,7 @@ from host_tools.cli import main
 from host_tools.client import NotCommitted, settings
 from host_tools.ops import verdict
 from host_tools.testing import Project
+from host_tools.toolchain.memory import costs
 from tests.support import projects
 
 PUMP = """
@@ -89,6 +91,12 @@ def test_many_declarations_take_pages_that_follow_the_app(tmp_path):
         deploy("")
         client.put("settings/limit_0", "any")
         assert not declared(project) and health(project).healthy
+
+
+def test_the_memory_plan_counts_each_setting(tmp_path):
+    file = projects.make(tmp_path, MANY) / "apps" / "mine.py"
+
+    assert costs.count_calls({"mine.py": ast.parse(file.read_text())})["setting"] == 30
 
 
 def test_declarations_return_to_a_store_that_was_full(tmp_path):
