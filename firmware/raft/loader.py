@@ -31,12 +31,13 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable
 
-# For the start: until the node's code is loaded, for the steps until its log is opened, and until
-# it runs
+# For the start: until the node's code is loaded, for the steps until its log is opened, until an
+# empty log gets its founding, and until it runs
 BEFORE_NODE = "board.levels board.memory.heap_loan board.memory.tls_heap board.supervision.blame "
 BEFORE_OPEN = (
     "board.app.launch board.app.making board.boot board.levels board.supervision.halt raft.config "
 )
+BEFORE_FOUNDING = "raft.storage.recovery "
 BEFORE_RUN = (
     "board.opening board.radio.setup board.storage.flash "
     "board.storage.identity board.storage.kept_time raft.storage.recovery "
@@ -85,7 +86,8 @@ PREPARATION_CODE = (
 START_CODE = (
     "board.start:Board._open board.start:end_start board.start:recall_failure "
     "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
-    "board.app.outputs:Output.__init__ "
+    "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
+    "board.start:keep_time raft.program:Node.begin raft.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
     "board.radio.link:Link.__init__ board.radio.wifi:Wifi.__init__ "
     "board.serial.console:Console.__init__ "

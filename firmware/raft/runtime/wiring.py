@@ -7,6 +7,7 @@ from raft.fsm.sessions import SESSION_S, Sessions
 from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
+from raft.loader import BEFORE_FOUNDING, end_stage
 from raft.report.events import Events
 from raft.report.reporter import Teller
 from raft.server.memory import make_room
@@ -176,11 +177,13 @@ class Wiring:
         self.greeter = Greeter(
             self, self.seal, self._clients, places, self.addresses, self.clients, broadcast
         )
+        tell(self, stranger, interpreter.NAME, mended)
         if not self.store.last:
+            if SMALL_HEAP:  # This is the peak of a board's first start.
+                end_stage(BEFORE_FOUNDING)
             from raft.founding.first_id import prepare
 
             prepare(self, all([entry.get("join") for entry in peers.values()]))
-        tell(self, stranger, interpreter.NAME, mended)
 
     def _reserve_attributes(self) -> None:
         """Give the node's dict its final size: in `open`, a full heap may lack a block for that."""

@@ -97,11 +97,11 @@ class Daily:
 
     def passed_over(self, record: "Record", view: "View") -> int:
         """A time that has come, and that wasn't announced because of rule 2; otherwise 0."""
-        memory = record.memory
-        due: int = memory[VOID]
-        has_come = memory[HANDLED] < due <= min(view.utc, record.next_due - 1)
-        is_listed = has_come and self.after(due - 1) == due
-        return due if is_listed and self.is_too_soon(due, memory, view) else 0
+        if not 0 < record.memory[VOID] <= view.utc:
+            return 0
+        from raft.schedules.due import unannounced
+
+        return unannounced(self, record, view)
 
     def after(self, utc: int) -> int:
         """The first time of the timetable after that one."""

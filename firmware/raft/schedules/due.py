@@ -59,6 +59,13 @@ def _lateness_s(daily: "Daily", record: "Record", age_s: int) -> int:
     return max(0, min(age_s, daily.late_s)) // 60 * 60
 
 
+def unannounced(daily: "Daily", record: "Record", view: "View") -> int:
+    """The memory's time to skip, if rule 2 has put it there and it has no result yet; or 0."""
+    due: int = record.memory[VOID]
+    is_open = record.memory[HANDLED] < due < record.next_due and daily.after(due - 1) == due
+    return due if is_open and daily.is_too_soon(due, record.memory, view) else 0
+
+
 def skip_early(record: "Record", due: int) -> None:
     """Give its result to a time before the announced one."""
     pass_over(record, "skipped", 1)
