@@ -9,10 +9,12 @@ import tomllib
 from contextlib import contextmanager
 
 from host_tools.config import boards
+from host_tools.device import heaps
 from host_tools.local import launcher
 from host_tools.toolchain import building
 from tests.boards import deployed
 from tests.boards.apps.corpus import SETTINGS
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.world import HEAP, Board, World
 from tests.support.clusters import free_cluster
 from tests.support.node_process import Process
@@ -56,7 +58,10 @@ def board(apps, heap=HEAP, kind=deployed.KIND):
     """A deployed virtual board that is a cluster of its own, switched on."""
     app = {"name": "mine", **tomllib.loads(SETTINGS)}
     described = deployed.cluster(apps.parent, 1, app, kind_name=kind)
+    if heap == RELEASED_HEAP:
+        heaps.save(described, described.nodes[1], heaps.Measured(is_released=True))
     made = Board(World(1), 1, deployed.flash(described, 1), heap)
+    made.environment["BOARD_RELEASED"] = "1" * (heap == RELEASED_HEAP)
     made.log.write_bytes(b"")  # of an earlier board in that folder
     made.power_on()
     try:

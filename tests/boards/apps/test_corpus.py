@@ -8,7 +8,7 @@ from host_tools.local.launcher import CPYTHON, MICROPYTHON
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE
 from tests.boards.apps.running import NODE
-from tests.boards.board import PSRAM_HEAP
+from tests.boards.board import HEAP, PSRAM_HEAP, RELEASED_HEAP
 
 pytestmark = pytest.mark.slow
 
@@ -31,8 +31,10 @@ def test_the_linked_api_is_that_of_the_sources(tmp_path, name):
     program, lines = API[name]
     wanted = [line.strip() for line in lines.split("\n") if line.strip()]
     apps = running.write(tmp_path, program, before=NODE)
+    # A schedule by the time of day needs Bluetooth's memory.
+    heap = RELEASED_HEAP if name == "schedules" else HEAP
 
-    assert running.on_board(apps) == wanted
+    assert running.on_board(apps, heap) == wanted
     assert running.on_desk(apps, MICROPYTHON) == wanted
     assert running.on_desk(apps, CPYTHON) == wanted
 
