@@ -73,10 +73,18 @@ class Survey:
             if schedules.held_s(self.holds.get(name))
         ]
         nodes = {node: self.boards.get(node, status) for node, status in self.nodes.items()}
-        clients, voters = {board: self.boards[board] for board in self.clients}, self.cluster.voters
+        clients, voters = self._judged_clients(), self.cluster.voters
         return judge(
             nodes, clients, awake, self.records, self.misfits, self.busy, listed, more, voters
         )
+
+    def _judged_clients(self) -> Statuses:
+        """A board that may only read can't share a sample, so its sensors are no spares."""
+        readers = {board.id for board in self.cluster.clients.values() if board.role == "read"}
+        return {
+            board: {**status, "sensors": {}} if board in readers else self.boards[board]
+            for board, status in self.clients.items()
+        }
 
 
 def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:

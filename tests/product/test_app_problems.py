@@ -137,3 +137,14 @@ def test_an_app_that_dies_at_its_start_is_a_problem_on_nodes_and_client_boards(t
         project.run(5)
 
         assert [type_ for _, type_ in project.health()["problems"]] == ["app_failed"] * 2
+
+
+@pytest.mark.parametrize(("role", "spare"), [("read", 0), ("write", 1)])
+def test_a_sensor_is_a_spare_only_if_its_board_may_write(tmp_path, role, spare):
+    app = 'node.reading("air", max_age_s=20, measure=(lambda: 5) if node.id in (1, 21) else None)'
+    with Project(projects.make(tmp_path, app, more=f'{projects.CLIENT}role = "{role}"')) as project:
+        project.run(25)
+
+        found = project.health()
+
+        assert (found["problems"], found["spare"]) == ([], spare)
