@@ -79,7 +79,7 @@ def _of_file(path: Path) -> bytes:
 
 
 def _of_sector_files(folder: Path) -> bytes:
-    """The log of a script's node. Files that are missing or can't be read count as damaged."""
+    """The log of a script's node. Files that are missing, short or unreadable count as damaged."""
     groups = [int(one.name) for one in folder.glob("*") if re.fullmatch(r"[0-9]{1,4}", one.name)]
     if not groups:
         raise NoLog(f"it has neither {FLASH_FILE} nor the numbered folders of a script's log")
@@ -89,7 +89,7 @@ def _of_sector_files(folder: Path) -> bytes:
             data = (folder / str(group) / str(number)).read_bytes()
         except OSError:
             data = bytes(SECTOR_BYTES)
-        image += data[:SECTOR_BYTES].ljust(SECTOR_BYTES, b"\xff")
+        image += data[:SECTOR_BYTES].ljust(SECTOR_BYTES, b"\0")  # 0xFF would pass for unused.
     return bytes(image)
 
 

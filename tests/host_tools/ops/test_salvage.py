@@ -5,11 +5,13 @@ import struct
 from collections import defaultdict
 
 import pytest
+from click.testing import CliRunner
 
+from host_tools.cli.commands import salvage as salvage_command
 from host_tools.config import export_file
 from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
 from host_tools.ops.salvage.replay import salvage
-from host_tools.raftlib import Store, kv, messages, requests, sessions
+from host_tools.raftlib import Store, kv, log_files, messages, requests, sessions
 from tests.support.flash import RamFlash
 from tests.support.solo import Solo, found
 
@@ -210,3 +212,18 @@ def test_a_damaged_last_entry_and_only_header_are_survived(follower):
 def test_other_files_are_refused(size):
     with pytest.raises(NoLog):
         salvage(bytes(size))
+
+
+def test_an_emptied_newest_file_is_reported_as_a_loss(tmp_path):
+    history = History()
+    for number in range(20):
+        history.send(requests.put(b"key", b"%200d" % number))
+    for sector in range(SECTORS):
+        file = tmp_path.joinpath(*map(str, divmod(sector, log_files.GROUP)))
+        file.parent.mkdir(exist_ok=True)
+        data = bytes(history.flash.sector(sector))
+        file.write_bytes(b"" if history.latest[b"key"] in data else data)
+
+    output = CliRunner().invoke(salvage_command.salvage, [str(tmp_path)]).output
+
+    assert "the latest writes may be missing" in output
