@@ -5,29 +5,35 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 """
 
 import json
-from collections.abc import Collection
+import math
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import heaps
 from host_tools.ops import board_setup
-from host_tools.raftlib import limits
+from host_tools.raftlib import kv, limits
 from host_tools.toolchain import building, symbols
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory import costs
-from host_tools.toolchain.memory.plan import CLIENTS_ROW, PAGE_ROW, Plan, min_room_kb
+from host_tools.toolchain.memory.plan import CLIENTS_ROW, FLASH_KB, PAGE_ROW, Plan, min_room_kb
 
 
 @dataclass(frozen=True)
 class Kept:
-    """inputs: what that capacity was planned for; None if only the node has reported it."""
+    """inputs: what that capacity was planned for; None if only the node has reported it.
+
+    is_minimum: the node was too busy to report its capacity, and has stored that much.
+    """
 
     room_kb: int
     inputs: str | None = None
+    is_minimum: bool = False
 
 
 def assumed_kind(described: Cluster, member: Member, is_flashing: bool = False) -> Board:
@@ -82,12 +88,30 @@ def inputs(built: Built, board: Collection[str]) -> str:
     return json.dumps([built.app_hash, plan.heap, plan.chosen_kb, *options])
 
 
-def note_reported(described: Cluster, member: Member, room_kb: int) -> None:
+def is_known(folder: Path, node: int) -> bool:
+    """Whether the node's exact capacity is recorded."""
+    kept = load(folder, node)
+    return kept is not None and not kept.is_minimum
+
+
+def note_status(described: Cluster, member: Member, status: Mapping[str, Any]) -> None:
+    """Record what a whole or a short status shows of the node's capacity."""
+    if "room" in status:
+        note_reported(described, member, status["room"] >> 10)
+    elif "used" in status and not is_known(described.folder, member.id):
+        in_ram = status["used"] - min(status["outside"], FLASH_KB * 1024)
+        in_ram = max(0, in_ram - kv.SETTINGS_BYTES)  # Settings may exceed the capacity.
+        note_reported(described, member, math.ceil(in_ram / 1024), is_minimum=True)
+
+
+def note_reported(
+    described: Cluster, member: Member, room_kb: int, is_minimum: bool = False
+) -> None:
     """Record a capacity that an earlier release, or another computer, has given that node."""
     kept = load(described.folder, member.id)
     is_small = member.mac and not heaps.kind_of(described, member).has_psram
-    if room_kb and is_small and not (kept and kept.room_kb == room_kb):
-        save(described.folder, member.id, Kept(room_kb))
+    if room_kb and is_small and not (kept and kept.room_kb == room_kb and not kept.is_minimum):
+        save(described.folder, member.id, Kept(room_kb, is_minimum=is_minimum))
 
 
 def save(folder: Path, node: int, kept: Kept) -> None:

@@ -101,9 +101,10 @@ def note_capacities(described: Cluster, nodes: Iterable[int] | None = None) -> N
         nodes = [node for node in described.nodes if symbols.exist(described.folder, node)]
     members = [described.nodes[node] for node in nodes if node in described.nodes]
     small = [m.id for m in members if m.mac and not heaps.kind_of(described, m).has_psram]
-    if unknown := [node for node in small if not board_plan.load(described.folder, node)]:
-        for node, status in statuses(described, unknown).items():
-            board_plan.note_reported(described, described.nodes[node], status.get("room", 0) >> 10)
+    if unknown := [node for node in small if not board_plan.is_known(described.folder, node)]:
+        whole, short = replies(described, unknown)
+        for node, status in {**short, **whole}.items():
+            board_plan.note_status(described, described.nodes[node], status)
 
 
 def configured(config: Mapping[str, Any]) -> Room:

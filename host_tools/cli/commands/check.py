@@ -77,6 +77,9 @@ def report(described: Cluster, as_json: bool) -> None:
     else:
         for build in builds:
             _print(build)
+        is_known = any(board_plan.is_known(described.folder, node) for node in described.nodes)
+        if described.has_boards and not is_known and any(build.is_small for build in builds):
+            click.echo("This assumes new boards. A running node keeps its capacity.", err=True)
         for note in dict.fromkeys(note for row in rows for note in row["warnings"]):
             click.echo(f"warning: {note}", err=True)
     worst = max(builds, key=lambda build: build.memory.missing if build.is_small else 0)

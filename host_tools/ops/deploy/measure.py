@@ -52,7 +52,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
         raise DeployError(f"{repl.port} {flashing.other_log(log, kind)}")
     before = heaps.load(described, member)
     _save(described, member, measured)
-    if facts.node == member.id and not board_plan.load(described.folder, member.id):
+    if facts.node == member.id and not board_plan.is_known(described.folder, member.id):
         board_plan.note_reported(described, member, repl.value(ROOM_KB))
     # PSRAM's measured size varies a little, and has no effect on the room.
     has_lost_romfs = before.has_romfs and not (measured.has_romfs or measured.has_psram)
@@ -90,7 +90,7 @@ def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, A
         variant = boards.SPIRAM if chip == "esp32" else variant
         _save(described, member, Measured(PSRAM_BYTES, variant))
     if not isinstance(seen, Asked):
-        board_plan.note_reported(described, member, seen.get("room", 0) >> 10)
+        board_plan.note_status(described, member, seen)
     elif seen.takes_part and seen.node == member.id:
         note_capacities(described, [member.id])
 

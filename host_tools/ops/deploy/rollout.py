@@ -34,7 +34,7 @@ from host_tools.device.detect import Asked, Silent
 from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
-from host_tools.ops import capacity, client_boards, ota, quorum
+from host_tools.ops import board_plan, capacity, client_boards, ota, quorum
 from host_tools.ops.deploy import (
     cable,
     install,
@@ -269,6 +269,7 @@ class Rollout:
             if node not in busy.detailed(short) or self._firmwares is not None:
                 raise NotUp(busy.explained([node], "it was left as it is: plug it in"))
             job.reached = ota.Reached(short[node], self._cluster, (self._cluster,), is_busy=True)
+            board_plan.note_status(self._cluster, job.member, short[node])
             job.config = self._config(job.member)
 
         for job in jobs:
@@ -344,6 +345,9 @@ class Rollout:
             report("restarting without its app", None)
             job.reached, planned = network.without_app(job.reached, job.member.id), job.config
             survey(job, self._cluster, self._secrets, None, force=True)
+            # Only the whole status has the capacity, which the node keeps.
+            if job.config.get("room_kb", 0) > planned.get("room_kb", 0):
+                planned = {**planned, "room_kb": job.config["room_kb"]}
             if job.config != planned:
                 raise DeployError("its memory differs from what was planned for: deploy again")
             node, room = job.member.id, capacity.configured(job.config)

@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.cli.commands.check import warn
+from host_tools.client import Client
 from host_tools.config import cluster
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import board_plan, capacity
@@ -112,6 +113,27 @@ def test_a_node_keeps_its_capacity_until_its_app_changes(
     assert deployed.config(grown, 2)["room_kb"] == 8, "a board of the same kind can replace it"
     write(tmp_path, "changed = True\n")
     assert deployed.config(house.described, 1)["room_kb"] == 2
+
+
+def test_a_busy_node_keeps_its_capacity_without_a_record(house, tmp_path, monkeypatch):
+    def fill():
+        with Client(house.described.path) as client:
+            for number in range(60):
+                client.put(f"k{number}", "v" * 40)
+
+    house.do(fill)
+    write(tmp_path, HOARDING % (HEAP - 5500))
+    assert [job.problem for job in house.deploy()] == [""]
+    assert not house.statuses()
+    before = building.build("mine", running.BOARD, tmp_path).memory
+    worse = before.free + before.max_loan - 8192 - 5000
+    monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
+    building.forget()
+    shutil.rmtree(tmp_path / "symbols")
+
+    (job,) = house.deploy()
+
+    assert (job.problem, job.room_kb) == ("", 8)
 
 
 def with_a_reading(folder, jobs):
