@@ -87,7 +87,8 @@ def facts():
         try:
             with open(name) as f:
                 found = json.load(f)
-            if is_our_config(found):
+            is_named_ours = name.endswith("raft-node.json") and type(found) is dict
+            if is_named_ours or is_our_config(found):
                 config = found
                 break
         except (OSError, ValueError, MemoryError):
