@@ -63,6 +63,7 @@ class Diary:
     error of its time of day) that was sampled. missed_s: by schedule, when it last missed a run.
     paused: the schedules that ever were. has_failures: whether a board has reported one of a job.
     has_bad_input: whether a setting or a source of time ever was wrong.
+    planned_s: by schedule, when it first announced a time of day.
     """
 
     runs: dict = field(default_factory=dict)
@@ -75,6 +76,7 @@ class Diary:
     defects: list = field(default_factory=list)
     verdicts: list = field(default_factory=list)
     missed_s: dict = field(default_factory=dict)
+    planned_s: dict = field(default_factory=dict)
     paused: set = field(default_factory=set)
     has_failures: bool = False
     has_bad_input: bool = False

@@ -284,6 +284,8 @@ class Garden(Pump):
             self._records[key], record = value or b"", schedules.record(value)
             if not record:
                 continue
+            if record.next:
+                self.diary.planned_s.setdefault(name, self.now_s)
             if record.missed > self.diary.missed[name]:
                 self.diary.missed[name], self.diary.missed_s[name] = record.missed, self.now_s
             is_new = record.number > (runs[-1].number if runs else 0)

@@ -159,7 +159,14 @@ def _due_times(program, diary):
     results = len(runs) + diary.missed[name]
     settled_s = runs[-1].start_s if runs and runs[-1].result == "running" else diary.end_s - 2
     settled_s = min(settled_s, diary.calm_s) if program.pump else settled_s  # it may wait its turn
-    if not _count(times, settled_s - error_s) <= results <= _count(times, diary.end_s + error_s):
+    settled_s = min(settled_s, diary.end_s - 2 - program.min_off_s)  # or wait for an output's rest
+    # Slow boards may learn the time only after the first due time. A new schedule has no past.
+    unplanned = _count(times[:1], diary.planned_s.get(name, 0))
+    if (
+        not _count(times, settled_s - error_s) - unplanned
+        <= results
+        <= _count(times, diary.end_s + error_s)
+    ):
         yield f"{name} has {results} results for {_count(times, diary.end_s)} due times"
 
 
