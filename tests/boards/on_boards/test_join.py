@@ -44,7 +44,7 @@ def test_a_board_waits_until_it_is_added_and_then_takes_over_in_its_turn(desk: D
 
     # then it waits
     assert first["is_member"] and not second["is_member"]
-    assert load(desk.file).founders == []
+    assert load(desk.file).founders == [1]
     with Client(desk.file, PATIENCE_S) as client:
         status = client.statuses()[2]
         assert (status["term"], status["leader"], status["role"]) == (0, 0, "learner")
@@ -53,6 +53,7 @@ def test_a_board_waits_until_it_is_added_and_then_takes_over_in_its_turn(desk: D
         # and votes once it was added
         assert desk.told("add", "2", "--wait") == "Node 2 has caught up, and votes.\n"
         assert client.members().voters == [1, 2]
+        assert load(desk.file).founders == []
 
     # and when it leads, it hands over before it is restarted
     assert desk.told("transfer", "2") == "Node 2 leads.\n"

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 RELEASES = FIRST, *_, LAST = (
     "a351110", "9130dab", "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb",
 )  # fmt: skip
+LAST_UNPACKED = "dbdb890e"  # Later releases mount an archive of their code.
 CABLE, NETWORK = "cable", "network"
 UPGRADES = [(one, CABLE) for one in RELEASES] + [(one, NETWORK) for one in RELEASES[1:]]
 SHOW_FILES = "import os; print(os.listdir('raft'), os.listdir('board'), 'versions' in os.listdir())"
@@ -90,8 +91,11 @@ def test_a_board_of_a_release_is_upgraded(desk: OneBoard, release: str, way: str
         assert shown == "['__init__.mpy'] ['__init__.mpy', 'modules.bin'] False\n"
 
 
-def test_a_failed_trial_returns_to_the_last_release(desk: OneBoard) -> None:
-    deploy_release(desk, LAST)
+@pytest.mark.parametrize(
+    ("release", "place"), [(LAST_UNPACKED, "raft False"), (LAST, "/.raft True")]
+)
+def test_a_failed_trial_returns_to_the_last_release(desk, release, place):
+    deploy_release(desk, release)
     count(desk)
     (desk.folder / "apps").mkdir()
     (desk.folder / "apps" / "mine.py").write_text(
@@ -103,15 +107,23 @@ def test_a_failed_trial_returns_to_the_last_release(desk: OneBoard) -> None:
     with by(NETWORK, desk):
         assert "ValueError" in desk.refusal("deploy")
 
-    assert count(desk) == 2 and running_from(desk) == "raft False"
+    assert count(desk) == 2 and running_from(desk) == place
 
 
-@pytest.mark.parametrize(("way", "folder"), [(CABLE, "raft"), (NETWORK, "versions/a/raft")])
-def test_the_last_release_replaces_this_version(desk: OneBoard, way: str, folder: str) -> None:
+@pytest.mark.parametrize(
+    ("release", "way", "place"),
+    [
+        (LAST_UNPACKED, CABLE, "raft False"),
+        (LAST_UNPACKED, NETWORK, "versions/a/raft False"),
+        (LAST, CABLE, "/.raft True"),
+        (LAST, NETWORK, "/.raft True"),
+    ],
+)
+def test_the_last_release_replaces_this_version(desk, release, way, place):
     desk.done("deploy")
     count(desk)
 
     with by(way, desk):
-        deploy_release(desk, LAST)
+        deploy_release(desk, release)
 
-    assert count(desk) == 2 and running_from(desk) == f"{folder} False"
+    assert count(desk) == 2 and running_from(desk) == place
