@@ -3,7 +3,7 @@
 import ast
 import tomllib
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
 from host_tools.raftlib import expiry
@@ -53,7 +53,7 @@ def of_plain_keys(counts: Mapping[str, int]) -> int:
 def count_calls(trees: Mapping[str, ast.Module]) -> Counter[str]:
     """How often the app calls each method of its node. A constant loop is unrolled."""
     evaluator, counts = Evaluator(trees, {}), Counter[str]()
-    for path, tree in trees.items():
+    for path, tree in [*trees.items(), *_repeated(evaluator, trees)]:
         calls = [call for call, _ in evaluator.calls(path, tree, {})]
         decorators = [d for node in ast.walk(tree) for d in getattr(node, "decorator_list", ())]
         for called in [call.func for call in calls] + decorators:
@@ -61,3 +61,19 @@ def count_calls(trees: Mapping[str, ast.Module]) -> Counter[str]:
                 counts[called.attr] += 1
         counts["proof"] += sum(word.arg == "proof" for call in calls for word in call.keywords)
     return counts
+
+
+def _repeated(
+    evaluator: Evaluator, trees: Mapping[str, ast.Module]
+) -> Iterator[tuple[str, ast.AST]]:
+    """Each function or class again for every further call from a module's top level."""
+    functions, called = {}, Counter[str]()
+    for path, tree in trees.items():
+        for statement in tree.body:
+            if isinstance(statement, ast.FunctionDef | ast.ClassDef):
+                functions[statement.name] = path, statement
+            elif not isinstance(statement, ast.AsyncFunctionDef):
+                calls = evaluator.calls(path, statement, {})
+                called.update(call.func.id for call, _ in calls if isinstance(call.func, ast.Name))
+    for name, function in functions.items():
+        yield from [function] * (called[name] - 1)

@@ -99,6 +99,12 @@ def test_the_memory_plan_counts_each_setting(tmp_path):
     assert costs.count_calls({"mine.py": ast.parse(file.read_text())})["setting"] == 30
 
 
+def test_the_memory_plan_counts_each_call_of_a_function_that_declares():
+    source = "def room(name):\n node.setting(name, 1)\nfor name in 'abc':\n room(name)\nroom('d')"
+
+    assert costs.count_calls({"mine.py": ast.parse(source)})["setting"] == 4
+
+
 def test_declarations_return_to_a_store_that_was_full(tmp_path):
     with Project(projects.make(tmp_path, PUMP, nodes=1)) as project:
         client = project._client
