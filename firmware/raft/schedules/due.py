@@ -27,7 +27,7 @@ def remember(daily: "Daily", record: "Record", view: "View") -> None:
         due = _last_due(daily, record, view)
         memory[HANDLED] = due
         if record.board and record.result != "missed":
-            memory[LAST] = due + _lateness_s(daily, record, view.utc - view.jump_s - due)
+            memory[LAST] = due + _lateness_s(daily, record, view.utc - view.step_s - due)
             memory[LAST_STAMP] = view.stamp - max(0, view.utc - memory[LAST] - view.jump_s)
     memory[COUNTED] = count
     if view.jump_s and memory[LAST]:

@@ -28,6 +28,7 @@ class View:
     ordered_ms = 0  # since when the record has its request or its pause
     has_seen_order = False  # whether that has appeared while this board was watching
     jump_s = 0  # of the time of day since the last run, unless the memory has that already
+    step_s = 0  # the same, but also if it is small or backwards
     _run_id: "tuple[int, int] | None" = None
     _order = _steps_s = None
 
@@ -56,11 +57,12 @@ class View:
         if utc:
             if self._steps_s is None:
                 self._steps_s = steps_s
-            self.jump_s = steps_s - self._steps_s if steps_s - self._steps_s > JUMP_S else 0
+            self.step_s = steps_s - self._steps_s
+            self.jump_s = self.step_s if self.step_s > JUMP_S else 0
 
     def note_stored(self) -> None:
         """This board's decision is in the store."""
         self.is_new_holder = False
         if self.jump_s:
             self._steps_s += self.jump_s  # type: ignore[operator]
-            self.jump_s = 0
+            self.jump_s = self.step_s = 0
