@@ -1,8 +1,10 @@
 """Collects what the host needs to judge a cluster, as steps (client/pending.py) for any client."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Any
 
 from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
 from host_tools.client.jobs import holder_of, lacks_holds
@@ -15,6 +17,7 @@ from host_tools.client.status import Status, leader_of, parsed, rightful, silent
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
 from host_tools.ops.jobs import title
+from host_tools.ops.problems import PHRASES
 from host_tools.ops.verdict import Verdict, judge, leader_among, unlisted
 from host_tools.raftlib import hold_format, summaries
 
@@ -81,10 +84,12 @@ class Survey:
     def _judged_clients(self) -> Statuses:
         """A board that may only read can't share a sample, so its sensors are no spares."""
         readers = {board.id for board in self.cluster.clients.values() if board.role == "read"}
-        return {
-            board: {**status, "sensors": {}} if board in readers else self.boards[board]
-            for board, status in self.clients.items()
-        }
+        judged: dict[int, Mapping[str, Any]] = {board: self.boards[board] for board in self.clients}
+        for board in readers & judged.keys():
+            sensors = self.boards[board].summary.sensors
+            faulty = {name: state for name, state in sensors if state in PHRASES}
+            judged[board] = {**judged[board], "sensors": faulty}
+        return judged
 
 
 def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:

@@ -148,3 +148,15 @@ def test_a_sensor_is_a_spare_only_if_its_board_may_write(tmp_path, role, spare):
         found = project.health()
 
         assert (found["problems"], found["spare"]) == ([], spare)
+
+
+@pytest.mark.parametrize(("sample", "problem"), [(35, "differs"), (None, "silent")])
+def test_a_faulty_sensor_is_named_even_if_its_board_may_only_read(tmp_path, sample, problem):
+    app = f"""
+        measure = lambda: {sample} if node.id == 21 else 0
+        node.reading("air", max_age_s=20, tolerance=5, measure=measure)
+    """
+    with Project(projects.make(tmp_path, app, 1, f'{projects.CLIENT}role = "read"')) as project:
+        project.run(40)
+
+        assert project.health()["problems"] == [("sensor air on client 21", problem)]
