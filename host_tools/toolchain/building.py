@@ -25,7 +25,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, page_server, shared_links
 from host_tools.toolchain.firmware.features import Features
 from host_tools.toolchain.firmware.linked_firmware import FOLLOWING, Firmware
-from host_tools.toolchain.memory import costs, plan
+from host_tools.toolchain.memory import costs, counting, plan
 from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.mpy.bytecode import Module
 from host_tools.toolchain.symbols import Symbols
@@ -141,7 +141,7 @@ def calls_of(app: str, project: Path | None = None) -> Counter[str]:
 
 
 def _calls(sources: Mapping[str, Path]) -> Counter[str]:
-    return costs.count_calls({path: conflicts.parsed(file) for path, file in sources.items()})
+    return counting.count_calls({path: conflicts.parsed(file) for path, file in sources.items()})
 
 
 def _loaded(main: Path, machine_code: str) -> list[Module]:

@@ -13,7 +13,7 @@ from typing import Any
 
 Scope = Mapping[str, Any]  # the variables of the enclosing loops
 
-MAX_ITEMS = 64  # of a loop that is unrolled
+MAX_ITEMS = 64  # rounds of a loop that is unrolled, with those of the loops in it
 FUNCTIONS: dict[str, Callable[..., Any]] = {
     "const": lambda value: value, "int": int, "bool": bool, "str": str, "range": range,
     "enumerate": enumerate, "zip": zip,
@@ -48,7 +48,9 @@ class Evaluator:
                 return True
         return name in ("node", "_node")
 
-    def calls(self, path: str, node: ast.AST, scope: Scope) -> Iterator[tuple[ast.Call, Scope]]:
+    def calls(
+        self, path: str, node: ast.AST, scope: Scope, max_rounds: int = MAX_ITEMS
+    ) -> Iterator[tuple[ast.Call, Scope]]:
         """All calls in it: once for each round of a constant loop, and none in a dead branch."""
         children, scopes = list(ast.iter_child_nodes(node)), [scope]
         match node:
@@ -56,15 +58,20 @@ class Evaluator:
                 yield node, scope
             case ast.If() if (test := self.value(path, node.test, scope)) is not None:
                 children = [*(node.body if test else node.orelse)]
-            case (ast.For() as loop) | ast.ListComp(_, [loop]) | ast.DictComp(_, _, [loop]):
+            case (
+                (ast.For() as loop)
+                | ast.ListComp(_, [loop])
+                | ast.GeneratorExp(_, [loop])
+                | ast.DictComp(_, _, [loop])
+            ):
                 with suppress(*UNKNOWN):
                     items = self._value(path, loop.iter, scope)
                     rounds = [item for item, _ in zip(items, range(MAX_ITEMS + 1), strict=False)]
-                    if 0 < len(rounds) <= MAX_ITEMS and not scope:
-                        scopes = [dict(unpacked(loop.target, item)) for item in rounds]
+                    if 0 < len(rounds) <= max_rounds:
+                        scopes = [{**scope, **dict(unpacked(loop.target, item))} for item in rounds]
         for inner in scopes:
             for child in children:
-                yield from self.calls(path, child, inner)
+                yield from self.calls(path, child, inner, max_rounds // len(scopes))
 
     def _value(self, path: str, expression: ast.AST | None, scope: Scope) -> Any:
         def of(inner: ast.AST | None) -> Any:

@@ -1,14 +1,11 @@
 """What files, and the parts of the API, take of a heap. `make sizes` writes costs.toml."""
 
-import ast
 import tomllib
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from host_tools.raftlib import expiry
 from host_tools.toolchain import linker
-from host_tools.toolchain.analysis.expressions import Evaluator
 from host_tools.toolchain.mpy.bytecode import Module
 
 FILE = Path(__file__).with_name("costs.toml")
@@ -48,32 +45,3 @@ def of_parts(table: str, counts: Mapping[str, int]) -> int:
 def of_plain_keys(counts: Mapping[str, int]) -> int:
     """What those parts take of a store that is too small for the keys of readings to expire."""
     return of_parts("store", counts) - (EXPIRY_BYTES if counts.get("reading") else 0)
-
-
-def count_calls(trees: Mapping[str, ast.Module]) -> Counter[str]:
-    """How often the app calls each method of its node. A constant loop is unrolled."""
-    evaluator, counts = Evaluator(trees, {}), Counter[str]()
-    for path, tree in [*trees.items(), *_repeated(evaluator, trees)]:
-        calls = [call for call, _ in evaluator.calls(path, tree, {})]
-        decorators = [d for node in ast.walk(tree) for d in getattr(node, "decorator_list", ())]
-        for called in [call.func for call in calls] + decorators:
-            if isinstance(called, ast.Attribute) and evaluator.is_node(path, called.value):
-                counts[called.attr] += 1
-        counts["proof"] += sum(word.arg == "proof" for call in calls for word in call.keywords)
-    return counts
-
-
-def _repeated(
-    evaluator: Evaluator, trees: Mapping[str, ast.Module]
-) -> Iterator[tuple[str, ast.AST]]:
-    """Each function or class again for every further call from a module's top level."""
-    functions, called = {}, Counter[str]()
-    for path, tree in trees.items():
-        for statement in tree.body:
-            if isinstance(statement, ast.FunctionDef | ast.ClassDef):
-                functions[statement.name] = path, statement
-            elif not isinstance(statement, ast.AsyncFunctionDef):
-                calls = evaluator.calls(path, statement, {})
-                called.update(call.func.id for call, _ in calls if isinstance(call.func, ast.Name))
-    for name, function in functions.items():
-        yield from [function] * (called[name] - 1)

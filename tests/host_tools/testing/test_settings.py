@@ -10,7 +10,7 @@ from host_tools.cli import main
 from host_tools.client import NotCommitted, settings
 from host_tools.ops import verdict
 from host_tools.testing import Project
-from host_tools.toolchain.memory import costs
+from host_tools.toolchain.memory import counting
 from tests.support import projects
 
 PUMP = """
@@ -96,13 +96,27 @@ def test_many_declarations_take_pages_that_follow_the_app(tmp_path):
 def test_the_memory_plan_counts_each_setting(tmp_path):
     file = projects.make(tmp_path, MANY) / "apps" / "mine.py"
 
-    assert costs.count_calls({"mine.py": ast.parse(file.read_text())})["setting"] == 30
+    assert counting.count_calls({"mine.py": ast.parse(file.read_text())})["setting"] == 30
 
 
-def test_the_memory_plan_counts_each_call_of_a_function_that_declares():
-    source = "def room(name):\n node.setting(name, 1)\nfor name in 'abc':\n room(name)\nroom('d')"
+@pytest.mark.parametrize(
+    "source, count",
+    [
+        ("for name in 'abc': room(name)\nroom('d')", 4),
+        ("def main():\n for name in 'abc': rooms.room(name)\nmain()", 3),
+        ("def floor(names):\n for name in names: room(name)\nfloor('ab')\nfloor('cde')", 5),
+        ("for floor in 'ab':\n for name in 'cde': room(floor + name)", 6),
+        ("tuple(room(name) for name in 'abc')", 3),
+        ("for name in 'abc': room(name, is_heated=name == 'a')", 1),
+        ("def again():\n room('a')\n again()\nagain()", 1),
+        ("register(room)", 1),
+    ],
+)
+def test_the_memory_plan_follows_the_calls_of_functions(source, count):
+    rooms = "def room(name, is_heated=True):\n if is_heated: node.setting(name, 1)"
+    trees = {"mine.py": ast.parse(source), "rooms.py": ast.parse(rooms)}
 
-    assert costs.count_calls({"mine.py": ast.parse(source)})["setting"] == 4
+    assert counting.count_calls(trees)["setting"] == count
 
 
 def test_declarations_return_to_a_store_that_was_full(tmp_path):
