@@ -346,9 +346,9 @@ class Rollout:
             job.reached, planned = network.without_app(job.reached, job.member.id), job.config
             survey(job, self._cluster, self._secrets, None, force=True)
             # Only the whole status has the capacity, which the node keeps.
-            if job.config.get("room_kb", 0) > planned.get("room_kb", 0):
-                planned = {**planned, "room_kb": job.config["room_kb"]}
-            if job.config != planned:
+            has_grown = job.config.get("room_kb", 0) > planned.get("room_kb", 0)
+            ignored = dict.fromkeys(("room_kb", "heap_loan", "thread_stack") if has_grown else ())
+            if {**job.config, **ignored} != {**planned, **ignored}:
                 raise DeployError("its memory differs from what was planned for: deploy again")
             node, room = job.member.id, capacity.configured(job.config)
             with suppress(capacity.TooSmall):  # `_check_rooms` has judged that.
