@@ -160,3 +160,24 @@ def test_a_faulty_sensor_is_named_even_if_its_board_may_only_read(tmp_path, samp
         project.run(40)
 
         assert project.health()["problems"] == [("sensor air on client 21", problem)]
+
+
+def test_a_sensor_that_only_the_leader_reads_is_not_missed_on_a_former_leader(tmp_path):
+    app = """
+        air = node.reading("air", max_age_s=20)
+
+        @node.leader_only
+        async def measure():
+            while True:
+                air.report(5)
+                await asyncio.sleep(1)
+    """
+    with Project(projects.make(tmp_path, app)) as project:
+        project.run(10)
+        former = project.leader
+        former.cut_link()
+        project.run(10)
+        former.restore_link()
+        project.run(30)
+
+        assert project.health()["problems"] == []

@@ -97,6 +97,7 @@ class Reading:
     _reporter: "asyncio.Task | None" = None
     _jobs: "Sequence[Job]" = ()  # that ran here at the last sample
     _job: "Job | None" = None  # the one of them that is the reporter
+    _was_leader = False  # at the last sample
     _failures: tuple = ()  # of the reporter, as of its last sample
 
     def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
@@ -136,6 +137,7 @@ class Reading:
             self._reporter = asyncio.current_task()
         except RuntimeError:  # An interrupt or a thread has no task.
             return
+        self._was_leader = self._node.core.role_name() == "leader"
         jobs = (self._node.known_jobs or {}).values()
         self._jobs, self._job = [job for job in jobs if job.state == "running"], None
         for job in self._jobs:
@@ -178,12 +180,13 @@ class Reading:
         return "differs" if sampled_ms - self._agreed_ms >= self._max_age_ms else "ok"
 
     def _has_passed_on(self) -> bool:
-        """Whether a job has reported the samples, which another board may be doing now."""
+        """Whether a job or the leader reports the samples, so another board may do it now."""
         if self._job:
             return True
-        # A task that has ended may have been started by a job.
+        # A task that has ended may have been started by a job, or by `leader_only`.
         has_ended = self._reporter is not None and self._reporter.done()
-        return has_ended and any([job.state != "running" for job in self._jobs])
+        is_deposed = self._was_leader and self._node.core.role_name() != "leader"
+        return has_ended and (is_deposed or any([job.state != "running" for job in self._jobs]))
 
     def refresh(self) -> None:
         """Call it every POLL_MS. A new value was written after the copy was last current."""
