@@ -187,12 +187,9 @@ def test_a_wrong_first_time_after_a_blackout_doubles_no_dose_and_is_on_record(tm
         read_chip(pump, 0, 2)
 
         found = record(pump)
-        assert (doses(pump), found.result, found.missed, found.next) == (
-            1,
-            "missed",
-            1,
-            SIX + DAY_S,
-        )
+        assert (doses(pump), found.result, found.missed) == (1, "missed", 1)
+        # After a jump forward the last run may just have been, so rule 2 skips the next one.
+        assert found.next == SIX + (DAY_S if wrong_s > 0 else 2 * DAY_S)
         with pump.computer.client() as client:
             assert [run.result for run in client.job_history("pump")] == ["missed", "done"]
 

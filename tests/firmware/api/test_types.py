@@ -133,8 +133,8 @@ def test_the_objects_of_an_app_have_the_declared_members_and_results(tmp_path):
         boards = [board._inner for board in project.boards.values()]
         (node,) = project.wait_for(lambda: [b.node for b in boards if hasattr(b.node, "results")])
         run, results = node.results
-        # A board drops the first of these after its start, and the simulation wraps the others.
-        for name in "__init__", "exclusive", "leader_only", "output", "schedule":
+        # A board drops the first two after its start, and the simulation wraps the others.
+        for name in "__init__", "begin", "exclusive", "leader_only", "output", "schedule":
             setattr(node, name, getattr(Node, name).__get__(node))
 
         check_object(node, NODE)
