@@ -87,7 +87,7 @@ START_CODE = (
     "board.start:Board._open board.start:end_start board.start:recall_failure "
     "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
     "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
-    "board.start:keep_time raft.program:Node.begin raft.settings.declared:Declared.__init__ "
+    "raft.program:Node.begin raft.settings.declared:Declared.__init__ "
     "board.radio.espnow:EspNow.__init__ board.radio.health:Health.__init__ "
     "board.radio.link:Link.__init__ board.radio.wifi:Wifi.__init__ "
     "board.serial.console:Console.__init__ "

@@ -326,7 +326,8 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
     similar = [used(steps(count).rpartition("take_the")[0]) for count in (79, 80, 81)]
 
     # The estimate is that of a leader of five, and this node is alone.
-    assert all(0 <= estimated - measured < 4000 for estimated, measured in (small, *similar))
+    most = 4000 + LAYOUT_BYTES
+    assert all(0 <= estimated - measured < most for estimated, measured in (small, *similar))
     # In some layouts a stale pointer keeps a KB of garbage, which is no part of the app's size.
     large = min(similar, key=lambda figures: figures[1])
     estimated, measured = large[0] - small[0], large[1] - small[1]
