@@ -270,13 +270,14 @@ def told_apart(
 
     origins, positional: see `linker.Linked`. Raises BuildError.
     """
-    tree = ast.parse(source)
+    lines = source.split("\n")
     numbered: dict[str | int, Origin] = {}
-    for definition, origin in zip(definitions(tree), origins, strict=True):
-        definition.name = NUMBERED % len(numbered)
-        numbered[definition.name] = origin
+    for definition, origin in zip(definitions(ast.parse(source)), origins, strict=True):
+        at, new = definition.lineno - 1, NUMBERED % len(numbered)
+        lines[at] = re.sub(r"(?<=def )\w+|(?<=class )\w+", new, lines[at], count=1)
+        numbered[new] = origin
     # With other names it has the same functions, in the same order.
-    twin = Module(compiled(name, ast.unparse(tree)))
+    twin = Module(compiled(name, "\n".join(lines)))
     numbers = [twin.names[function.place] for function in twin.functions]
     unnamed = {i for i, number in enumerate(numbers) if numbered.get(number) in positional}
     module = Module(peephole.optimize(compiled(name, ordered(name, source, unnamed)), unnamed))

@@ -2,7 +2,7 @@
 
 import ast
 from collections import Counter, defaultdict
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass
 
 from host_tools.toolchain.linker.program import Program
@@ -22,6 +22,7 @@ IMMOVABLE = ROOTED | {ast.Yield, ast.YieldFrom, ast.ImportFrom}
 class Candidate:
     """A function that is only ever called. home: the statements among which it is defined."""
 
+    name: str
     module: str
     function: Function
     home: list[ast.stmt]
@@ -33,56 +34,67 @@ class Candidate:
     def is_async(self) -> bool:
         return isinstance(self.function, ast.AsyncFunctionDef)
 
-    def forget(self) -> None:
+    def forget(self, program: Program) -> None:
         """Nobody calls it any more."""
         self.home.remove(self.function)
         if not self.home:
             self.home.append(ast.Pass())
+        program.changed([self.module])
 
 
 def candidates(
-    program: Program, kept: Container[str], without: Container[type] = IMMOVABLE
+    program: Program,
+    kept: Container[str],
+    is_wanted: Callable[[Candidate], object],
+    without: Container[type] = IMMOVABLE,
 ) -> dict[str, Candidate]:
     """By their names: "module:name", or the name of a method that no other class has.
 
+    is_wanted: selects among them, before the slower checks of their bodies.
     without: the classes of nodes that their bodies don't have.
     """
     defined: defaultdict[str, list[tuple[str, Function, list[ast.stmt], bool]]]
     defined = defaultdict(list)
-    named: Counter[str] = Counter()
     called: defaultdict[str, list[ast.Call]] = defaultdict(list)
     callers: defaultdict[str, set[str]] = defaultdict(set)  # modules
     for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, (ast.Module, ast.ClassDef)):
-                is_method = isinstance(node, ast.ClassDef)
-                for inner in node.body:
-                    if isinstance(inner, Function):
-                        name = inner.name[1:] if is_method else inner.name
-                        defined[name].append((module.name, inner, node.body, is_method))
-            elif isinstance(node, ast.Call) and (name := name_of(program, node)):
-                called[name].append(node)
-                callers[name].add(module.name)
-            for name in _names(program, node):
-                named[name] += 1
-    return {
-        name: Candidate(*found[0], tuple(called[name]), frozenset(callers[name]))
+        for home in module.tree.body, *(node.body for node in module.nodes(ast.ClassDef)):
+            is_method = home is not module.tree.body
+            for node in home:
+                if isinstance(node, Function):
+                    name = node.name[1:] if is_method else node.name
+                    defined[name].append((module.name, node, home, is_method))
+        for call in module.nodes(ast.Call):
+            called[name := name_of(program, call)].append(call)
+            callers[name].add(module.name)
+    named = mentions(program)
+    only_called = (
+        Candidate(name, *found[0], tuple(called[name]), frozenset(callers[name]))
         for name, found in defined.items()
         if len(found) == 1 and named[name] == len(called[name]) > 0 and name not in kept
-        and not name.startswith("__") and _can_move(found[0][1], without)
-        and _has_all(program, found[0][1], callers[name])
-    }  # fmt: skip
+        and not name.startswith("__")
+    )  # fmt: skip
+    return {
+        found.name: found
+        for found in filter(is_wanted, only_called)
+        if _can_move(found.function, without) and _has_all(program, found.function, found.callers)
+    }
+
+
+def innermost(program: Program, found: dict[str, Candidate]) -> dict[str, Candidate]:
+    """Those that call none of the others."""
+    return {n: c for n, c in found.items() if found.keys().isdisjoint(callees(program, c.function))}
 
 
 def called_by_position(program: Program) -> set[str]:
     """The names, as `candidates` has them, that occur only in calls without keywords."""
-    named: Counter[str] = Counter()
-    for module in program.modules.values():
-        for node in walk(module.tree):
-            named.update(_names(program, node))
-            if isinstance(node, ast.Call) and not node.keywords:
-                named[name_of(program, node)] -= 1
-    return {name for name, count in named.items() if not count}
+    calls = Counter(name_of(program, call) for call in program.nodes(ast.Call) if not call.keywords)
+    return {name for name, count in mentions(program).items() if count == calls[name]}
+
+
+def callees(program: Program, code: ast.AST) -> list[str]:
+    """`name_of` each call in the code."""
+    return [name_of(program, node) for node in walk(code) if type(node) is ast.Call]
 
 
 def name_of(program: Program, call: ast.Call) -> str:
@@ -119,15 +131,14 @@ def is_fixed(program: Program, value: ast.expr) -> bool:
     return is_local or isinstance(value, ast.Constant)
 
 
-def _names(program: Program, node: ast.AST) -> Iterator[str]:
-    if isinstance(node, ast.Attribute):
-        yield node.attr
-    elif isinstance(node, ast.Name):
-        yield node.id[1:] if node.id[0] == "." else program.symbol(node.id)
-    elif isinstance(node, ast.alias):
-        yield program.symbol(node.name)
-    elif isinstance(node, ast.Global):
-        yield from node.names
+def mentions(program: Program) -> Counter[str]:
+    """How often the program uses each name, as `candidates` has it."""
+    named = Counter([node.attr for node in program.nodes(ast.Attribute)])
+    for name, count in Counter([node.id for node in program.nodes(ast.Name)]).items():
+        named[name[1:] if name[0] == "." else program.symbol(name)] += count
+    named.update(program.symbol(node.name) for node in program.nodes(ast.alias))
+    named.update(name for node in program.nodes(ast.Global) for name in node.names)
+    return named
 
 
 def _can_move(function: Function, without: Container[type]) -> bool:

@@ -6,7 +6,7 @@ from host_tools.toolchain.linker.passes.constants import one_by_one
 from host_tools.toolchain.linker.passes.mangle import Names
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer
 
 
 def write(program: Program, names: Names) -> dict[str, str]:
@@ -21,18 +21,19 @@ def write(program: Program, names: Names) -> dict[str, str]:
 def _written(program: Program, names: Names, number: int) -> str:
     piece = program.pieces[number]
     body = program.statements(piece)
-    imports = _imports(program, names, number, body)
+    imports = _imports(program, names, number)
     renamer = _Renamer(program, names)
     body = renamer.visit(ast.Module(body, [])).body
-    return ast.unparse(ast.fix_missing_locations(ast.Module(imports + body, []))) + "\n"
+    program.changed(piece.modules)
+    return ast.unparse(ast.Module(imports + body, [])) + "\n"
 
 
-def _imports(program: Program, names: Names, number: int, body: list[ast.stmt]) -> list[ast.stmt]:
-    """Of all that the statements need and others have."""
+def _imports(program: Program, names: Names, number: int) -> list[ast.stmt]:
+    """Of all that that piece needs and others have."""
     others: dict[str, set[str]] = {}
-    for node in body:
-        for inner in walk(node):
-            if isinstance(inner, ast.Name) and ":" in inner.id:
+    for own in program.pieces[number].modules:
+        for inner in program.modules[own].nodes(ast.Name):
+            if ":" in inner.id:
                 symbol = program.symbol(inner.id)
                 module, _, name = symbol.rpartition(":")
                 if not module:
@@ -65,12 +66,6 @@ class _Renamer(Transformer):
         node.arg = self._names.of(node.arg)
         return node
 
-    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        return self._named(node)
-
-    def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AST:
-        return self._named(node)
-
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
         self._named(node)
         # Their places in its table are for its own.
@@ -82,13 +77,13 @@ class _Renamer(Transformer):
         node.name = self._names.of(node.name)
         return self.generic_visit(node)
 
-    def visit_Global(self, node: ast.Global) -> ast.AST:
+    visit_FunctionDef = visit_AsyncFunctionDef = _named
+
+    def visit_Global(self, node: ast.Global | ast.Nonlocal) -> ast.AST:
         node.names = [self._names.of(name) for name in node.names]
         return node
 
-    def visit_Nonlocal(self, node: ast.Nonlocal) -> ast.AST:
-        node.names = [self._names.of(name) for name in node.names]
-        return node
+    visit_Nonlocal = visit_Global
 
     def visit_ExceptHandler(self, node: ast.ExceptHandler) -> ast.AST:
         node.name = node.name and self._names.of(node.name)

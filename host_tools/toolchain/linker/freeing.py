@@ -8,12 +8,14 @@ import ast
 from collections.abc import Container, Mapping
 
 from host_tools.toolchain.linker.parser import LinkError
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
 
 
 class Expander(Transformer):
     """tables: by their names. module: the one that is visited. pieces: of each module that is
     loaded at the start. Entries of other modules are skipped. freed: the other entries."""
+
+    fields = STATEMENTS
 
     def __init__(self, tables: Mapping[str, str], module: str, pieces: Mapping[str, str]) -> None:
         self._tables, self._module, self._pieces = tables, module, pieces
@@ -52,7 +54,7 @@ class Expander(Transformer):
 def refuse_calls(module: str, tree: ast.Module, freed: Container[str]) -> None:
     """Raise LinkError if the module imports a freed function or constructor, and calls it."""
     called = {getattr(node.func, "id", "") for node in walk(tree) if isinstance(node, ast.Call)}
-    for node in walk(tree):
+    for node in walk(tree, STATEMENTS):
         if isinstance(node, ast.ImportFrom):
             for alias in node.names:
                 name = f"{node.module}:{alias.name}"

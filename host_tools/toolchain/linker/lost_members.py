@@ -7,9 +7,8 @@ from collections.abc import Container, Iterator, Mapping
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import private_names
 from host_tools.toolchain.linker.passes.references import Namesakes, References, last_name
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
 
 Members = Mapping[str, set[str]]  # The keys are classes, as "module:Class".
 
@@ -18,7 +17,7 @@ def methods(program: Program) -> Members:
     """The names of each class's methods."""
     return {
         node.name: {inner.name[1:] for inner in node.body if isinstance(inner, Function)}
-        for node in private_names.classes(program)
+        for node in program.nodes(ast.ClassDef)
     }
 
 
@@ -32,20 +31,20 @@ def check_namesakes(program: Program, namesakes: Namesakes) -> None:
     references, classes = References(program, namesakes), methods(program)
     for module, read in _reads(program, {member.rpartition(".")[2] for member in namesakes}):
         receiver = last_name(read.value)
-        values = read.value, *_assigned(program.modules[module].tree, receiver)
         for owner in classes:
             declared = namesakes.get(f"{owner}.{read.attr}")
             if not declared or f"{module}:{receiver}" in declared:
                 continue
+            values = read.value, *_assigned(program.modules[module], receiver)
             is_kept = references.may_mean(references.of(read), owner, read.attr)
             if not is_kept and any(_is_named_like(value, owner) for value in values):
                 raise _error(module, owner, read.attr)
 
 
-def _assigned(tree: ast.Module, name: str) -> Iterator[ast.expr]:
+def _assigned(module: Module, name: str) -> Iterator[ast.expr]:
     """The values that a module assigns to variables and attributes of that name."""
-    for node in walk(tree):
-        if isinstance(node, ast.Assign) and name and name in map(last_name, node.targets):
+    for node in module.nodes(ast.Assign):
+        if name and name in map(last_name, node.targets):
             yield node.value
 
 
@@ -67,10 +66,9 @@ def check_methods(program: Program, before: Members) -> None:
 
 def _reads(program: Program, names: Container[str]) -> Iterator[tuple[str, ast.Attribute]]:
     for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Load):
-                if node.attr in names:
-                    yield module.name, node
+        for node in module.nodes(ast.Attribute):
+            if node.attr in names and isinstance(node.ctx, ast.Load):
+                yield module.name, node
 
 
 def _error(module: str, owner: str, name: str) -> LinkError:

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, children, walk
 
 Definition = Function | ast.ClassDef
 
@@ -19,7 +19,7 @@ class Origin(NamedTuple):
 
 def note(node: ast.AST, file: str, around: str = "") -> None:
     """Of all that is defined below `node`, as it was read; around: "Core." within that class."""
-    for inner in ast.iter_child_nodes(node):
+    for inner in children(node, STATEMENTS):
         if isinstance(inner, Definition):
             name = around + inner.name
             inner.origin = Origin(file, name)  # type: ignore[union-attr]
@@ -35,4 +35,4 @@ def of(statements: Iterable[ast.stmt]) -> list[Origin]:
 
 
 def definitions(tree: ast.Module) -> list[Definition]:
-    return [node for node in walk(tree) if isinstance(node, Definition)]
+    return [node for node in walk(tree, STATEMENTS) if isinstance(node, Definition)]

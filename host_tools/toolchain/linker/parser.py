@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
 
 _COMPARES = {ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Is: operator.is_}
 
@@ -23,7 +23,7 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
     """
     tree = parse(path, module)
     _Stripper(known).visit(tree)
-    return ast.fix_missing_locations(tree)
+    return tree
 
 
 def parse(path: Path, module: str) -> ast.Module:
@@ -33,7 +33,7 @@ def parse(path: Path, module: str) -> ast.Module:
     except SyntaxError as e:
         raise LinkError(f"{path}, line {e.lineno}: {e.msg}") from e
     parts = module.split(".") + ["__init__"] * (path.name == "__init__.py")
-    for node in walk(tree):
+    for node in walk(tree, STATEMENTS):
         if isinstance(node, ast.ImportFrom) and node.level:
             node.module = ".".join([*parts[: -node.level], *filter(None, [node.module])])
             node.level = 0
@@ -54,18 +54,16 @@ def value(node: ast.expr | None) -> object:
 class _Stripper(Transformer):
     def __init__(self, known: Mapping[str, object]) -> None:
         self._known = known
+        self._attributes = {text.rpartition(".")[2] for text in known}
 
     def generic_visit(self, node: ast.AST) -> ast.AST:
         super().generic_visit(node)
-        if isinstance(getattr(node, "body", None), list) and not node.body:  # type: ignore[attr-defined]
-            if not isinstance(node, ast.Module):
-                node.body = [ast.Pass()]  # type: ignore[attr-defined]
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-            node.body = _reachable(node.body)
+        if getattr(node, "body", None) == [] and not isinstance(node, ast.Module):
+            node.body = [ast.Pass()]  # type: ignore[attr-defined]
         return node
 
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
-        text = ast.unparse(node)
+        text = ast.unparse(node) if node.attr in self._attributes else ""
         return constant(self._known[text]) if text in self._known else super().generic_visit(node)
 
     def visit_Name(self, node: ast.Name) -> ast.AST:
@@ -76,13 +74,13 @@ class _Stripper(Transformer):
         node.annotation = None
         return node
 
-    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
+    def visit_FunctionDef(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> ast.AST:
         node.returns = None
-        return self.generic_visit(node)
+        self.generic_visit(node)
+        node.body = _reachable(node.body)
+        return node
 
-    def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AST:
-        node.returns = None
-        return self.generic_visit(node)
+    visit_AsyncFunctionDef = visit_FunctionDef
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST | None:
         if node.value is None:

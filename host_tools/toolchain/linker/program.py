@@ -1,15 +1,18 @@
 """A program of several modules, and which of them are loaded together."""
 
 import ast
+from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import count
+from functools import cache
+from itertools import chain, count
 from pathlib import Path
+from typing import Any
 
 from host_tools.toolchain.linker import freeing, origins, parser
 from host_tools.toolchain.linker.parser import LinkError
-from host_tools.toolchain.linker.scopes import Binder, Imports
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.scopes import Binder, Function, Imports
+from host_tools.toolchain.linker.traversal import STATEMENTS, Node, walk
 
 
 @dataclass
@@ -19,6 +22,23 @@ class Module:
     name: str
     tree: ast.Module
     binder: Binder
+    _index: defaultdict[type, list[Any]] = field(default_factory=lambda: defaultdict(list))
+
+    def nodes(self, cls: type[Node]) -> Sequence[Node]:
+        """Its nodes of exactly that class, or all for `ast.AST`, in the order of `walk`."""
+        index = self._index
+        if not index:
+            index[ast.AST] = walk(self.tree)
+            for node in index[ast.AST]:
+                index[type(node)].append(node)
+        return index[cls]
+
+    def changed(self) -> None:
+        """A pass must call this after it adds, moves or removes a node. Renaming needs no call."""
+        self._index.clear()
+
+    def functions(self) -> list[Function]:
+        return [node for node in walk(self.tree, STATEMENTS) if isinstance(node, Function)]
 
 
 @dataclass
@@ -52,6 +72,8 @@ class Program:
         freed: Mapping[str, str] | None = None,
         on_demand: Iterable[str] = (),
     ) -> None:
+        self.symbol = cache(self._symbol)
+        self._path = cache(self._find)
         self._joining = joining
         self._folders = folders
         self._known = known
@@ -72,9 +94,17 @@ class Program:
         if freed:
             self._free(freed, on_demand)
         self.modules = {name: self._bound(name) for piece in self.pieces for name in piece.modules}
-        trees = [module.tree for module in self.modules.values()]
-        nodes = [node for tree in trees for node in walk(tree) if isinstance(node, ast.Nonlocal)]
-        self.shared = {name for node in nodes for name in node.names}  # local variables
+        # Nested functions assign to these local variables.
+        self.shared = {name for node in self.nodes(ast.Nonlocal) for name in node.names}
+
+    def nodes(self, cls: type[Node]) -> Iterator[Node]:
+        """`Module.nodes` of all modules."""
+        return chain.from_iterable(module.nodes(cls) for module in self.modules.values())
+
+    def changed(self, modules: Iterable[str]) -> None:
+        """See `Module.changed`."""
+        for name in modules:
+            self.modules[name].changed()
 
     def _free(self, tables: Mapping[str, str], on_demand: Iterable[str]) -> None:
         pieces = {name: p.name for p in self.pieces if not p.is_lazy for name in p.modules}
@@ -89,7 +119,7 @@ class Program:
     def is_ours(self, module: str) -> bool:
         return self._path(module) is not None
 
-    def _path(self, module: str) -> Path | None:
+    def _find(self, module: str) -> Path | None:
         for folder in self._folders:
             path = folder.joinpath(*module.split("."))
             for file in (path.with_suffix(".py"), path / "__init__.py"):
@@ -133,7 +163,7 @@ class Program:
         while waiting := [module for module in self.home if module not in done]:
             for module in waiting:
                 done.add(module)
-                for wanted in self._wanted(list(walk(self._tree(module)))):
+                for wanted in self._wanted(walk(self._tree(module), STATEMENTS)):
                     if wanted not in self.home:
                         self._take_alone(wanted)
             for module in self._asked_for_numbers:
@@ -195,7 +225,7 @@ class Program:
     def statements(self, piece: Piece) -> list[ast.stmt]:
         return [node for module in piece.modules for node in self.modules[module].tree.body]
 
-    def symbol(self, text: str) -> str:
+    def _symbol(self, text: str) -> str:
         """The "module:name" that defines what another module has imported under that one."""
         while not text.startswith(":"):
             module, _, name = text.partition(":")

@@ -5,7 +5,7 @@ import copy
 from collections.abc import Callable, Iterator, Sequence
 
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, clone, walk
 
 Emit = Callable[[ast.expr | None], list[ast.stmt]]
 
@@ -45,7 +45,7 @@ def ends(body: list[ast.stmt]) -> bool:
 
 
 def _has_return(nodes: Sequence[ast.stmt]) -> bool:
-    return any(isinstance(n, ast.Return) for node in nodes for n in walk(node))
+    return any(isinstance(n, ast.Return) for node in nodes for n in walk(node, STATEMENTS))
 
 
 def _tail(body: list[ast.stmt], emit: Emit) -> list[ast.stmt] | None:
@@ -99,7 +99,7 @@ def _once(body: list[ast.stmt], emit: Emit) -> list[ast.stmt] | None:
 
 def _left(body: list[ast.stmt], emit: Emit) -> list[ast.stmt] | None:
     """These statements of a loop with `break` for `return`; None: it can't be."""
-    new = copy.deepcopy(body)
+    new = list(map(clone, body))
     return new if _leave(new, emit) else None
 
 

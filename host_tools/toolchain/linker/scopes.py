@@ -13,17 +13,20 @@ Attributes of objects stay as they are.
 """
 
 import ast
-import copy
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from typing import get_args
 
 from host_tools.toolchain.linker.parser import LinkError
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import ALL, STATEMENTS, Transformer, clone, walk
 
 MODULE = ""  # in place of one of its names
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
+# A walk by these fields stays in one scope. Decorators and defaults store nothing.
+_NESTED = dict.fromkeys(get_args(Function | Comprehension | ast.ClassDef | ast.Lambda), ())
+_OWN, _OWN_STATEMENTS = {**ALL, **_NESTED}, {**STATEMENTS, **_NESTED}
 
 
 @dataclass(frozen=True)
@@ -75,12 +78,12 @@ class Binder(Transformer):
 
     def bind(self, tree: ast.Module) -> None:
         stored = dict.fromkeys(_stored(tree.body))
-        for node in walk(tree):  # functions may define more
+        for node in walk(tree, STATEMENTS):  # functions may define more
             stored |= dict.fromkeys(node.names if isinstance(node, ast.Global) else ())
         names: dict[str, Meaning] = {name: f"{self.module}:{name}" for name in stored}
         self._scopes = [Scope(names)]
         self._first = set(map(id, tree.body))
-        tree.body = self._bodies(tree.body)
+        tree.body = self.visit_all(tree.body)
         for name, meaning in names.items():
             if meaning != f"{self.module}:{name}":
                 self.aliases[name] = meaning
@@ -224,29 +227,18 @@ class Binder(Transformer):
 
     # Scopes
 
-    def _bodies(self, statements: list[ast.stmt]) -> list[ast.stmt]:
-        bound: list[ast.stmt] = []
-        for statement in statements:
-            new = self.visit(statement)
-            bound += new if isinstance(new, list) else [new] if new else []
-        return bound
-
-    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        return self._function(node)
-
-    def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AST:
-        return self._function(node)
-
     def _function(self, node: Function) -> ast.AST:
         node.decorator_list = [self.visit(decorator) for decorator in node.decorator_list]
         self._defaults(node.args)
         if self._scopes[-1].is_class:
             self._scopes[-1].names[node.name] = "." + node.name
         node.name = self._text(node.name, node)
-        is_free = {name for inner in _own(node.body) if isinstance(inner, ast.Global | ast.Nonlocal)
-                   for name in inner.names}  # fmt: skip
+        own = walk(ast.Module(node.body, []), _OWN_STATEMENTS)
+        is_free = {
+            name for s in own if isinstance(s, ast.Global | ast.Nonlocal) for name in s.names
+        }
         scope = self._enter(node.args, set(_stored(node.body)) - is_free)
-        node.body = self._bodies(node.body) or [ast.Pass()]
+        node.body = self.visit_all(node.body) or [ast.Pass()]
         self._scopes.pop()
         found = {
             module: [_import(module, name, local) for name, local in names.items()]
@@ -259,6 +251,8 @@ class Binder(Transformer):
             for new in imports
         ]  # fmt: skip
         return node
+
+    visit_FunctionDef = visit_AsyncFunctionDef = _function
 
     def visit_Lambda(self, node: ast.Lambda) -> ast.AST:
         self._defaults(node.args)
@@ -290,7 +284,7 @@ class Binder(Transformer):
             self._scopes[-1].names[node.name] = "." + node.name
         node.name = self._text(node.name, node)
         self._scopes.append(Scope({}, is_class=True, arguments=self._scopes[-1].arguments))
-        node.body = self._bodies(node.body) or [ast.Pass()]
+        node.body = self.visit_all(node.body) or [ast.Pass()]
         self._scopes.pop()
         return node
 
@@ -329,6 +323,8 @@ class _Importer(Transformer):
     imports: by their modules. done: those that were marked.
     """
 
+    fields = STATEMENTS
+
     def __init__(self, imports: dict[str, list[ast.ImportFrom]]) -> None:
         self.done: set[str] = set()
         self._imports = imports
@@ -338,7 +334,7 @@ class _Importer(Transformer):
         if module is None:
             return node
         self.done.add(module)
-        new: list[ast.stmt] = [copy.deepcopy(found) for found in self._imports.get(module, [])]
+        new: list[ast.stmt] = [clone(found) for found in self._imports.get(module, [])]
         return new or [ast.Pass()]
 
 
@@ -349,28 +345,12 @@ def _import(module: str, name: str, local: str) -> ast.ImportFrom:
     return ast.ImportFrom(module, [ast.alias(f"{module}:{name}", local)], 0)
 
 
-def _own(statements: list[ast.stmt]) -> Iterator[ast.AST]:
-    """All nodes below these that are of the same scope."""
-    waiting: list[ast.AST] = list(reversed(statements))
-    while waiting:
-        node = waiting.pop()
-        yield node
-        if isinstance(node, Function | ast.ClassDef):
-            continue  # its decorators and defaults store nothing
-        if isinstance(node, Comprehension | ast.Lambda):
-            continue
-        waiting += reversed(list(ast.iter_child_nodes(node)))
-
-
 def _stored(statements: list[ast.stmt]) -> Iterator[str]:
     """The names that are bound there."""
-    for node in _own(statements):
-        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store | ast.Del):
+    for node in walk(ast.Module(statements, []), _OWN):
+        if type(node) is ast.Name and type(node.ctx) is not ast.Load:
             yield node.id
-        elif isinstance(node, Function | ast.ClassDef):
-            yield node.name
-        elif isinstance(node, ast.Import | ast.ImportFrom):
-            for alias in node.names:
-                yield alias.asname or alias.name.partition(".")[0]
-        elif isinstance(node, ast.ExceptHandler) and node.name:
-            yield node.name
+        elif type(node) is ast.alias:
+            yield node.asname or node.name.partition(".")[0]
+        elif name := getattr(node, "name", None):  # a definition, or `except ... as name`
+            yield name

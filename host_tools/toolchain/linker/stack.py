@@ -3,7 +3,7 @@
 import ast
 
 from host_tools.toolchain.linker.scopes import Comprehension, Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import children, walk
 
 ITERATOR = 4  # of a loop
 RANGE = 3  # of one over numbers: the next one, where it ends, and a copy
@@ -76,7 +76,7 @@ def _statement(node: ast.stmt) -> int:
 
 
 def _expressions(node: ast.AST) -> list[ast.expr]:
-    return [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.expr)]
+    return [child for child in children(node) if isinstance(child, ast.expr)]
 
 
 def _stored(target: ast.expr) -> int:
@@ -93,6 +93,8 @@ def _stored(target: ast.expr) -> int:
 
 def _value(node: ast.expr) -> int:
     """Until the value is there, with that."""
+    if isinstance(node, (ast.Name, ast.Constant)):
+        return 1
     if isinstance(node, ast.Call):
         own = 2 if isinstance(node.func, ast.Attribute) else 1
         values = [*node.args, *(word.value for word in node.keywords)]

@@ -6,7 +6,7 @@ import symtable
 from collections.abc import Iterator, Mapping
 
 from host_tools.toolchain.linker.parser import LinkError
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, walk
 
 BUILTINS = frozenset(dir(builtins)) | {"__file__", "__name__", "__path__"}
 
@@ -19,7 +19,7 @@ def check(sources: Mapping[str, str]) -> None:
         for function, symbol in _globals(table):
             if symbol not in defined[name] and symbol not in BUILTINS:
                 raise LinkError(f"{name}: {function} asks for {symbol}, which nobody defines")
-        for node in walk(ast.parse(sources[name])):
+        for node in walk(ast.parse(sources[name]), STATEMENTS):
             if isinstance(node, ast.ImportFrom) and node.module in defined:
                 for alias in node.names:
                     if alias.name not in defined[node.module]:

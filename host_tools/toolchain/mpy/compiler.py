@@ -4,7 +4,7 @@ import keyword
 import re
 import subprocess
 import tempfile
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 import mpy_cross
@@ -14,6 +14,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.mpy.bytecode import Module
 
 
+@lru_cache(maxsize=4)  # Most modules are the same before and after their names are ordered.
 def compiled(name: str, source: str, *options: str) -> bytes:
     """The file of a module of the firmware, without line numbers: they take 4 KB of heap.
 

@@ -5,9 +5,8 @@ out of a `try` or `with`. The opcodes are those of MicroPython's py/bc0.h.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Container, Mapping
-from dataclasses import dataclass
-from itertools import accumulate, pairwise
+from collections.abc import Container, Iterator, Mapping
+from itertools import accumulate, pairwise, permutations
 
 from host_tools.toolchain.mpy.bytecode import (
     LOAD_CONST_STRING,
@@ -35,19 +34,15 @@ EXITS = JUMP, RETURN, RAISE  # the next instruction doesn't follow these
 CONSTANT_BYTES = 12  # that an integer must save to get a slot in the table of constants
 
 
-@dataclass(eq=False)
 class Op:
     """data: the instruction without a jump's offset; empty once it is deleted."""
 
-    data: bytes
-    target: "Op | None" = None
-
-    @property
-    def code(self) -> int:
-        return self.data[0] if self.data else 0
+    def __init__(self, data: bytes) -> None:
+        self.data, self.code = data, data[0] if data else 0
+        self.target: Op | None = None
 
     def become(self, *data: int, target: "Op | None" = None) -> None:
-        self.data, self.target = bytes(data), target
+        self.data, self.code, self.target = bytes(data), data[0] if data else 0, target
 
 
 def optimize(data: bytes, positional: Container[int] = ()) -> bytes:
@@ -190,9 +185,9 @@ def _is_read_again(load: Op, store: int, following: Mapping[Op, Op]) -> bool:
     return False
 
 
-def _successors(op: Op, following: Mapping[Op, Op]) -> list[Op]:
+def _successors(op: Op, following: Mapping[Op, Op]) -> Iterator[Op]:
     after = None if op.code in EXITS else following.get(op)
-    return [other for other in (op.target, after) if other]
+    return filter(None, (op.target, after))
 
 
 def _fold_conditions(ops: list[Op]) -> None:
@@ -225,14 +220,15 @@ def _simplify_jumps(ops: list[Op]) -> list[Op]:
     """Skip jumps to jumps, to the next instruction, and over a jump."""
     while True:
         ops = _reachable(ops)
-        for op in ops:
+        chained = [op for op in ops if op.target and op.target.code == JUMP]
+        for op in chained:
             seen = set()
             while op.code in (JUMP, *OPPOSITE) and op.target and op.target.code == JUMP:
                 if op.target in seen:
                     break
                 seen.add(op.target)
                 op.target = op.target.target
-        ops = _reachable(ops)
+        ops = _reachable(ops) if chained else ops
         targets = {op.target for op in ops}
         for op, second, third in zip(ops, ops[1:], [*ops[2:], None], strict=False):
             if op.target is second and op.code == JUMP:
@@ -251,18 +247,20 @@ def _reachable(ops: list[Op]) -> list[Op]:
     reached, waiting = set(), [ops[0]]
     while waiting:
         op = waiting.pop()
-        if op not in reached:
+        while op not in reached:
             reached.add(op)
-            while op.target and not op.target.data:
-                op.target = following[op.target]
-            waiting += _successors(op, following)
+            if op.target:
+                while not op.target.data:
+                    op.target = following[op.target]
+                waiting.append(op.target)
+            if op.code not in EXITS:
+                op = following.get(op, op)
     return [op for op in ops if op in reached and op.data]
 
 
 def _merge_a_tail(ops: list[Op]) -> list[Op] | None:
     """Replace instructions with a jump to equal ones that end alike, if that is shorter."""
-    size = len(_assemble(ops))
-    tried = set()
+    size, tried = 0, set()
     for length, end, other in sorted(_equal_tails(ops), key=lambda t: (-t[0], abs(t[1] - t[2]))):
         if end in tried:
             continue  # only its best partner: a long function has thousands of pairs
@@ -274,7 +272,8 @@ def _merge_a_tail(ops: list[Op]) -> list[Op] | None:
         for back in range(length):
             merged[end - back].become(JUMP, target=merged[other - back])
         merged = _simplify_jumps(merged)
-        if len(_assemble(merged)) < size:
+        size = size or _size(ops)
+        if _size(merged) < size:
             return merged
     return None
 
@@ -303,18 +302,28 @@ def _equal_tails(ops: list[Op]) -> list[tuple[int, int, int]]:
                 return back
         return limit
 
-    tails = [(length(a, b), a, b) for group in ends.values() for a in group for b in group]
+    pairs = (pair for group in ends.values() if len(group) > 1 for pair in permutations(group, 2))
+    tails = [(length(a, b), a, b) for a, b in pairs if ops[a].data == ops[b].data]
     return [tail for tail in tails if tail[0] > (ops[tail[1]].code in EXITS)]
 
 
 def _assemble(ops: list[Op]) -> bytes:
+    offsets = _offsets(ops)
+    return b"".join(op.data[:1] + offsets.get(op, b"") + op.data[1:] for op in ops)
+
+
+def _size(ops: list[Op]) -> int:
+    return sum([len(op.data) for op in ops]) + sum(map(len, _offsets(ops).values()))
+
+
+def _offsets(ops: list[Op]) -> dict[Op, bytes]:
     """Offsets start at one byte each, and grow to two until all fit."""
     jumps = {op: op.target for op in ops if op.target}
     offsets = dict.fromkeys(jumps, b"\0")
     has_grown = True
     while has_grown:
         has_grown = False
-        sizes = (len(op.data) + len(offsets.get(op, b"")) for op in ops)
+        sizes = [len(op.data) + len(offsets[op]) if op.target else len(op.data) for op in ops]
         at = dict(zip(ops, accumulate(sizes, initial=0), strict=False))
         for op, target in jumps.items():
             size, is_signed = len(offsets[op]), op.code <= SIGNED_JUMPS
@@ -325,4 +334,4 @@ def _assemble(ops: list[Op]) -> bytes:
                 distance += 0x4000 * is_signed
                 offsets[op] = bytes([distance & 0x7F | 0x80, distance >> 7])
                 has_grown |= size == 1
-    return b"".join(op.data[:1] + offsets.get(op, b"") + op.data[1:] for op in ops)
+    return offsets

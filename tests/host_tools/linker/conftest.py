@@ -1,9 +1,25 @@
+import ast
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
+from host_tools.toolchain.linker.program import Module
+from host_tools.toolchain.linker.traversal import walk
 from tests.host_tools.linker import running
+
+
+@pytest.fixture(autouse=True)
+def checked_index(monkeypatch):
+    """Fail if a pass changes a test's program without calling `Module.changed`."""
+    nodes = Module.nodes
+
+    def checked(module, cls):
+        if cls is ast.Call and not module.name.startswith(("raft", "board")):
+            assert nodes(module, ast.AST) == walk(module.tree), "the index is outdated"
+        return nodes(module, cls)
+
+    monkeypatch.setattr(Module, "nodes", checked)
 
 
 @pytest.fixture

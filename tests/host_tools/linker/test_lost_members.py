@@ -1,11 +1,12 @@
 """A remaining call keeps its target, or the link is refused."""
 
+import ast
 from pathlib import Path
 
 import pytest
 
 from host_tools.toolchain import linker
-from host_tools.toolchain.linker.passes import comprehensions, private_names
+from host_tools.toolchain.linker.passes import comprehensions
 from host_tools.toolchain.linker.passes.references import ASSIGNED, NOT_AWAITED
 from host_tools.toolchain.linker.program import Program
 
@@ -62,7 +63,8 @@ def test_a_pass_that_loses_a_method_is_caught(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def faulty(program: Program) -> None:
-        private_names.classes(program)[0].body.pop()
+        next(program.nodes(ast.ClassDef)).body.pop()
+        program.changed(program.modules)
 
     monkeypatch.setattr(comprehensions, "unroll", faulty)
 

@@ -13,7 +13,7 @@ from host_tools.toolchain.linker.passes.slots import new_names, replace
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.returns import bodies
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import clone, walk
 
 # What takes all that a generator gives before it does anything else
 TAKE_ALL = ("all", "any", "list", "max", "min", "set", "sorted", "sum", "tuple")
@@ -23,9 +23,10 @@ def unroll(program: Program) -> None:
     """Of all functions of the program."""
     new = new_names(program)
     for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, Function):
-                _go_through(node, node.body, new)
+        if module.nodes(ast.ListComp) or module.nodes(ast.GeneratorExp):
+            for function in module.functions():
+                _go_through(function, function.body, new)
+            module.changed()
 
 
 def _go_through(function: Function, body: list[ast.stmt], new: Iterator[str]) -> None:
@@ -52,8 +53,8 @@ def _loop(node: ast.stmt, new: Iterator[str]) -> list[ast.stmt]:
         return []
     result = next(new)
     rest = copy.copy(node)
-    setattr(rest, part, copy.deepcopy(value, {id(found): ast.Name(result, ast.Load())}))
-    found = copy.deepcopy(found)
+    setattr(rest, part, clone(value, {found: ast.Name(result, ast.Load())}))
+    found = clone(found)
     (generator,) = found.generators
     iterated = generator.iter  # which knows nothing of the variables
     generator.iter = ast.Constant(None)

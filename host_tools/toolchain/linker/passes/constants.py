@@ -4,15 +4,15 @@ A name of a module takes ten bytes of heap, beside the value.
 """
 
 import ast
-import copy
 import operator
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from typing import get_args
 
 from host_tools.toolchain.linker.parser import constant
-from host_tools.toolchain.linker.program import Program
+from host_tools.toolchain.linker.program import Module, Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer, clone
 
 SHORT = 10  # characters: MicroPython keeps such texts like names (MICROPY_ALLOC_PARSE_INTERN...)
 IDENTITY = 10  # uses that stand for an `is`: what is compared so has to stay one object
@@ -41,21 +41,27 @@ def inline(program: Program) -> None:
     Longer texts if one place alone asks for them. Tuples of all these if one piece alone does,
     because the compiler stores equal constants of a file once.
     """
+    reads = {name: set(_reads(program, module)) for name, module in program.modules.items()}
+    uses, assigned = _uses(program), Counter(_stored(program))
+    pieces = Counter(n for p in program.pieces for n in set().union(*(reads[m] for m in p.modules)))
     for module in program.modules.values():
         module.tree.body = [part for node in module.tree.body for part in one_by_one(node)]
-    uses, local = _uses(program), _read_in_one_piece(program)
-    assigned = Counter(name for m in program.modules.values() for name in _stored(m.tree))
     values: dict[str, ast.expr] = {}
+    folded: dict[str, set[str]] = {}  # The constants that each module has been given.
     is_new = True
     while is_new:
         is_new = False
-        folder = _Folder(program, values)
         for module in program.modules.values():
-            folder.visit(module.tree)
+            known = reads[module.name] & values.keys()
+            if folded.get(module.name) == known:
+                continue
+            folded[module.name] = known
+            _Folder(program, values).visit(module.tree)
+            module.changed()
             for name, value in _constants(module.tree.body):
                 if name in values or assigned[name] > 1:
                     continue
-                if _may_stand(value, uses[name], name in local):
+                if _may_stand(value, uses[name], pieces[name] == 1):
                     values[name] = value
                     is_new = True
 
@@ -84,25 +90,18 @@ def _counted(value: ast.expr) -> list[ast.expr]:
 
 def _uses(program: Program) -> Counter[str]:
     """How often each global is asked for."""
-    found: Counter[str] = Counter()
-    for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and ":" in node.id:
-                found[program.symbol(node.id)] += 1
-            elif isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot):
-                for side in (node.left, *node.comparators):
-                    if isinstance(side, ast.Name) and ":" in side.id:
-                        found[program.symbol(side.id)] += IDENTITY
+    found = Counter(name for module in program.modules.values() for name in _reads(program, module))
+    for node in program.nodes(ast.Compare):
+        if isinstance(node.ops[0], ast.Is | ast.IsNot):
+            for side in (node.left, *node.comparators):
+                if isinstance(side, ast.Name) and ":" in side.id:
+                    found[program.symbol(side.id)] += IDENTITY
     return found
 
 
-def _read_in_one_piece(program: Program) -> set[str]:
-    pieces = defaultdict(set)
-    for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and ":" in node.id:
-                pieces[program.symbol(node.id)].add(program.home[module.name])
-    return {name for name in pieces if len(pieces[name]) == 1}
+def _reads(program: Program, module: Module) -> list[str]:
+    names = module.nodes(ast.Name)
+    return [program.symbol(n.id) for n in names if ":" in n.id and isinstance(n.ctx, ast.Load)]
 
 
 def _may_stand(value: ast.expr, uses: int, is_in_one_piece: bool) -> bool:
@@ -117,16 +116,13 @@ def _may_stand(value: ast.expr, uses: int, is_in_one_piece: bool) -> bool:
     return True
 
 
-def _stored(tree: ast.AST) -> Iterator[str]:
-    for node in walk(tree):
-        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store | ast.Del):
-            yield node.id
-        elif isinstance(node, ast.Global):
-            yield from 2 * node.names
-        elif isinstance(node, ast.alias) and node.asname:
-            yield from 2 * [node.asname]
-        elif isinstance(node, ast.ExceptHandler | Function | ast.ClassDef) and node.name:
-            yield from 2 * [node.name]
+def _stored(program: Program) -> list[str | None]:
+    """The name of each assignment. Any other binding counts twice, so that it is no constant."""
+    bound = [node.asname for node in program.nodes(ast.alias)]
+    bound += [name for node in program.nodes(ast.Global) for name in node.names]
+    for cls in get_args(Function | ast.ClassDef | ast.ExceptHandler):
+        bound += [node.name for node in program.nodes(cls)]
+    return 2 * bound + [n.id for n in program.nodes(ast.Name) if not isinstance(n.ctx, ast.Load)]
 
 
 def _constants(body: Iterable[ast.stmt]) -> Iterator[tuple[str, ast.expr]]:
@@ -152,7 +148,7 @@ class _Folder(Transformer):
         if isinstance(node.ctx, ast.Load) and ":" in node.id:
             name = self._program.symbol(node.id)
             if name in self._values:
-                return copy.deepcopy(self._values[name])
+                return clone(self._values[name])
         return node
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:

@@ -14,7 +14,7 @@ from host_tools.toolchain.linker.passes.references import (
 )
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import children, walk
 
 ASKING = ("getattr", "hasattr")  # for what a text names
 CHANGING = ("setattr", "delattr")  # which ask for nothing, but know it by its name
@@ -40,17 +40,15 @@ def drop(
             if _acts(statement):
                 reached.take(statement)
     for module in program.modules.values():
+        for node in module.nodes(ast.ClassDef):
+            body = [s for s in node.body if not isinstance(s, Method) or id(s) in reached.methods]
+            node.body = body or [ast.Pass()]
+            for method in node.body:
+                if isinstance(method, Method):
+                    body = [s for s in method.body if not reached.is_unread(s, node.name)]
+                    method.body = body or [ast.Pass()]
         module.tree.body = [s for s in module.tree.body if id(s) in reached.statements]
-        for node in walk(module.tree):
-            if isinstance(node, ast.ClassDef):
-                body = [
-                    s for s in node.body if not isinstance(s, Method) or id(s) in reached.methods
-                ]
-                node.body = body or [ast.Pass()]
-                for method in node.body:
-                    if isinstance(method, Method):
-                        body = [s for s in method.body if not reached.is_unread(s, node.name)]
-                        method.body = body or [ast.Pass()]
+        module.changed()
 
 
 class _Reached:
@@ -96,7 +94,7 @@ class _Reached:
         elif isinstance(node, ast.Call):
             for name in asked_by_text(node, self._texts):
                 self.ask_objects_for(name, Reference())
-        for child in ast.iter_child_nodes(node):
+        for child in children(node):
             if isinstance(node, ast.ClassDef) and isinstance(child, Method):
                 for part in (*child.decorator_list, *child.args.defaults):
                     self._look_through(part)
@@ -141,8 +139,7 @@ class _Reached:
 
 def texts(program: Program) -> frozenset[str]:
     """All that it has."""
-    nodes = (node for module in program.modules.values() for node in walk(module.tree))
-    values = (node.value for node in nodes if isinstance(node, ast.Constant))
+    values = (node.value for node in program.nodes(ast.Constant))
     return frozenset(value for value in values if isinstance(value, str))
 
 

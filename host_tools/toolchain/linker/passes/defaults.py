@@ -14,9 +14,10 @@ from host_tools.toolchain.linker.program import Program
 
 def move_to_calls(program: Program, kept: Container[str]) -> None:
     """kept: as in `inline.inline`."""
-    callers = callers_by_name(program)
-    for name, found in candidates(program, kept, ()).items():
-        if not found.function.args.defaults or relocate.is_lazy(program, found.module):
+    with_defaults = candidates(program, kept, lambda one: one.function.args.defaults, ())
+    callers = callers_by_name(program, with_defaults.values())
+    for name, found in with_defaults.items():
+        if relocate.is_lazy(program, found.module):
             continue
         complete = {call: given(found, call) or [] for call in found.calls}
         if not all(complete.values()):
@@ -31,3 +32,4 @@ def move_to_calls(program: Program, kept: Container[str]) -> None:
                 call.args = written[call]
         else:
             found.function.args.defaults = []
+            program.changed([found.module, *found.callers])

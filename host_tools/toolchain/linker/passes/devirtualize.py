@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Container, Sequence
 
 from host_tools.toolchain.linker.passes import private_names
-from host_tools.toolchain.linker.passes.points_to import OTHER, Flow, attributes
+from host_tools.toolchain.linker.passes.points_to import OTHER, Flow
 from host_tools.toolchain.linker.program import Program
 
 
@@ -22,7 +22,7 @@ def tell_apart(program: Program, kept: Container[str], others: Container[str]) -
     flow = Flow(program, others)
     found = flow.solve()
     families = private_names.families(program)
-    classes = private_names.classes(program)
+    classes = list(program.nodes(ast.ClassDef))
     owners: defaultdict[str, set[str]] = defaultdict(set)  # attribute -> families that have it
     unknown: set[str] = set()  # attributes of classes that only a function knows
     for node in classes:
@@ -31,7 +31,7 @@ def tell_apart(program: Program, kept: Container[str], others: Container[str]) -
             if node.name not in flow.classes:
                 unknown.add(name)
     asked: defaultdict[str, list[tuple[ast.Attribute, set[str]]]] = defaultdict(list)
-    for attribute in attributes(program):
+    for attribute in program.nodes(ast.Attribute):
         places = flow.asked.get(attribute, ())
         has = {families.get(symbol, OTHER) for place in places for symbol in found[place]}
         asked[attribute.attr].append((attribute, has))

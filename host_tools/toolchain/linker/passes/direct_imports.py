@@ -23,3 +23,4 @@ def shorten(program: Program) -> None:
         for symbol, found in calls.items():
             for call in found if len(found) >= MIN_CALLS else ():
                 call.func = ast.Name(symbol, ast.Load())
+                program.changed(piece.modules)

@@ -13,7 +13,7 @@ from typing import TypeGuard
 from host_tools.toolchain.linker.passes.mangle import exceptions, is_exception
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
 
 SHORTEST = 20  # characters; a number takes half of that
 CONVERSION = re.compile(r"%[-#0 +]*\d*(?:\.\d+)?[a-zA-Z]")
@@ -24,9 +24,8 @@ def keep(program: Program, modules: Container[str]) -> None:
     """Mark the texts of these modules, which stay wherever later passes move their functions."""
     for module in program.modules.values():
         if module.name in modules:
-            for node in walk(module.tree):
-                if isinstance(node, ast.Constant):
-                    node.stays = True  # type: ignore[attr-defined]
+            for node in module.nodes(ast.Constant):
+                node.stays = True  # type: ignore[attr-defined]
 
 
 def take_out(program: Program) -> tuple[list[str], list[str]]:
@@ -37,12 +36,13 @@ def take_out(program: Program) -> tuple[list[str], list[str]]:
     for piece in program.pieces:
         if not piece.is_lazy:  # whose constants have to be short
             _join(program.statements(piece))
+    program.changed(program.modules)
     return taker.texts, taker.raised
 
 
 def _join(statements: list[ast.stmt]) -> None:
     """Beside its characters, each text takes a board about 28 bytes, and a slice takes 9."""
-    functions = [node for top in statements for node in walk(top) if isinstance(node, Function)]
+    functions = [n for top in statements for n in walk(top, STATEMENTS) if isinstance(n, Function)]
     nodes = (node for function in functions for node in walk(function))
     messages = {str(node.value) for node in nodes if _is_message(node)}
     slicer = _Slicer("".join(sorted(messages)))

@@ -4,12 +4,12 @@ A layer is a base that nobody names but one other class, which gets what the lay
 """
 
 import ast
-from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 
+from host_tools.toolchain.linker.candidates import mentions
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer
 
 BELOW = ".%s__%s"  # what a method of that layer is called if the class above has one of its name
 
@@ -22,8 +22,8 @@ def merge(program: Program, roots: Container[str]) -> None:
 
 def _merge_one(program: Program, roots: Container[str]) -> bool:
     classes = {node.name: (module, node) for module, node in _classes(program)}
-    named = Counter(_named(program))
-    for _, node in classes.values():
+    named = mentions(program)
+    for above, node in classes.values():
         base = node.bases[0] if len(node.bases) == 1 else None
         name = program.symbol(base.id) if isinstance(base, ast.Name) else ""
         if name not in classes or named[name] > 1 or name in roots:
@@ -32,6 +32,7 @@ def _merge_one(program: Program, roots: Container[str]) -> bool:
         node.bases = layer.bases
         _take_over(node, layer)
         program.modules[below].tree.body.remove(layer)
+        program.changed([above, below])
         return True
     return False
 
@@ -41,15 +42,6 @@ def _classes(program: Program) -> Iterator[tuple[str, ast.ClassDef]]:
         for node in module.tree.body:
             if isinstance(node, ast.ClassDef) and not node.decorator_list:
                 yield module.name, node
-
-
-def _named(program: Program) -> Iterator[str]:
-    """The globals that are named somewhere, each time that they are."""
-    for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, ast.Name | ast.alias):
-                name = node.id if isinstance(node, ast.Name) else node.name
-                yield program.symbol(name) if ":" in name else name
 
 
 def _take_over(node: ast.ClassDef, layer: ast.ClassDef) -> None:

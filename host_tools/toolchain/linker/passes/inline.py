@@ -9,14 +9,22 @@ import copy
 from collections.abc import Container, Iterator, Sequence
 
 from host_tools.toolchain.linker import origins, returns
-from host_tools.toolchain.linker.candidates import Candidate, candidates, given, is_fixed, name_of
+from host_tools.toolchain.linker.candidates import (
+    Candidate,
+    callees,
+    candidates,
+    given,
+    innermost,
+    is_fixed,
+    name_of,
+)
 from host_tools.toolchain.linker.eval_order import first_call
 from host_tools.toolchain.linker.passes import slots
 from host_tools.toolchain.linker.passes.slots import replace, variables
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.returns import Emit, bodies
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer, clone, walk
 
 INNER = "w%d__"  # variables of comprehensions in what was put somewhere
 MAX_LAZY_SIZE = 90  # by `_size`, of a function that is loaded on demand: about 240 bytes
@@ -35,30 +43,21 @@ def inline(program: Program, kept: Container[str], seldom: Container[str] = ()) 
 
     seldom: see `linker.link`.
     """
-    stuck: set[str] = set()
+    stuck: set[str] = set()  # These functions can't be inlined.
     inliner = Inliner(program, seldom, slots.new_names(program))
-    while ready := _innermost(program, kept, stuck):
+
+    def is_wanted(one: Candidate) -> bool:
+        return len(one.calls) == 1 and one.name not in stuck and not _would_be_loaded(program, one)
+
+    while ready := innermost(program, candidates(program, kept, is_wanted)):
         left = dict(ready)
-        for module in program.modules.values():
-            for function in [node for node in walk(module.tree) if isinstance(node, Function)]:
-                inliner.replace_calls(module.name, function, left)
+        callers = {caller for found in ready.values() for caller in found.callers}
+        for module in filter(callers.__contains__, program.modules):
+            for function in program.modules[module].functions():
+                inliner.replace_calls(module, function, left)
         for name in ready.keys() - left.keys():
-            ready[name].forget()
+            ready[name].forget(program)
         stuck.update(left)
-
-
-def _innermost(program: Program, kept: Container[str], stuck: set[str]) -> dict[str, Candidate]:
-    """The functions to inline that call no other of them. stuck: those that can't be inlined."""
-    found = {
-        name: found
-        for name, found in candidates(program, kept).items()
-        if len(found.calls) == 1 and name not in stuck and not _would_be_loaded(program, found)
-    }
-    return {
-        name: candidate
-        for name, candidate in found.items()
-        if not {name_of(program, call) for call in _calls(candidate.function)} & set(found)
-    }
 
 
 def _would_be_loaded(program: Program, found: Candidate) -> bool:
@@ -95,7 +94,7 @@ class Inliner:
         return name_of(self._program, call)
 
     def _calls_ready(self, node: ast.AST) -> bool:
-        return any(self._name(call) in self._ready for call in _calls(node))
+        return not self._ready.keys().isdisjoint(callees(self._program, node))
 
     def _go_through(self, function: Function, body: list[ast.stmt], ends: bool) -> None:
         """Replace calls among these statements of `function`. ends: it does, behind them."""
@@ -106,6 +105,7 @@ class Inliner:
             if found and self._is_too_long(function, found[1]):
                 found = None
             if found and replace(function, body, at, found[1], self._is_seldom(function)):
+                self._program.changed([self._module])
                 del self._ready[found[0]]  # and once more: there may be another call
             else:
                 for inner in bodies(body[at]):
@@ -144,7 +144,7 @@ class Inliner:
         if place is not value or not isinstance(node, ast.Expr | ast.Return | ast.Assign):
             result = next(self._new)
             given = ast.Name(result, ast.Load())
-            rest = _with(node, part, copy.deepcopy(value, {id(place): given}))
+            rest = _with(node, part, clone(value, {place: given}))
             new = self._put(found, call, lambda v: [_assign(result, v)])
             return (name, [*new, rest]) if new else None
         if isinstance(node, ast.Return):
@@ -153,7 +153,7 @@ class Inliner:
             targets = node.targets
             new = self._put(
                 found, call,
-                lambda v: [ast.Assign(copy.deepcopy(targets), v or ast.Constant(None), lineno=0)],
+                lambda v: [ast.Assign([*map(clone, targets)], v or ast.Constant(None), lineno=0)],
             )  # fmt: skip
         else:
             new = self._put(found, call, None if is_last else returns.nothing, is_quiet=True)
@@ -221,7 +221,7 @@ class Inliner:
         arguments = given(found, call)
         if arguments is None:
             return None
-        body = copy.deepcopy(found.function.body)  # what follows may change it
+        body = list(map(clone, found.function.body))  # what follows may change it
         names = (node for node in walk(ast.Module(body, [])) if isinstance(node, ast.Name))
         stored = {node.id for node in names if _is_stored(node)}
         new: dict[str, ast.expr | str] = {}
@@ -260,10 +260,6 @@ def _assign(name: str, value: ast.expr | None) -> ast.stmt:
     return ast.Assign([ast.Name(name, ast.Store())], value or ast.Constant(None), lineno=0)
 
 
-def _calls(node: ast.AST) -> Iterator[ast.Call]:
-    return (inner for inner in walk(node) if isinstance(inner, ast.Call))
-
-
 def _is_stored(node: ast.AST) -> bool:
     return isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store | ast.Del)
 
@@ -279,7 +275,7 @@ class Replacer(Transformer):
         if isinstance(new, str):
             node.id = new
         elif new is not None:
-            return copy.deepcopy(new)
+            return clone(new)
         return node
 
     def visit_ExceptHandler(self, node: ast.ExceptHandler) -> ast.AST:

@@ -5,39 +5,32 @@ some 50 bytes beside its code, isn't needed.
 """
 
 import ast
-import copy
 from collections.abc import Container
 
 from host_tools.toolchain.linker import eval_order
-from host_tools.toolchain.linker.candidates import Candidate, candidates, given, is_fixed, name_of
+from host_tools.toolchain.linker.candidates import (
+    Candidate,
+    candidates,
+    given,
+    innermost,
+    is_fixed,
+    name_of,
+)
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension
-from host_tools.toolchain.linker.traversal import Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer, clone, walk
 
 FUNCTION_BYTES = 52  # of heap: the object, its place in a class, and what its code begins with
 
 
 def shorten(program: Program, kept: Container[str]) -> None:
     """kept: as in `inline.inline`."""
-    while True:
-        found = {
-            name: candidate
-            for name, candidate in candidates(program, kept).items()
-            if _pays(program, candidate)
-        }
-        # Not those that call others of them: in the next round.
-        inner = {
-            name: candidate
-            for name, candidate in found.items()
-            if not {name_of(program, call) for call in _calls(candidate.function)} & set(found)
-        }
-        if not inner:
-            return
-        for module in program.modules.values():
-            putter = _Putter(program, inner)
-            putter.visit(module.tree)
-        for candidate in inner.values():
-            candidate.forget()
+    while ready := innermost(program, candidates(program, kept, lambda one: _pays(program, one))):
+        for module in {caller for found in ready.values() for caller in found.callers}:
+            _Putter(program, ready).visit(program.modules[module].tree)
+            program.changed([module])
+        for found in ready.values():
+            found.forget(program)
 
 
 def _calls(node: ast.AST) -> list[ast.Call]:
@@ -75,15 +68,12 @@ def _is_read_first(name: str, value: ast.expr) -> bool:
 
 
 def _put(value: ast.expr, arguments: list[tuple[str, ast.expr]]) -> ast.expr:
-    new: ast.expr = _Given(dict(arguments)).visit(copy.deepcopy(value))
+    new: ast.expr = _Given(dict(arguments)).visit(clone(value))
     return new
 
 
 def _is_looked_up(node: ast.expr) -> bool:
-    return all(
-        isinstance(inner, ast.Name | ast.Constant | ast.Attribute | ast.expr_context)
-        for inner in walk(node)
-    )
+    return all(isinstance(inner, ast.Name | ast.Constant | ast.Attribute) for inner in walk(node))
 
 
 def _is_plain(value: ast.expr) -> bool:
@@ -126,4 +116,4 @@ class _Given(Transformer):
         self._values = values
 
     def visit_Name(self, node: ast.Name) -> ast.AST:
-        return copy.deepcopy(self._values.get(node.id, node))
+        return clone(self._values.get(node.id, node))

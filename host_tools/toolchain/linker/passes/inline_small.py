@@ -6,10 +6,10 @@ function is inlined into all of its callers or into none.
 
 import ast
 from collections import Counter, defaultdict
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import NamedTuple
 
-from host_tools.toolchain.linker.candidates import IMMOVABLE, Candidate, candidates, name_of
+from host_tools.toolchain.linker.candidates import IMMOVABLE, Candidate, callees, candidates
 from host_tools.toolchain.linker.passes import relocate, slots
 from host_tools.toolchain.linker.passes.inline import Inliner
 from host_tools.toolchain.linker.passes.inline_expr import code_bytes
@@ -31,14 +31,15 @@ def inline(program: Program, kept: Container[str], seldom: Container[str] = ()) 
     """kept, seldom: as in `inline.inline`."""
     inliner = Inliner(program, seldom, slots.new_names(program))
     tried: set[str] = set()
+    without = IMMOVABLE - {ast.ImportFrom}
     has_changed = True
     while has_changed:
-        found = candidates(program, kept, IMMOVABLE - {ast.ImportFrom})
-        callers = callers_by_name(program)
+        found = candidates(program, kept, lambda one: one.name not in tried, without)
+        callers = callers_by_name(program, found.values())
         # A function whose body or whose callers have changed waits for the next round.
         changed: set[Function] = set()
         for name, candidate in found.items():
-            if name in tried or candidate.function in changed:
+            if candidate.function in changed:
                 continue
             tried.add(name)
             calls = callers[name]
@@ -46,26 +47,25 @@ def inline(program: Program, kept: Container[str], seldom: Container[str] = ()) 
                 continue
             if all(_may_take(program, caller, candidate, seldom) for caller in calls):
                 if _replace_all(program, inliner, name, candidate, calls):
-                    candidate.forget()
+                    candidate.forget(program)
                     changed.update(caller.function for caller in calls)
-                    callees = found.keys() & _called(program, candidate.function)
-                    changed.update(found[callee].function for callee in callees)
+                    called = found.keys() & callees(program, candidate.function)
+                    changed.update(found[callee].function for callee in called)
         has_changed = bool(changed)
 
 
-def _called(program: Program, function: Function) -> Iterator[str]:
-    return (name_of(program, node) for node in walk(function) if isinstance(node, ast.Call))
-
-
-def callers_by_name(program: Program) -> defaultdict[str, Counter[Caller]]:
-    """For each name, how often each global function and each method calls it."""
+def callers_by_name(
+    program: Program, wanted: Iterable[Candidate]
+) -> defaultdict[str, Counter[Caller]]:
+    """For the name of each of these, how often each global function and each method calls it."""
     found: defaultdict[str, Counter[Caller]] = defaultdict(Counter)
-    for module in program.modules.values():
-        for top in module.tree.body:
+    modules = {caller for candidate in wanted for caller in candidate.callers}
+    for module in filter(modules.__contains__, program.modules):
+        for top in program.modules[module].tree.body:
             for node in top.body if isinstance(top, ast.ClassDef) else [top]:
                 if isinstance(node, Function):
-                    for name in _called(program, node):
-                        found[name][Caller(module.name, node)] += 1
+                    for name in callees(program, node):
+                        found[name][Caller(module, node)] += 1
     return found
 
 
@@ -82,7 +82,7 @@ def _may_take(program: Program, caller: Caller, found: Candidate, seldom: Contai
     """Whether the caller can have a copy that does the same, and keeps no more objects alive."""
     if caller.function is found.function:
         return False
-    nodes = list(walk(found.function))
+    nodes = walk(found.function)
     # A coroutine's variables keep their values while it waits.
     waiting = ast.AsyncFunctionDef | ast.Yield | ast.YieldFrom
     if any(isinstance(node, waiting) for node in walk(caller.function)):
@@ -109,9 +109,10 @@ def _replace_all(
     for (module, function), count in calls.items():
         for _ in range(count):
             inliner.replace_calls(module, function, {name: found})
-        if name in _called(program, function):
+        if name in callees(program, function):
             for block, statements in saved:
                 block[:] = statements
+            program.changed(caller.module for caller in calls)
             return False
     return True
 

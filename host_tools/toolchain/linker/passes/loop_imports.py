@@ -15,9 +15,10 @@ from host_tools.toolchain.linker.traversal import walk
 
 def clear(program: Program) -> None:
     for module in program.modules.values():
-        for function in [node for node in walk(module.tree) if isinstance(node, Function)]:
+        for function in module.functions() if module.nodes(ast.ImportFrom) else ():
             uses = Counter(node.id for node in walk(function) if isinstance(node, ast.Name))
             _clear_block(function.body, uses, False)
+            module.changed()
 
 
 def _clear_block(body: list[ast.stmt], uses: Counter[str], is_in_loop: bool) -> None:
@@ -29,9 +30,9 @@ def _clear_block(body: list[ast.stmt], uses: Counter[str], is_in_loop: bool) -> 
             case ast.Expr() | ast.Assign() if imported:
                 for name in _names_used_at_once(statement):
                     if name in imported and uses[name] == 1:
-                        clearing = ast.Assign([ast.Name(name, ast.Store())], ast.Constant(None))
-                        at = body.index(statement) + 1
-                        body.insert(at, ast.copy_location(clearing, statement))
+                        target = ast.Name(name, ast.Store())
+                        clearing = ast.Assign([target], ast.Constant(None), lineno=0)
+                        body.insert(body.index(statement) + 1, clearing)
             case _ if not isinstance(statement, Function | ast.ClassDef):
                 for inner in bodies(statement):
                     _clear_block(inner, uses, is_in_loop or _repeats(statement))
@@ -44,7 +45,7 @@ def _repeats(statement: ast.stmt) -> bool:
 
 def _names_used_at_once(statement: ast.stmt) -> list[str]:
     """Empty if a part of the statement may run later."""
-    nodes = list(walk(statement))
+    nodes = walk(statement)
     if any(isinstance(node, ast.Lambda | ast.GeneratorExp) for node in nodes):
         return []
     return [node.id for node in nodes if isinstance(node, ast.Name)]

@@ -157,7 +157,7 @@ class _Found:
         self._texts: set[str] = set()
         self._hands_on_words = False
         for module in modules or program.modules:
-            for node in walk(program.modules[module].tree):
+            for node in program.modules[module].nodes(ast.AST):
                 self._look_at(node)
         if self._hands_on_words:
             self.keywords |= self._texts  # one of them may be given by `**`
@@ -173,7 +173,7 @@ class _Found:
             self.keywords.add(node.arg)
         elif isinstance(node, ast.keyword):
             self._hands_on_words = True
-        elif isinstance(node, Function | ast.ClassDef | ast.alias):
+        elif isinstance(node, (Function, ast.ClassDef, ast.alias)):
             self._name(node.name)
             if isinstance(node, ast.alias) and node.asname:
                 self._name(node.asname)
@@ -220,18 +220,14 @@ def kept_attributes(program: Program, public: Container[str]) -> set[str]:
     A computed name may be any text or keyword. In `delattr` it is taken for a module's attribute.
     """
     found = set(ASKED_FOR)
-    nodes = (node for module in program.modules.values() for node in walk(module.tree))
-    words = texts(program) | {n.arg for n in nodes if isinstance(n, ast.keyword) and n.arg}
-    for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, ast.Call):
-                deletes = isinstance(node.func, ast.Name) and node.func.id == "delattr"
-                found |= set(asked_by_text(node, () if deletes else words, ASKING + CHANGING))
-            elif isinstance(node, ast.ClassDef) and f"{node.name}.*" in public:
-                own = private_names.named(node)
-                found |= {
-                    name for name in own if name[0] != "_" and private_names.APART not in name
-                }
+    words = texts(program) | {node.arg for node in program.nodes(ast.keyword) if node.arg}
+    for call in program.nodes(ast.Call):
+        deletes = isinstance(call.func, ast.Name) and call.func.id == "delattr"
+        found.update(asked_by_text(call, () if deletes else words, ASKING + CHANGING))
+    for node in program.nodes(ast.ClassDef):
+        if f"{node.name}.*" in public:
+            own = private_names.named(node)
+            found |= {name for name in own if name[0] != "_" and private_names.APART not in name}
     return found
 
 

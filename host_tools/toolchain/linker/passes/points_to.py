@@ -14,7 +14,7 @@ from host_tools.toolchain.linker.passes.dead_code import asked_by_text, texts
 from host_tools.toolchain.linker.passes.mangle import exceptions
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension, Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import Visitor, children, walk
 
 ANYWHERE = "*"  # what has gone where nobody can follow it
 OTHER = "other"  # an object of none of the program's classes
@@ -60,7 +60,7 @@ class _Class:
     methods: dict[str, _Function] = field(default_factory=dict)
 
 
-class Flow(ast.NodeVisitor):
+class Flow(Visitor):
     """asked: of each attribute, the places from which its object may come. methods: by their names.
     classes: all that are followed. others: names that objects may have that aren't the program's.
 
@@ -85,7 +85,7 @@ class Flow(ast.NodeVisitor):
         for module in program.modules.values():
             self._define(module.tree.body, "")
         self._stored = {
-            node.attr for node in attributes(program) if isinstance(node.ctx, ast.Store)
+            node.attr for node in program.nodes(ast.Attribute) if isinstance(node.ctx, ast.Store)
         }
         for name in program.objects:
             for symbol, function in self._functions.items():
@@ -414,7 +414,7 @@ class Flow(ast.NodeVisitor):
 
     def _collection(self, node: ast.AST) -> set[str]:
         """What it is made of may come out of it."""
-        for child in ast.iter_child_nodes(node):
+        for child in children(node):
             self._flow(self.visit(child), ANYWHERE)
         return {OTHERS}
 
@@ -454,15 +454,9 @@ class Flow(ast.NodeVisitor):
         """Whatever comes out of it has gone in, or is a builtin object."""
         is_made = isinstance(node, ast.BinOp | ast.JoinedStr)
         found: set[str] = {OTHERS} if is_made else set()
-        for child in ast.iter_child_nodes(node):
+        for child in children(node):
             found |= self.visit(child) or set()
         return found
-
-
-def attributes(program: Program) -> Iterator[ast.Attribute]:
-    """All that it asks for."""
-    for module in program.modules.values():
-        yield from (node for node in walk(module.tree) if isinstance(node, ast.Attribute))
 
 
 def _pairs(node: ast.Assign) -> list[tuple[ast.expr, ast.expr]]:

@@ -8,20 +8,22 @@ import ast
 import builtins
 from collections import Counter
 from collections.abc import Collection, Iterator
+from typing import get_args
 
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import children, walk
+from host_tools.toolchain.linker.traversal import ALL, walk
 
 APART = "@"  # between such a name and its family
 Definition = Function | ast.ClassDef
+_IN_ONE_CLASS = {**ALL, ast.ClassDef: ()}  # A nested class has members of its own.
 
 
 def tell_apart(program: Program, kept: set[str]) -> None:
     """Add its class to such a name: `_begin@raft.wire.seal.Seal`. kept: names that stay."""
     related = families(program)
     alone = _alone(program) - kept
-    for node in classes(program):
+    for node in program.nodes(ast.ClassDef):
         family = related[node.name]
         rename(node, {name: apart(name, family) for name in alone if not name.startswith("__")})
 
@@ -33,19 +35,14 @@ def apart(name: str, family: str) -> str:
 
 def _alone(program: Program) -> set[str]:
     """The names that nobody asks for but methods, by `self`."""
-    own = Counter(name for node in classes(program) for name in named(node))
-    everywhere = Counter(name for module in program.modules.values() for name in _all(module.tree))
+    own = Counter(name for node in program.nodes(ast.ClassDef) for name in named(node))
+    everywhere = Counter(_all(program))
     return {name for name, times in own.items() if times == everywhere[name]}
-
-
-def classes(program: Program) -> list[ast.ClassDef]:
-    nodes = (node for module in program.modules.values() for node in walk(module.tree))
-    return [node for node in nodes if isinstance(node, ast.ClassDef)]
 
 
 def families(program: Program) -> dict[str, str]:
     """Class -> one that stands for all to which it is related."""
-    nodes = classes(program)
+    nodes = list(program.nodes(ast.ClassDef))
     family = {node.name: node.name for node in nodes}
 
     def head(name: str) -> str:
@@ -72,21 +69,15 @@ def members(node: ast.ClassDef) -> Iterator[ast.AST]:
     """What in a class names something that it has itself."""
     for statement in node.body:
         own = _first_argument(statement)
-        waiting: list[ast.AST] = [statement]
-        while waiting:
-            inner = waiting.pop()
-            if (
-                isinstance(inner, Definition)
-                and inner.name.startswith(".")
-                or isinstance(inner, ast.Name)
-                and inner.id.startswith(".")
-            ):
-                yield inner
-            elif isinstance(inner, ast.Attribute) and isinstance(inner.value, ast.Name):
-                if inner.value.id == own:
+        for inner in walk(statement, _IN_ONE_CLASS):
+            if type(inner) is ast.Attribute:
+                if type(inner.value) is ast.Name and inner.value.id == own:
                     yield inner
-            if not isinstance(inner, ast.ClassDef):  # which has members of its own
-                waiting += children(inner)
+            elif type(inner) is ast.Name:
+                if inner.id[0] == ".":
+                    yield inner
+            elif isinstance(inner, Definition) and inner.name[0] == ".":
+                yield inner
 
 
 def _first_argument(statement: ast.stmt) -> str:
@@ -98,7 +89,7 @@ def _first_argument(statement: ast.stmt) -> str:
 
 
 def name_of(node: ast.AST) -> str:
-    if isinstance(node, Function | ast.ClassDef):
+    if isinstance(node, Definition):
         return node.name[1:]
     if isinstance(node, ast.Name):
         return node.id[1:]
@@ -111,16 +102,12 @@ def named(node: ast.ClassDef) -> Iterator[str]:
     return map(name_of, members(node))
 
 
-def _all(tree: ast.AST) -> Iterator[str]:
-    for node in walk(tree):
-        if isinstance(node, ast.Attribute):
-            yield node.attr
-        elif isinstance(node, ast.Name) and node.id.startswith("."):
-            yield node.id[1:]
-        elif isinstance(node, Definition) and node.name.startswith("."):
-            yield node.name[1:]
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
-            yield node.value  # it may be asked for by `getattr`
+def _all(program: Program) -> Iterator[object]:
+    names = [node.id for node in program.nodes(ast.Name)]
+    names += [node.name for cls in get_args(Definition) for node in program.nodes(cls)]
+    yield from (name[1:] for name in names if name.startswith("."))
+    yield from (node.attr for node in program.nodes(ast.Attribute))
+    yield from (node.value for node in program.nodes(ast.Constant))  # for `getattr`
 
 
 def rename(node: ast.ClassDef, new: dict[str, str]) -> None:
@@ -129,7 +116,7 @@ def rename(node: ast.ClassDef, new: dict[str, str]) -> None:
         name = new.get(name_of(member))
         if name is None:
             continue
-        if isinstance(member, Function | ast.ClassDef):
+        if isinstance(member, Definition):
             member.name = "." + name
         elif isinstance(member, ast.Name):
             member.id = "." + name

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 
 from host_tools.toolchain.linker.passes import private_names
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.traversal import walk
 
 # By "module:Class.member", the receivers on which that name means something else. A receiver is
 # the last name before the dot, such as `core` in `node._core.members`. As "module:receiver" it
@@ -38,20 +37,16 @@ class References:
         self._families = private_names.families(program)
         self._own = {
             member: self._families[node.name]
-            for node in private_names.classes(program)
+            for node in program.nodes(ast.ClassDef)
             for member in private_names.members(node)
         }
-        nodes = {
-            node: name for name, module in program.modules.items() for node in walk(module.tree)
-        }
-        self._modules = nodes
-        awaited = {node.value for node in nodes if isinstance(node, ast.Await | ast.YieldFrom)}
-        self._uses: dict[ast.AST, tuple[str, ...]] = {}
-        for node in nodes:
-            if isinstance(node, ast.Call) and node not in awaited:
-                self._uses[node.func] = (NOT_AWAITED,)
-            elif isinstance(node, ast.Assign):
-                self._uses.update(dict.fromkeys(node.targets, (ASSIGNED,)))
+        modules = program.modules.values()
+        self._modules = {node: m.name for m in modules for node in m.nodes(ast.Attribute)}
+        awaited = {node.value for node in program.nodes(ast.Await)}
+        awaited |= {node.value for node in program.nodes(ast.YieldFrom)}
+        self._uses: dict[ast.AST, tuple[str, ...]]
+        self._uses = {c.func: (NOT_AWAITED,) for c in program.nodes(ast.Call) if c not in awaited}
+        self._uses |= {t: (ASSIGNED,) for node in program.nodes(ast.Assign) for t in node.targets}
 
     def of(self, node: ast.Attribute | ast.Name) -> Reference:
         """node: an attribute, or a name in the body of a class."""

@@ -4,12 +4,11 @@ It then takes heap only as long as its callers do. Each gets a copy; a method be
 """
 
 import ast
-import copy
 from collections.abc import Container, Iterable
 
 from host_tools.toolchain.linker.candidates import ROOTED, Candidate, candidates
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import clone, walk
 
 # Of a piece, so that its dict of globals and its table of names take at most 256 bytes each
 MAX_GLOBALS, MAX_NAMES = 27, 100
@@ -21,10 +20,12 @@ def relocate(program: Program, kept: Container[str], at_start: Container[str] = 
     while has_moved:
         has_moved = False
         # What a moved function calls still seems to have a resident caller, until the next round.
-        for found in candidates(program, kept, ROOTED).values():
+        for found in candidates(
+            program, kept, lambda one: _may_move(program, one), ROOTED
+        ).values():
             limited = (caller for caller in found.callers if caller not in at_start)
-            if _may_move(program, found) and all(fits(program, to, found) for to in limited):
-                found.forget()
+            if all(fits(program, to, found) for to in limited):
+                found.forget(program)
                 for caller in sorted(found.callers):
                     _copy(program, found, caller, f"{caller}:moved_{next(program.numbers)}")
                 has_moved = True
@@ -51,7 +52,7 @@ def fits(program: Program, caller: str, found: Candidate) -> bool:
 
 
 def _attributes_and_texts(statements: list[ast.stmt]) -> set[str]:
-    nodes = list(walk(ast.Module(statements, [])))
+    nodes = walk(ast.Module(statements, []))
     texts = {n.value for n in nodes if isinstance(n, ast.Constant) and isinstance(n.value, str)}
     return texts | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
 
@@ -67,7 +68,7 @@ def _globals(program: Program, statements: Iterable[ast.stmt]) -> set[str]:
 
 
 def _copy(program: Program, found: Candidate, caller: str, name: str) -> None:
-    function, tree = copy.deepcopy(found.function), program.modules[caller].tree
+    function, tree = clone(found.function), program.modules[caller].tree
     function.name = name
     tree.body.insert(0, function)
     for call in set(found.calls).intersection(walk(tree)):
@@ -75,3 +76,4 @@ def _copy(program: Program, found: Candidate, caller: str, name: str) -> None:
             assert isinstance(call.func, ast.Attribute)
             call.args.insert(0, call.func.value)
         call.func = ast.Name(name, ast.Load())
+    program.changed([caller])

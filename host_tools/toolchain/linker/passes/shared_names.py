@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Container
 
 from host_tools.toolchain.linker.passes import private_names
-from host_tools.toolchain.linker.passes.points_to import OTHER, Flow, attributes
+from host_tools.toolchain.linker.passes.points_to import OTHER, Flow
 from host_tools.toolchain.linker.program import Program
 
 
@@ -24,10 +24,10 @@ def owners(program: Program, others: Container[str]) -> dict[str, set[str]]:
     classes_at = flow.solve()
     families = private_names.families(program)
     found: defaultdict[str, set[str]] = defaultdict(set)
-    for node in private_names.classes(program):
+    for node in program.nodes(ast.ClassDef):
         for name in private_names.named(node):
             found[name].add(families[node.name] if node.name in flow.classes else OTHER)
-    for attribute in attributes(program):
+    for attribute in program.nodes(ast.Attribute):
         if isinstance(attribute.ctx, ast.Store):
             symbols = {s for place in flow.asked.get(attribute, ()) for s in classes_at[place]}
             found[attribute.attr] |= {families.get(s, OTHER) for s in symbols} or {OTHER}

@@ -12,7 +12,7 @@ from itertools import count
 from host_tools.toolchain.linker import stack
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension, Function
-from host_tools.toolchain.linker.traversal import walk
+from host_tools.toolchain.linker.traversal import STATEMENTS, Visitor, children, walk
 
 PLACES = 11  # of variables and in the midst of expressions, that a call has without the heap
 SHARED = "p%d__"
@@ -22,12 +22,10 @@ NEW = "n%d__"
 def share(program: Program) -> None:
     """Let the variables of all functions do so."""
     for module in program.modules.values():
-        for node in walk(module.tree):
-            if isinstance(node, Function):
-                uses = _Uses(node)
-                for name, place in _places(uses).items():
-                    for named, part in uses.found[name].nodes:
-                        setattr(named, part, place)
+        for uses in map(_Uses, module.functions()):
+            for name, place in _places(uses).items():
+                for named, part in uses.found[name].nodes:
+                    setattr(named, part, place)
 
 
 def is_dear(function: Function) -> bool:
@@ -53,8 +51,7 @@ def replace(
 
 def new_names(program: Program) -> Iterator[str]:
     """For variables of its functions; none is there yet."""
-    trees = [module.tree for module in program.modules.values()]
-    taken = {node.id for tree in trees for node in walk(tree) if isinstance(node, ast.Name)}
+    taken = {node.id for node in program.nodes(ast.Name)}
     return (name for name in map(NEW.__mod__, count()) if name not in taken)
 
 
@@ -97,7 +94,7 @@ def _places(uses: "_Uses") -> dict[str, str]:
     return found
 
 
-class _Uses(ast.NodeVisitor):
+class _Uses(Visitor):
     """The variables of a function, and their uses, counted in the order in which they come."""
 
     def __init__(self, function: Function) -> None:
@@ -112,7 +109,7 @@ class _Uses(ast.NodeVisitor):
                 self._use(argument, "arg", True)
                 self.found[argument.arg].is_argument = True
         self._block(function.body)
-        others = {name for node in walk(function) if isinstance(node, ast.Nonlocal)
+        others = {name for node in walk(function, STATEMENTS) if isinstance(node, ast.Nonlocal)
                   for name in node.names}  # fmt: skip
         self.found = {
             name: variable for name, variable in self.found.items()
@@ -235,7 +232,7 @@ class _Uses(ast.NodeVisitor):
         self.visit(first.iter)
         own = [name.id for generator in node.generators for name in walk(generator.target)
                if isinstance(name, ast.Name)]  # fmt: skip
-        for part in ast.iter_child_nodes(node):
+        for part in children(node):
             if part is not first:
                 self._inner(part, own)
         for test in first.ifs:

@@ -8,18 +8,17 @@ from collections.abc import Container
 
 from host_tools.toolchain.linker.candidates import candidates
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.traversal import walk
 
 
 def shorten(program: Program, kept: Container[str], only_wrappers: bool = False) -> None:
     """kept: as in `inline.inline`. only_wrappers: functions of one call, for inline_expr.py."""
-    nodes = (node for module in program.modules.values() for node in walk(module.tree))
-    unused = {node.value for node in nodes if isinstance(node, ast.Expr)}
-    for found in candidates(program, kept).values():
+    unused = {node.value for node in program.nodes(ast.Expr)}
+    for found in candidates(program, kept, lambda one: unused.issuperset(one.calls)).values():
         if only_wrappers and [type(node) for node in found.function.body] != [ast.Expr]:
             continue
-        if not found.is_async and unused.issuperset(found.calls):
+        if not found.is_async:
             _return_calls(found.function.body, True)
+            program.changed([found.module])
 
 
 def _return_calls(body: list[ast.stmt], ends: bool) -> None:
