@@ -39,7 +39,7 @@ BEFORE_OPEN = (
 )
 BEFORE_FOUNDING = "raft.storage.recovery "
 BEFORE_RUN = (
-    "board.opening board.radio.setup board.storage.flash "
+    "board.radio.setup board.storage.flash "
     "board.storage.identity board.storage.kept_time raft.storage.recovery "
 )
 
@@ -84,7 +84,9 @@ PREPARATION_CODE = (
 )
 # This code goes once the node or the client is open.
 START_CODE = (
-    "board.start:Board._open board.start:end_start board.start:recall_failure "
+    "board.stages:_start_parts board.stages:_watch_links board.stages:_connect_parts "
+    "board.stages:_wait_for_network board.stages:_recall_failure board.stages:_start_app "
+    "board.stages:_end_start "
     "board.app.guard:Guard.__init__ board.app.guard:Guard.add_proof "
     "board.app.limited:Limits.__init__ board.app.outputs:Output.__init__ "
     "raft.program:Node.begin raft.settings.declared:Declared.__init__ "
@@ -95,8 +97,10 @@ START_CODE = (
     "board.supervision.watchdog:Watchdog.__init__ "
     "raft.program:Node.__init__ raft.remote.driver:Driver.__init__ "
 )
+CLIENT_START_CODE = "board.stages:open_client "
 # A node frees this too. A client board still makes some of these objects later.
 NODE_START_CODE = (
+    "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
     "raft.node:Node.__init__ raft.node:Node.open raft.node:Node._use_blobs "
     "raft.consensus.core:Core.__init__ raft.consensus.core:Ready.__init__ "
     "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "

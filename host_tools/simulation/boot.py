@@ -291,7 +291,8 @@ class Boot:
 
     def _noting_node(self, serve: Callable[..., Any]) -> Callable[..., Any]:
         def noting(board: Any, node: object, *more: object) -> Any:
-            self.node, self._tasks = node, board._tasks
+            # The attribute was private until 0.5.0.
+            self.node, self._tasks = node, getattr(board, "tasks", None) or board._tasks
             if self.board.on_node:
                 self.board.on_node(self.board, node)
             return serve(board, node, *more)

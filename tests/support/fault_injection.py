@@ -25,7 +25,7 @@ SET = "RAFT_DESK_SET"
 FAILED_FILE = "failed.txt"
 PACKAGES = ("raft", "board", "apps")
 # All that a board's life hangs on when everything else has failed.
-START = "board.start", "board.boot", "board.versions"
+START = "board.start", "board.stages", "board.boot", "board.versions"
 SPARED = (
     "board.supervision.safe_mode:restart",
     "board.supervision.halt:loosen",

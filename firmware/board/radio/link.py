@@ -48,7 +48,6 @@ class Link(Endpoint):
         super().__init__(
             port, node.codec.buf, heads_of(node.id, node.seal.keys), node.endpoint.host
         )
-        node.endpoint = self
         self.roaming = None
         self.radio = EspNow()
         self.macs: dict[int, bytes] = {}

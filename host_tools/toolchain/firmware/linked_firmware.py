@@ -66,7 +66,7 @@ CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.a
 SELDOM = (
     START, "board.boot", "board.serial.console", "board.supervision.safe_mode", "raft.config",
     "raft.members", "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery",
-    "raft.storage.store", "board.radio.health", "Leading._handle_answer",
+    "raft.storage.store", "board.radio.health", "board.stages", "Leading._handle_answer",
     "Following._rescue", "Service.hold", "Voting._stand", "Wiring._use_blobs",
     # Not seldom, but what they call takes a piece of heap in any case
     "Endpoint.refuse", "Endpoint.receive_from", "Node._hear_clients",

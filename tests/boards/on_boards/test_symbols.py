@@ -52,7 +52,7 @@ def test_a_node_that_fails_is_told_as_its_sources_have_it(desk: OneBoard) -> Non
         traceback = next(item for item in monitor.items if item["kind"] == "traceback")
     assert ERROR.replace(" ", "_") in reset["facts"]["error"]
     lines = traceback["text"].split("\n")
-    assert '  File "board/start.py", in Board._open' in lines
+    assert '  File "board/stages.py", in open_node' in lines
     assert ERROR in lines[-1]
     assert '  File "raft/' in lines[-2]
 

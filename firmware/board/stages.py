@@ -1,0 +1,207 @@
+"""The stages in which a board opens its node or its client, and starts the parts around it.
+
+The last stage frees all these functions, so list a new one in raft/loader.py.
+"""
+
+import sys
+
+from board.memory.heap import collections
+from board.radio.health import Health
+from board.record import FAILURE_FILE
+from board.storage.checkpoint import save_commits
+from raft.interpreter import (
+    IS_CLIENT,
+    MAY_JOIN,
+    MAY_USE_CLOCK,
+    MAY_USE_ESPNOW,
+    WAKES_LATE,
+    collect_early,
+    free_heap,
+    sleep_ms,
+)
+from raft.loader import (
+    BEFORE_RUN,
+    CLIENT_START_CODE,
+    NODE_START_CODE,
+    START_CODE,
+    before_load,
+    end_stage,
+    free_code,
+)
+
+if IS_CLIENT:
+    from board.sleep import deep_sleep, follow_again
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from board.start import Board
+    from board.supervision.tasks import Tasks
+    from raft.program import Node
+
+REPLAYED_ENTRIES = 1700  # A start replays at most so many: a full ring has as many of 64 bytes.
+BACKLOG = 100  # A board applies so many entries in a fifth of a second.
+CLIENT_GARBAGE = 8192  # bytes between two collections on a client board
+JOIN_POLL_MS = 20
+
+
+async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
+    """Raises what `Node.open` raises."""
+    parts = _start_parts(board, node)
+    _open_log(node)  # The radio joins its network meanwhile.
+    health = _watch_links(board, node)
+    await _wait_for_network(board, node)
+    if WAKES_LATE and free_heap() is not None:  # This is a chip, and no computer.
+        _limit_pauses(board.tasks, node, health)
+    _connect_parts(board, node, parts)
+    if board.wifi:
+        board.lives.checkpoint = save_commits(node)
+        board.wifi.on_address = node.greeter.look
+    if has_app:
+        _start_app(board.tasks, node)
+    _end_start(board)
+    free_code(NODE_START_CODE)
+
+
+async def open_client(board: "Board", node: "Node", has_app: bool) -> None:
+    tasks = board.tasks
+    parts = _start_parts(board, node)
+    node.open(board.lives.saved)
+    node.on_sleep = lambda ms: deep_sleep(node, tasks, ms)  # type: ignore[assignment]
+    _watch_links(board, node)
+    await _wait_for_network(board, node)
+    collect_early(CLIENT_GARBAGE)
+    _connect_parts(board, node, parts)
+    if has_app:
+        _start_app(tasks, node)
+    _end_start(board)
+    free_code(CLIENT_START_CODE)
+    follow_again(node, tasks)
+
+
+def _start_parts(board: "Board", node: "Node") -> list:
+    """Start the parts that run before the node is open. Returns those that need it afterwards."""
+    tasks, lives, wifi = board.tasks, board.lives, board.wifi
+    hardware, parts = board.config.get("board", {}), []
+    node.events = board.events
+    node.facts.append(lives.facts)
+    node.about["deployed"] = board.config.get("deployed", "")
+    if board.gone_back:
+        node.about["gone_back"] = board.gone_back
+    if lives.trial:
+        lives.trial.tasks, lives.trial.wifi = tasks, wifi
+        parts.append(lives.trial)
+        node.about["trial"] = True
+    if board.watchdog:
+        parts.append(board.watchdog)
+    tasks.start("beat", tasks.beat)
+    if MAY_JOIN and wifi:
+        tasks.start("wifi", wifi.run)
+    if hardware:
+        from board.serial.console import Console
+
+        console = Console(board.events, node.about["deployed"], wifi, lives.facts, tasks)
+        if "usb" in hardware:
+            console.writer = board.events.write
+        parts.append(console)
+    if "led" in hardware:
+        from board.led import Led
+
+        parts.append(Led(hardware, wifi))
+    tasks.parts += [lives] + parts
+    return parts
+
+
+def _open_log(node: "Node") -> None:
+    from board.storage import identity
+    from board.storage.flash import raft_partition
+
+    node.open(getattr(node, "log_device", None) or raft_partition(), identity)
+    identity.restore_commit(node)
+
+
+def _watch_links(board: "Board", node: "Node") -> "Health | None":
+    """Add ESP-NOW if it is configured, and check the radio's health if there is a radio."""
+    link = health = None
+    if MAY_USE_ESPNOW and "espnow" in board.config.get("board", {}):
+        from board.radio.setup import second_link
+
+        node.endpoint = link = second_link(node, board.config, board.wifi)
+        board.tasks.parts.append(link)
+    if board.wifi:
+        health = Health(board.tasks, node, board.wifi, link)
+        board.tasks.parts.append(health)
+    return health
+
+
+async def _wait_for_network(board: "Board", node: "Node") -> None:
+    """Wait for the first attempt to join, because an app's tasks expect the network.
+
+    A version on trial waits until it has joined, or a task's failure would roll it back.
+    """
+    wifi = board.wifi
+    while wifi and not wifi.has_joined and (board.lives.trial or not wifi.reason):
+        node.is_offline = True
+        await sleep_ms(JOIN_POLL_MS)
+    node.is_offline = False
+
+
+def _limit_pauses(tasks: "Tasks", node: "Node", health: "Health | None") -> None:
+    """Keep garbage collections, and the replay of a long log, from stalling the cluster."""
+    node.facts.append({"gc": 0, "gc_ms": 0})
+    node.idle = collections(node, node.facts[-1], health)
+    node.compaction.most_entries = REPLAYED_ENTRIES
+    if node.store.last - node.store.snapshot.index > BACKLOG:
+        from board.storage.replay import Replay
+
+        tasks.parts.append(Replay(node, tasks.parts, BACKLOG))
+
+
+def _connect_parts(board: "Board", node: "Node", parts: list) -> None:
+    """Give the open node to the parts, and accept updates from now on."""
+    for part in parts + [board.tasks]:
+        part.node = node
+    if board.wifi:
+        board.wifi.node = node
+        node.facts.append(board.wifi.facts)
+    _recall_failure(node)
+    node.on_update = board.serve_admin
+    if board.lives.is_updating:
+        from board.ota.update import start_update
+
+        start_update(board.tasks, node, "app" in board.config)
+    if board.watchdog:
+        board.watchdog.step()  # This sets its short timeout, before the app can block.
+
+
+def _recall_failure(node: "Node") -> None:
+    """Let the status name the last failure before this boot (board/supervision/failure.py)."""
+    try:
+        with open(FAILURE_FILE, encoding="utf-8") as file:
+            task, error = file.readline()[:-1].split("\t", 1)
+        node.about["last_failure"] = [task, error]
+    except (OSError, ValueError):
+        pass
+
+
+def _start_app(tasks: "Tasks", node: "Node") -> None:
+    """Restore the time of day from before the restart, and start the app's tasks."""
+    if MAY_USE_CLOCK and node.time_of_day:
+        from board.storage.kept_time import restore
+
+        restore(node.time_of_day, tasks.lives)
+
+        def save() -> None:
+            from board.storage import kept_time
+
+            kept_time.save(node.time_of_day)
+
+        tasks.after_stop = save  # type: ignore[assignment]
+    node.begin(tasks)
+
+
+def _end_start(board: "Board") -> None:
+    """Free the configuration and the code that only a start needs, which take some KB of heap."""
+    board.config.clear()
+    end_stage(BEFORE_RUN)
+    setattr(sys.modules["board"], "callback", before_load)  # noqa: B010 (archive.py isn't linked)
+    free_code(START_CODE)
