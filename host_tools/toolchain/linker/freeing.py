@@ -21,6 +21,14 @@ class Expander(Transformer):
         self._tables, self._module, self._pieces = tables, module, pieces
         self.freed: set[str] = set()
 
+    def visit_FunctionDef(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> ast.AST:
+        self.generic_visit(node)
+        # A function may call what it then frees, and `global` has to precede every use.
+        node.body.sort(key=lambda statement: not isinstance(statement, ast.Global))
+        return node
+
+    visit_AsyncFunctionDef = visit_FunctionDef
+
     def visit_Expr(self, node: ast.Expr) -> ast.AST | list[ast.stmt]:
         match node.value:
             case ast.Call(ast.Name("free_code"), [ast.Name(table)]):
