@@ -27,7 +27,7 @@ from tests.cluster.script import CUT, DECISIONS, DEEDS, FATE, Line, Script
 from tests.cluster.scripted import KINDS, Calm, record, replay
 from tests.cluster.simulator import World
 
-MOST_SEEDS = 600  # of a mistake, to look for one that shows it
+MOST_SEEDS = 2000  # of a mistake, to look for one that shows it
 AT_MOST_S = 60  # after so long, what is left is good enough
 CALMER_S = 5  # of these, to look for seeds that fail alike without delays, or but for losses
 CALMER = 5  # of such seeds are enough: of what they do the shortest is taken
@@ -289,12 +289,12 @@ def main() -> int:
 
 def first_that_fails(mutant: Mutant) -> int:
     """A seed that shows it. Raises ValueError if none of MOST_SEEDS does."""
-    for seed in range(mutant.first, mutant.first + MOST_SEEDS):
+    for seed in range(1, 1 + MOST_SEEDS):
         try:
             simulator.run(seed, mutant.steps, None, mutant.parts, mutant.kind, mutant.adapt)
         except Exception:  # as in `record`
             return seed
-    raise ValueError(f"no seed from {mutant.first} on shows {mutant.name}")
+    raise ValueError(f"no seed up to {MOST_SEEDS} shows {mutant.name}")
 
 
 def told(shrinking: Shrinking, wrong: str | None) -> str:

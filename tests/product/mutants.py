@@ -1,16 +1,9 @@
-"""Faults between the product's parts, put back one at a time. The simulation must find each."""
+"""Faults between the product's parts, put back one at a time.
 
-import re
-from contextlib import nullcontext
+Each has a direct test (support/direct_tests.toml), and search.py shows that seeds find it too.
+"""
+
 from dataclasses import dataclass
-from random import Random
-from unittest.mock import patch
-
-from host_tools.client.locks import marked
-from host_tools.ops import restore
-from tests.product.plan import Plan
-
-SEARCHED = 300  # seeds
 
 
 def edited(edits):
@@ -28,54 +21,35 @@ def edited(edits):
 
 @dataclass(frozen=True)
 class Mutant:
-    """seed: one that shows it. says: a part of that failure. edits: see `edited`."""
+    """says: a part of a seed's failure. edits: see `edited`."""
 
-    seed: int
     says: str
     edits: tuple = ()
     needs: str = ""  # an event, sickness, call or schedule without which a seed can't show it
-    guesses_locks: str = ""  # a pattern of the values that import takes for locks
 
-    def seeds(self):
-        """Its own first. A change of the firmware may move the one that fails."""
-        for seed in range(self.seed, self.seed + SEARCHED):
-            plan = Plan(Random(seed))
-            if self.needs in (
-                "",
-                plan.sickness,
-                *plan.events,
-                *plan.slips,
-                *plan.calls,
-                *plan.scheduling,
-            ):
-                yield seed
 
-    def on_host(self):
-        if not self.guesses_locks:
-            return nullcontext()
-
-        def guessed(client, prefix):
-            values = {key: client.get(key) or b"" for key in client.keys(prefix)}
-            pattern = re.compile(self.guesses_locks.encode())
-            return marked(client, prefix) | {
-                key for key in values if pattern.fullmatch(values[key])
-            }
-
-        return patch.object(restore, "marked", guessed)
+def _guessing(pattern):
+    """Edits by which export and import also take each value of that pattern for a lock."""
+    wrong = f"""
+import re
+from host_tools.client import locks
+def marked(client, prefix):
+    guessed = [k for k in client.keys(prefix) if re.fullmatch({pattern!r}, client.get(k) or b"")]
+    return locks.marked(client, prefix).union(guessed)
+"""
+    return (("host_tools.ops.restore", "from host_tools.client.locks import marked", wrong),)
 
 
 MUTANTS = {
     "chunks-of-an-app-not-copied": Mutant(
-        1, "the app's machine", (("raft.guarded", "chunk = _reply(chunk)", "pass"),)
+        "the app's machine", (("raft.guarded", "chunk = _reply(chunk)", "pass"),)
     ),
     "foundings-unchecked": Mutant(
-        1,
         "another founding",
         (("raft.founding.meeting", "    return is_same", "    return True"),),
         needs="old_log",
     ),
     "empty-founder-votes": Mutant(
-        1,
         "",
         (
             ("raft.founding.adoption", "theirs.stage == LEADING", "theirs.stage >= WRITTEN"),
@@ -84,7 +58,6 @@ MUTANTS = {
         needs="empty_log",
     ),
     "sessions-without-epoch": Mutant(
-        19,
         "acknowledged, and lost",
         (
             ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
@@ -93,19 +66,16 @@ MUTANTS = {
         needs="restore",
     ),
     "watches-without-epoch": Mutant(
-        27,
         " Gone",
         (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
         needs="restore",
     ),
     "announces-on-trial": Mutant(
-        17,
         "announces on trial",
         (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),),
         needs="update",
     ),
     "overfull-node-preferred": Mutant(
-        36,
         "is made leader again and again",
         (
             ("raft.consensus.reconfig", " or peer.is_overfull", ""),
@@ -114,7 +84,6 @@ MUTANTS = {
         needs="shrink",
     ),
     "apps-skip-the-room-check": Mutant(
-        156,
         "UNCOMMITTED_BYTES",
         (
             (
@@ -126,7 +95,6 @@ MUTANTS = {
         needs="fill",
     ),
     "new-owner-needs-room": Mutant(
-        29,
         "no board takes over",
         (
             (
@@ -138,21 +106,18 @@ MUTANTS = {
         needs="fill",
     ),
     "time-is-not-logged": Mutant(
-        27,
         "is taken again after a restart",
         (("raft.runtime.housekeeping", "            self._log_time()\n", ""),),
     ),
     "cache-skips-expiring-writes": Mutant(
-        30,
         "lacks the board's own write",
         (("raft.remote.driver", "if payload.startswith(EXPIRING):", "if False:"),),
     ),
     "import-guesses-held-locks": Mutant(
-        12, "of b'1 6-22 30'", needs="reimport", guesses_locks=r"\d+ \d+-\d+ \d+"
+        "of b'1 6-22 30'", _guessing(rb"\d+ \d+-\d+ \d+"), needs="reimport"
     ),
-    "import-guesses-free-locks": Mutant(12, "of b'18'", needs="reimport", guesses_locks=r"\d+"),
+    "import-guesses-free-locks": Mutant("of b'18'", _guessing(rb"\d+"), needs="reimport"),
     "nothing-is-reclaimed": Mutant(
-        25,
         "without faults",
         (
             (
@@ -164,45 +129,40 @@ MUTANTS = {
         needs="outages",
     ),
     "stuck-leader-stays": Mutant(
-        21,
         "beside a sick minority",
         (("raft.server.stuck", "if leading.successor or", "if True or"),),
         needs="has_a_full_log",
     ),
     "lagging-node-submits": Mutant(
-        21,
         "lags, and takes locks",
         (("raft.client", "is_ready = node.applied >= goal and not node.stuck", "pass"),),
         needs="has_a_full_log",
     ),
-    "no-last-index": Mutant(4, "the last index", (("raft.limits", "0x3FF00000", "1 << 31"),)),
+    "no-last-index": Mutant("the last index", (("raft.limits", "0x3FF00000", "1 << 31"),)),
     "no-bit-is-repaired": Mutant(
-        4,
         "hasn't recovered from damage",
         (("raft.storage.mending", "if may_repair and", "if False and"),),
         needs="damage",
     ),
     "damage-is-blamed-on-the-app": Mutant(
-        4,
         " blamed ",
         (("board.supervision.safe_mode", "isinstance(error, StoreError)", "False"),),
         needs="damage",
     ),
     "snapshot-keeps-old-position": Mutant(
-        1, "damaged", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
+        "damaged", (("raft.storage.write_out", "None if self._blob else blob", "None"),)
     ),
     "cas-never-matches-long": Mutant(
-        12, "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
+        "", (("raft.kv", "return self.blobs.see(record)", "return record"),), needs="cas"
     ),
     "late-renewals": Mutant(
-        1, "without any fault", (("raft.locks.locking", "RENEWALS = 4", "RENEWALS = 1"),)
+        "without any fault", (("raft.locks.locking", "RENEWALS = 4", "RENEWALS = 1"),)
     ),
     # Written by a model that had not seen the simulation
     "vote-without-entries-is-not-written": Mutant(
-        1, "", (("raft.storage.store", "if save or ready.entries:", "if ready.entries:"),)
+        "", (("raft.storage.store", "if save or ready.entries:", "if ready.entries:"),)
     ),
     "recovery-takes-replacing-entries-for-damage": Mutant(
-        9,
         "",
         (
             (
@@ -213,7 +173,6 @@ MUTANTS = {
         ),
     ),
     "restored-long-value-has-crc-of-its-last-piece": Mutant(
-        1,
         "",
         (
             (
@@ -224,7 +183,6 @@ MUTANTS = {
         ),
     ),
     "loading-a-snapshot-leaves-one-bucket-uncleared": Mutant(
-        7,
         "",
         (
             (
@@ -235,12 +193,10 @@ MUTANTS = {
         ),
     ),
     "snapshot-with-locks-sees-later-writes": Mutant(
-        1,
         "",
         (("raft.kv", "with_locks_last(self._buckets[:], ", "with_locks_last(self._buckets, "),),
     ),
     "watch-misses-a-forgotten-deletion-silently": Mutant(
-        1,
         "",
         (
             (
@@ -251,7 +207,6 @@ MUTANTS = {
         ),
     ),
     "listing-repeats-the-key-at-a-page-break": Mutant(
-        13,
         "",
         (
             (
@@ -262,7 +217,6 @@ MUTANTS = {
         ),
     ),
     "restored-session-result-has-an-extra-byte": Mutant(
-        1,
         "",
         (
             (
@@ -273,7 +227,6 @@ MUTANTS = {
         ),
     ),
     "command-after-unknown-reuses-its-number": Mutant(
-        6,
         "",
         (
             (
@@ -284,7 +237,6 @@ MUTANTS = {
         ),
     ),
     "read-is-answered-one-entry-early": Mutant(
-        9,
         "",
         (
             (
@@ -295,7 +247,6 @@ MUTANTS = {
         ),
     ),
     "write-of-deposed-leader-is-reported-as-not-logged": Mutant(
-        1,
         "",
         (
             (
@@ -306,7 +257,6 @@ MUTANTS = {
         ),
     ),
     "late-unlock-frees-the-next-holders-lock": Mutant(
-        2,
         "",
         (
             (
@@ -317,7 +267,6 @@ MUTANTS = {
         ),
     ),
     "takeover-of-expired-lock-keeps-fencing-number": Mutant(
-        1,
         "",
         (
             (
@@ -328,10 +277,9 @@ MUTANTS = {
         ),
     ),
     "lease-is-counted-from-the-reply": Mutant(
-        1, "", (("raft.locks.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
+        "", (("raft.locks.locking", "self._asked = asked", "self._asked = ticks_ms()"),)
     ),
     "logged-expiry-deletes-a-renewed-key": Mutant(
-        10,
         "",
         (
             (
@@ -342,10 +290,9 @@ MUTANTS = {
         ),
     ),
     "key-expires-up-to-a-second-early": Mutant(
-        4, "", (("raft.fsm.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
+        "", (("raft.fsm.expiry", "now + seconds + 1, seconds", "now + seconds, seconds"),)
     ),
     "old-deadlines-survive-loading-a-snapshot": Mutant(
-        115,
         "",
         (
             (
@@ -356,7 +303,6 @@ MUTANTS = {
         ),
     ),
     "quiet-cluster-never-logs-the-time": Mutant(
-        10,
         "",
         (
             (
@@ -367,7 +313,6 @@ MUTANTS = {
         ),
     ),
     "interval-restarts-with-its-holder": Mutant(
-        78,
         "starts twice",
         (
             (
@@ -379,13 +324,11 @@ MUTANTS = {
         needs="interval",
     ),
     "resumed-run-skips-nothing": Mutant(
-        49,
         "on for too long",
         (("raft.schedules.replay", "length_ms - self._skip(length_ms)", "length_ms"),),
         needs="resume",
     ),
     "missed-run-is-not-recorded": Mutant(
-        87,
         "neither started nor missed",
         (("raft.schedules.decision", "record.missed += count", "pass"),),
         needs="daily",

@@ -1,13 +1,16 @@
 """Runs seeds of the whole product's simulation."""
 
+import inspect
 import time
 import traceback
 from collections import Counter
 from dataclasses import dataclass, field
 from random import Random
+from unittest.mock import patch
 
 from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
+from host_tools.ops import restore
 from host_tools.simulation import Simulation
 from tests.product import events, hardships, healing, slips
 from tests.product.mutants import MUTANTS, edited
@@ -31,8 +34,11 @@ def simulate(seed, trace=None, firmware=FIRMWARE, mutant=None, has_schedule=Fals
     plan = Plan(Random(seed), has_schedule, has_slips)
     if not mutant:
         return _simulate(seed, plan, trace, firmware, None)
-    with MUTANTS[mutant].on_host():
-        return _simulate(seed, plan, trace, firmware, edited(MUTANTS[mutant].edits))
+    edit, source = edited(MUTANTS[mutant].edits), inspect.getsource(restore)
+    faulty = {"__name__": restore.__name__}
+    exec(edit(restore.__name__, source), faulty)
+    with patch.object(restore, "marked", faulty["marked"]):  # the only part of the host with faults
+        return _simulate(seed, plan, trace, firmware, edit)
 
 
 def _simulate(seed, plan, trace, firmware, edit):

@@ -1,8 +1,7 @@
-"""Generated apps: a few seeds, the proof that their judge can fail, and runs across versions."""
+"""Generated apps: a few seeds, and runs across versions."""
 
 from dataclasses import replace
-from itertools import count, islice, pairwise
-from random import Random
+from itertools import pairwise
 
 import pytest
 
@@ -10,17 +9,11 @@ from host_tools.folders import FIRMWARE
 from tests.product import orders
 from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
-from tests.product.generated.mutants import GENERATED_MUTANTS
-from tests.product.generated.seeds import plan, simulate
+from tests.product.generated.seeds import simulate
 from tests.support.release import checked_out
 
 REPLAY = "python -m tests.product --generated --seed %d --trace"
-MAX_TRIES = 25  # seeds: a change of the firmware may move the one that shows a fault
 ZONES = {4: 25, 5: 25, 13: 25}
-
-
-def has(seed, needs):
-    return all(part in repr(plan(seed, Random(seed))) for part in needs.split("&"))
 
 
 @pytest.mark.parametrize("seed", range(1, 4))
@@ -35,15 +28,6 @@ def test_a_few_seeds_pass(seed):
 @pytest.mark.parametrize("seed", range(4, 24))
 def test_more_seeds_pass(seed):
     assert not simulate(seed).failure, REPLAY % seed
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", GENERATED_MUTANTS)
-def test_a_fault_that_is_put_back_is_found(name):
-    mutant = GENERATED_MUTANTS[name]
-    seeds = islice((seed for seed in count(mutant.seed) if has(seed, mutant.needs)), MAX_TRIES)
-
-    assert any(mutant.says in simulate(seed, mutant=name).failure for seed in seeds)
 
 
 @pytest.mark.slow

@@ -260,6 +260,16 @@ def test_short_pulses_without_proof_add_up_and_a_flow_by_hand_hides_nothing(tmp_
         assert ("job pump on node 1", "no_proof") in judged(pump).problems
 
 
+def test_a_stuck_contact_is_no_problem_once_it_has_opened(tmp_path):
+    with running(tmp_path, PROVED % ("flow", 2), 1) as pump:
+        pump.boards[0].circuit.set_input(33, 1)
+        until(pump, lambda: said(pump, "fault=stuck"), 60)
+
+        pump.boards[0].circuit.set_input(33, 0)
+
+        until(pump, lambda: said(pump, "fault=none"), 1)
+
+
 def test_zones_may_share_a_sensor(tmp_path):
     with running(tmp_path, PROVED % ("lambda: a.value() or b.value()", 5), 1) as pump:
         ended(pump, 1)

@@ -7,6 +7,7 @@ import pytest
 
 from host_tools.client import ClusterError
 from host_tools.folders import FIRMWARE
+from host_tools.raftlib import capacity
 from host_tools.simulation import Simulation
 from raft.version import STATE_VERSION
 from tests.product.mutants import edited
@@ -201,3 +202,19 @@ def test_a_feature_waits_until_every_member_has_its_version_for_good(released):
         last.deploy(*scene.version(last, released))
         last.restore_power()
         assert_refused()
+
+
+def test_a_node_announces_a_larger_capacity_only_after_its_trial():
+    def announced_kb():
+        return capacity.announced(board.node.own_kv.get(b"\0"))[board.id][1] >> 10
+
+    with plain(nodes=1) as scene:
+        (board,) = scene.boards
+        scene.simulation.run(8)
+        config, *others = scene.version(board)
+
+        board.update(config | {"room_kb": 12}, *others)
+        scene.simulation.run(6)
+
+        assert "trial" in scene.client.statuses()[1] and announced_kb() == 8
+        scene.until(lambda: announced_kb() == 12)

@@ -1,39 +1,48 @@
-"""The whole product under faults: a few seeds, and the proof that the checks can fail."""
+"""The whole product under faults, with one case for each seed."""
 
 import os
 import subprocess
 import sys
+from collections import Counter
+from functools import cache
+from random import Random
 
 import pytest
 
 from host_tools.local.supervisor import PROJECT
 from host_tools.raftlib import limits
 from tests.product import bounds, reach
-from tests.product.mutants import MUTANTS
+from tests.product.plan import Plan
 from tests.product.seeds import simulate
 
+SEEDS = range(1, reach.SEEDS + 1)
+REPLAY = "python -m tests.product --seed %d --trace"
+result_of = cache(simulate)  # All tests of a file run in one process.
 
-@pytest.mark.parametrize("seed", range(1, 7))
+
+@pytest.mark.parametrize("seed", SEEDS[:6])
 def test_a_few_seeds_pass(seed):
-    result = simulate(seed)
+    result = result_of(seed)
 
-    assert not result.failure, f"python -m tests.product --seed {seed} --trace"
+    assert not result.failure, REPLAY % seed
     assert result.happened["entries"] > 20 and result.happened["calls checked"] > 5
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(7, 15))
+@pytest.mark.parametrize("seed", SEEDS[6:14])
 def test_more_seeds_pass(seed):
-    assert not simulate(seed).failure, f"python -m tests.product --seed {seed} --trace"
+    assert not result_of(seed).failure, REPLAY % seed
 
 
 @pytest.mark.slow
-def test_a_hundred_seeds_pass_and_reach_every_situation():
-    command = [sys.executable, "-m", "tests.product", "--seeds", f"1-{reach.SEEDS}"]
+@pytest.mark.parametrize("seed", SEEDS[14:])
+def test_the_seeds_beyond_the_sample_pass(seed):
+    assert not result_of(seed).failure, REPLAY % seed
 
-    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True)
 
-    assert done.returncode == 0, done.stdout + done.stderr
+@pytest.mark.slow
+def test_the_seeds_together_reach_every_situation():
+    assert reach.missed(sum((result_of(seed).happened for seed in SEEDS), Counter())) == []
 
 
 def test_every_bound_of_the_firmware_is_an_invariant_or_belongs_to_the_heap():
@@ -43,19 +52,9 @@ def test_every_bound_of_the_firmware_is_an_invariant_or_belongs_to_the_heap():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", MUTANTS)
-def test_a_fault_that_is_put_back_is_found(name):
-    mutant = MUTANTS[name]
-
-    failures = (simulate(seed, mutant=name).failure for seed in mutant.seeds())
-
-    assert any(failure and mutant.says in failure for failure in failures)
-
-
-@pytest.mark.slow
 def test_a_failing_seed_replays_exactly_in_another_process():
-    name = "cache-skips-expiring-writes"  # with a client board, and so with most parts
-    for seed in MUTANTS[name].seeds():
+    name = "late-renewals"  # Most seeds show it.
+    for seed in (seed for seed in SEEDS if Plan(Random(seed)).cluster().clients):
         lines = []
         if failure := simulate(seed, lines.append, mutant=name).failure:
             break

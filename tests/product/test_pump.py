@@ -9,8 +9,6 @@ from tests.product.pump import BOOT_MS, CLIENT, Pump, cluster
 from tests.product.pump_seeds import simulate
 from tests.product.scenes import STEADY, running, said, settled_holder, until
 
-SEARCHED = 100  # seeds
-
 
 def ms_until_successor(pump, holder):
     began = pump.simulation.now
@@ -24,13 +22,6 @@ def test_a_few_seeds_pass(seed):
 
     assert not result.failure, f"python -m tests.product --pump --seed {seed} --trace"
     assert result.happened["relays closed"]
-
-
-@pytest.mark.slow
-def test_without_the_guard_two_relays_are_closed():
-    failures = (simulate(seed, mutant="unguarded").failure for seed in range(1, SEARCHED))
-
-    assert any("both drive the pump" in failure for failure in failures)
 
 
 @pytest.mark.slow

@@ -73,3 +73,15 @@ def test_an_import_stops_a_run_and_never_shortens_a_pause(tmp_path):
         restore(client, paused)
         until(pump, lambda: not pump.holder(), 2)
         assert client.jobs()[0].paused_s == 600
+
+
+@pytest.mark.parametrize("value", [b"18", b"1 6-22 30"], ids=["free", "held"])
+def test_a_value_that_looks_like_a_lock_comes_back_unchanged(tmp_path, value):
+    with running(tmp_path, "", 1) as pump, pump.computer.client(30) as client:
+        client.put("plain", value)
+        file = export_file.dumps(exported(client, b""))
+        client.delete("plain")
+
+        restore(client, file)
+
+        assert client.get("plain") == value

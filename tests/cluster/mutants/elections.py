@@ -98,6 +98,6 @@ MUTANTS = [
     Mutant(PreVoteClearsTheVote),
     Mutant(LongerLogIsNewerLog, is_of_ten=True),
     Mutant(HalfIsAMajority),
-    Mutant(SilentToEarlierTerms, first=792),
-    Mutant(LaggingTermsAreNotRaised, first=85),
+    Mutant(SilentToEarlierTerms),
+    Mutant(LaggingTermsAreNotRaised),
 ]

@@ -17,7 +17,7 @@ from tests.cluster.mutants.named import mistake
 from tests.cluster.simulator import World
 from tests.support.pool import processes
 
-SEEDS = 600  # at most, of one mutant; most mistakes show in one of the first five
+SEEDS = 2000  # at most, of one mutant; most mistakes show in one of the first five
 FOUND = (Violation, AssertionError, StoreError)  # what a world says of a mistake
 
 
@@ -77,11 +77,10 @@ class Found:
 
 def hunt_all(mutants: list[Mutant], first: int, seconds: float, jobs: int) -> dict[str, Found]:
     """What is found of each, by its name; in so many processes. seconds: of each search."""
-    rarest_first = sorted(mutants, key=lambda mutant: -mutant.first)
     modelled = [mutant for mutant in mutants if mutant in MODELLED]
     with processes(jobs) as pool:
         searches = {m.name: pool.submit(_search, m.name, seconds) for m in modelled}
-        hunts = {m.name: pool.submit(_simulate, m.name, first) for m in rarest_first}
+        hunts = {m.name: pool.submit(_simulate, m.name, first) for m in mutants}
         all_of_them: list[Future[Any]] = [*searches.values(), *hunts.values()]
         for _ in track(as_completed(all_of_them), "Hunting", len(all_of_them), transient=True):
             pass

@@ -18,13 +18,11 @@ class Mutant:
 
     made: derived from the part of a node that it stands in for. is_of_ten: it breaks a safety
     property of the paper, and is one of the ten that must be found. kind, adapt, steps: as
-    `simulator.run` takes them. first: of a mistake that one in a hundred seeds shows, a seed that
-    did: there the tests begin.
+    `simulator.run` takes them.
     """
 
     made: type
     is_of_ten: bool = False
-    first: int = 1
     kind: type[World] = World
     adapt: Callable[[Any], None] | None = None
     steps: int = STEPS

@@ -81,13 +81,13 @@ class TermAndVoteWrittenApart(WatchedStore):
     """
 
     def append(self, save, term, vote, first, entries, doubt=None):  # type: ignore[no-untyped-def]
-        if save and self.life:
+        if self.life:
             self.life.writes(Write(save, term, vote, first, list(entries)))
+        if save:
             Store.append(self, True, term, self.vote, 0, (), doubt)
-            Store.append(self, True, term, vote, first, entries, doubt)
+        Store.append(self, save, term, vote, first, entries, doubt)
+        if self.life:
             self.life.has_written()
-        else:
-            super().append(save, term, vote, first, entries, doubt)
 
 
 class EntriesWrittenBeforeTheTerm(WatchedStore):
@@ -259,14 +259,14 @@ MUTANTS = [
     Mutant(TermNotSavedBeforeTheAnswer),
     Mutant(FirstTermNeverSaved),
     Mutant(TermBeginsAnewAtAStart),
-    Mutant(TermAndVoteWrittenApart, first=34),
-    Mutant(EntriesWrittenBeforeTheTerm, first=36),
+    Mutant(TermAndVoteWrittenApart),
+    Mutant(EntriesWrittenBeforeTheTerm),
     Mutant(AcknowledgedBeforeDurable, is_of_ten=True),
     Mutant(WritesStayInACache),
     Mutant(FailedWritesPassForDone),
     Mutant(AllThatIsFoundIsCommitted),
-    Mutant(DamageIgnored, first=9),
-    Mutant(DoubtForgottenAtOnce, first=42),
+    Mutant(DamageIgnored),
+    Mutant(DoubtForgottenAtOnce),
     Mutant(TrustWithoutAskingTheOthers, kind=ForgetfulWorld, adapt=with_old_leaders),
     Mutant(DoubtfulAnswersCount),
 ]

@@ -12,7 +12,7 @@ SEEDS = 20
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_the_simulator_finds(mutant: Mutant) -> None:
-    assert simulate(mutant, mutant.first, SEEDS)
+    assert simulate(mutant, 1, SEEDS)
 
 
 def test_it_finds_nothing_without_them() -> None:

@@ -17,7 +17,7 @@ from tests.cluster.specification.simulated import Traced, recorded, refined
 from tests.cluster.specification.trace import Event, Found, Letter, State
 
 SEEDS = 3
-MOST_SEEDS = 60  # of a mistake; most show in one of the first three
+MOST_SEEDS = 400  # of a mistake; most show in one of the first three
 STEPS = 2500
 REAL_S = 1.0
 KILLS = 1
@@ -87,7 +87,7 @@ BROKEN_BY = {
 @pytest.mark.parametrize("name", BROKEN_BY)
 def test_a_mistaken_core_is_refused(name: str) -> None:
     mutant = mistake(name)
-    for seed in range(mutant.first, mutant.first + MOST_SEEDS):
+    for seed in range(1, 1 + MOST_SEEDS):
         world, _ = recorded(seed, mutant.steps, mutant.kind, mutant.parts, mutant.adapt)
         try:
             refined(world)

@@ -550,3 +550,27 @@ async def settled(call, *args):
             return await call(*args)
         except board_client.ClusterError:
             continue
+
+
+def test_a_command_is_not_taken_for_a_copy_of_one_with_an_unknown_outcome() -> None:
+    world = World(lambda data: [TIMEOUT_MS + 500] if data[-3:] == b"old" else [TRAVEL_MS])
+
+    async def program(client):
+        await unknown(client.put(b"k", b"old"))
+        await world.sleep_ms(1000)
+        assert world.value() == b"old"
+        await client.put(b"k", b"new")
+
+    world.run(program)
+
+    assert world.value() == b"new"
+
+
+def test_a_follower_that_lags_or_is_stuck_submits_nothing() -> None:
+    lagging, stuck = World(), World()
+    lagging.goal = lambda: 100
+    stuck.stuck = True
+
+    for world in lagging, stuck:
+        assert isinstance(world.failure(put), NotCommitted)
+        assert not world.submitted and not world.opened

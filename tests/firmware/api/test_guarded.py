@@ -139,3 +139,13 @@ def test_a_traceback_goes_to_the_nodes_logger() -> None:
         events = LoggedEvents(1, Logger())
 
     assert not LoggedHost(Faulty()).guard.is_valid(b"a") and errors == [KeyError]
+
+
+def test_a_snapshot_copies_the_chunks_that_the_app_may_change() -> None:
+    notes = Notes()
+    notes.notes.append(bytearray(b"a"))
+    chunks = Host(notes).guard.snapshot()
+
+    notes.notes[0][0] = 0
+
+    assert list(chunks) == [b"a"]

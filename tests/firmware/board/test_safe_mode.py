@@ -17,6 +17,7 @@ from board.record import HAS_APP  # noqa: E402
 from board.supervision import halt, safe_mode  # noqa: E402
 from board.supervision.safe_mode import Lives, begin_life  # noqa: E402
 from raft.interpreter import ticks_ms  # noqa: E402
+from raft.refusals import StoreError  # noqa: E402
 
 SECOND_MS = 1000
 LONG_MS = safe_mode.WITHIN_MS
@@ -134,6 +135,16 @@ def test_safe_mode_only_follows_a_life_without_the_app() -> None:
         assert not is_loop(board.lives)
 
     board.crashes()
+
+    assert is_loop(board.lives)
+
+
+def test_damage_to_the_log_is_not_blamed_on_the_app() -> None:
+    board = Board()
+    for _ in range(safe_mode.CRASHES):
+        board.lives.record[HAS_APP] = 1
+        board.lives.crashed(StoreError("damaged"))
+        board.lives = begin_life()
 
     assert is_loop(board.lives)
 

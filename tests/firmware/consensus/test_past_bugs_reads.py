@@ -1,7 +1,7 @@
 """Bugs that other projects had: reads that return what is no longer true."""
 
 from raft.consensus.core import HEARTBEAT_MS, LEADER, NotLeader
-from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY
+from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, READ_REPLY
 from tests.firmware.consensus.group import HIGH_MS, Group, Member, settled_leader
 from tests.support.asserts import raises
 
@@ -205,3 +205,19 @@ def test_a_single_node_and_a_pair_answer_reads() -> None:
     assert pair.reads == []
     pair.hear(APPEND_REPLY, 2, 1, index=1, ctx=request.ctx)
     assert pair.reads == [("b", 1)]
+
+
+def test_a_late_reply_of_the_leader_confirms_no_later_read_of_a_follower() -> None:
+    """etcd#20418, between a follower and its leader"""
+    node = Member(2, VOTERS)
+    node.hear(APPEND, 1, 1)
+    node.core.read("first")
+    node.work()
+    (request,) = node.take()
+    node.hear(READ_REPLY, 1, 1, index=1, ctx=request.ctx)
+    node.core.read("second")
+    node.work()
+
+    node.hear(READ_REPLY, 1, 1, index=1, ctx=request.ctx)
+
+    assert node.reads == [("first", 1)]

@@ -206,6 +206,14 @@ def test_whoever_has_a_higher_priority_leads_as_soon_as_it_has_been_steady() -> 
     assert checks >= STEADY
 
 
+def test_an_overfull_node_is_not_preferred() -> None:
+    node = preferring({1: 1, 2: 0, 3: 9})
+    node.core.leading.peers[3].is_overfull = True
+
+    for _ in range(3 * STEADY * CHECK_MS // HEARTBEAT_MS):
+        assert told(beat(node, 2, 3)) == []
+
+
 def test_one_that_comes_and_goes_is_not_preferred() -> None:
     node = preferring({1: 1, 2: 0, 3: 9})
 

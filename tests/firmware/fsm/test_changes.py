@@ -446,3 +446,12 @@ def test_an_index_that_the_cluster_never_had_is_gone_once_a_read_has_confirmed_t
     machine.watching.tick()
 
     assert machine.answers() == [("wiped", GONE, 2)]
+
+
+def test_a_watch_is_gone_if_the_only_change_that_it_misses_is_a_deletion():
+    machine = Machine(2 * CHANGE_RAM_BYTES)  # It keeps one change.
+    machine.apply(put(b"a"), requests.delete(b"a"), put(b"b"))
+
+    machine.ask("late", 1)
+
+    assert machine.answers() == [("late", GONE, 2)]

@@ -418,3 +418,23 @@ def test_pages_of_keys_of_any_length_are_complete_and_in_order():
         found += page
 
     assert found == keys
+
+
+def test_a_reset_leaves_no_key_in_any_bucket() -> None:
+    machine = empty()
+    for number in range(1000):
+        machine.apply(requests.put(b"k%d" % number, b"v"), NOW)
+
+    machine.reset()
+
+    assert keys(machine) == ([], False)
+
+
+def test_a_snapshot_of_a_store_with_a_lock_has_no_later_write() -> None:
+    machine = filled(a=b"1")
+    machine.apply(requests.lock(b"door", b"me", 10), NOW)
+    before, chunks = list(machine.snapshot()), machine.snapshot()
+
+    machine.apply(requests.put(b"a", b"2"), NOW)
+
+    assert list(chunks) == before

@@ -440,3 +440,15 @@ def test_copies_of_one_command_are_known_by_session_and_number() -> None:
     assert head_of(one) == head_of(entry(8, command(1, 1, b"a")))  # two leaders have stamped it
     assert head_of(one) != head_of(entry(7, command(1, 2, b"a")))
     assert head_of(one) != head_of(entry(7, command(2, 1, b"a")))
+
+
+def test_a_copy_of_a_command_gets_the_same_result_after_a_snapshot() -> None:
+    replica, restored = Replica(), Replica()
+    sent = command(replica.open(), 1, b"a")
+    result = replica.apply(sent)
+
+    restored.sessions.reset()
+    for chunk in replica.sessions.snapshot():
+        restored.sessions.restore(chunk)
+
+    assert restored.sessions.known_result(sent) == result

@@ -4,6 +4,7 @@ from raft import requests
 from raft.consensus.replication import STREAM
 from raft.fsm import sessions
 from raft.node import Node
+from raft.refusals import Refused
 from raft.wire import access
 from raft.wire.client_codec import Caller
 from raft.wire.messages import (
@@ -11,16 +12,19 @@ from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,
     COMMAND,
+    LOST,
     NOT_LEADER,
     OK,
     OUT,
     PRE_VOTE_REPLY,
     READ,
+    READ_REPLY,
     REFUSED,
     VOTE_REPLY,
     WRITE,
 )
 from tests.firmware.consensus.group import CLUSTER, letter
+from tests.support.asserts import raises
 from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 from tests.support.sealing import caller_of, codec_to
@@ -186,3 +190,70 @@ def test_copies_of_a_request_open_one_session_whenever_they_come() -> None:
     other = answer(8)
     assert other[2] == OK and other[4] != first[4]
     assert node.core.log.last == before + 2
+
+
+def send(node: Node, client: Caller, kind: int, number: int, payload: bytes) -> "list[bytes]":
+    """Returns the list that gets the node's replies."""
+    clients = node.service.endpoint = Clients()
+    clients.requests.append(bytes(client.frame(client.request(node.id, kind, number, payload))))
+    node._hear_clients()
+    return clients.answers
+
+
+def receive(node: Node, message) -> None:
+    node.core.step(message)
+    node._drive()
+
+
+def test_a_read_waits_until_the_entry_at_its_index_is_applied() -> None:
+    node = second_of_three()
+    client = caller_of(node)
+    entries = [(1, COMMAND, sessions.entry(0, sessions.OPEN))]
+    receive(node, letter(APPEND, 1, 2, 1))
+    replies = send(node, client, READ, 7, bytes((ANY,)) + requests.get_query(b"k"))
+
+    receive(node, letter(READ_REPLY, 1, 2, 1, index=1, ctx=node.core._question))
+    assert replies == []
+    receive(node, letter(APPEND, 1, 2, 1, commit=1, entries=entries))
+
+    assert [client.read(data)[1:3] for data in replies] == [(7, OK)]
+
+
+def test_a_write_in_the_log_of_a_deposed_leader_has_an_unknown_outcome() -> None:
+    node = second_of_three()
+    client = caller_of(node)
+    node.core.tick(1000)
+    node._drive()
+    for kind in PRE_VOTE_REPLY, VOTE_REPLY, APPEND_REPLY:
+        receive(node, letter(kind, 1, 2, 1, 1))
+    for _ in range(100):  # until it has logged the cluster's table
+        node._propose_due()
+        node._drive()
+        receive(node, letter(APPEND_REPLY, 1, 2, 1, node.core.log.last))
+    replies = send(node, client, WRITE, 7, sessions.OPEN)
+    assert node.core.log.last == node.applied + 1
+
+    receive(node, letter(APPEND, 3, 2, 2))
+
+    assert [client.read(data)[1:3] for data in replies] == [(7, LOST)]
+
+
+def test_two_clusters_give_different_ids_to_sessions_at_the_same_index() -> None:
+    indexes, ids = set(), set()
+    for node in alone(), alone():
+        client = caller_of(node)
+        (reply,) = send(node, client, WRITE, 7, sessions.OPEN)
+        indexes.add(node.applied)
+        ids.add(bytes(client.read(reply)[4][1:5]))
+
+    assert len(indexes) == 1 and len(ids) == 2
+
+
+def test_no_command_gets_an_index_beyond_the_documented_last_one() -> None:
+    node, data = alone(), sessions.entry(0, sessions.OPEN)
+    node.core.log.last = (1 << 30) - (1 << 20) - 1
+    node.core.admit(data)
+
+    node.core.log.last += 1
+
+    assert "last index" in str(raises(Refused, node.core.admit, data))

@@ -70,6 +70,17 @@ def test_a_leader_proposes_what_is_not_in_its_log_yet() -> None:
     assert found == [logged(1), logged(2)]
 
 
+def test_a_command_of_an_app_enters_no_log_that_has_too_much_uncommitted() -> None:
+    node = settled_leader()
+    node.core.uncommitted_bytes = len(logged(1))
+    before = node.log.last
+
+    node.core.submit(logged(1))
+    node.hear(RESCUE, 2, node.core.term, entries=[(1, COMMAND, logged(2))])
+
+    assert node.log.last == before + 1
+
+
 def test_a_programs_read_is_answered_as_a_clients_is() -> None:
     node = node_that_leads(Told())
     answers: list[tuple[int, bytes]] = []

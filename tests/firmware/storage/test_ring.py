@@ -59,6 +59,17 @@ def test_the_first_hard_state_ever_is_durable() -> None:
     assert (found.term, found.vote, found.last) == (1, 2, 0)
 
 
+def test_no_entry_is_saved_before_the_term_and_vote_of_its_write() -> None:
+    flash, store = new_store()
+    store.append(True, 1, 0, 0, ())
+    for cut in range(STATE_BYTES + record_bytes(4)):
+        halted = flash.copy()
+        halted.power_bytes = cut
+        raises(PowerCut, Write(True, 2, 3, 1, [(2, COMMAND, b"data")]).to, Store(halted, NODE))
+        found = opened(halted)
+        assert not found.last or (found.term, found.vote) == (2, 3)
+
+
 def test_term_and_vote_are_saved_together_or_not_at_all() -> None:
     # hashicorp/raft#661, willemt/raft#47: a new term with the vote of the old one
     flash, store = new_store()

@@ -89,7 +89,8 @@ class Owner:
 
     def pumping(self) -> int:
         """The board whose output is shown as on."""
-        return int(self.browser.one(".board:has(.pill.on)").get_attribute("data-board") or 0)
+        board = ".board:has(.pill.on)"  # The page may redraw it between the two calls.
+        return int(self.browser.wait(lambda: self.browser.one(board).get_attribute("data-board")))
 
     def stop_the_run(self) -> None:
         """Presses again if the outcome is another, as it may be during an election."""

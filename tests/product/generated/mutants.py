@@ -7,83 +7,83 @@ _OVERRUN_IS_FORGOTTEN = "raft.schedules.run", "if taking.is_abandoned:", "if Fal
 
 
 class Mutant:
-    """seed: one that shows it. says: a part of that failure. edits: see `product.mutants.edited`.
+    """says: a part of a seed's failure. edits: see `product.mutants.edited`.
 
     needs: what the description of a seed's plan must contain, in parts between `&`.
     """
 
-    def __init__(self, seed, needs, says, *edits):
-        self.seed, self.needs, self.says, self.edits = seed, needs, says, edits
+    def __init__(self, needs, says, *edits):
+        self.needs, self.says, self.edits = needs, says, edits
 
 
 GENERATED_MUTANTS = {
     "borrowed-pump-stays-on": Mutant(
-        40, "borrows", "outside a run",
+        "borrows", "outside a run",
         ("raft.locks.job", "jobs = self.node.known_jobs.values()", "jobs = [self]"),
     ),
     "stray-task-switches-on": Mutant(
-        47, "stray task&storm", "outside a run",
+        "stray task&storm", "outside a run",
         ("board.app.outputs", "if self.job.schedule or holder in holders:", "if False:"),
     ),
     "overrun-is-resumed": Mutant(
-        60, "overrun&resume=True", "after an overrun",
+        "overrun&resume=True", "after an overrun",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "0 < output.max_on_ms < output.skipped_ms", "False"),
     ),
     "hang-is-resumed": Mutant(
-        28, "hang&resume=True", "no further run",
+        "hang&resume=True", "no further run",
         _OVERRUN_IS_FORGOTTEN, (REPLAY, "self._stuck_polls += 1", "pass"),
     ),
     "place-is-a-sum-of-seconds": Mutant(
-        12, "takeover", "pin",
+        "takeover", "pin",
         *_NO_PLACE,
     ),
     "trail-is-not-compared": Mutant(
-        164, "steps=(Step(type='zone if set&takeover", "pin",
+        "steps=(Step(type='zone if set&takeover", "pin",
         (REPLAY, "run.trail != self._trail", "False"),
     ),
     "parallel-sleeps-are-resumed": Mutant(
-        11, "parallel&takeover", "pin",
+        "parallel&takeover", "pin",
         ("raft.schedules.resume", "if self.sleepers:", "if False:"),
         (REPLAY, "if run.sleepers > 1:", "if False:"), *_NO_PLACE,
     ),
     "lead-time-is-skipped": Mutant(
-        76, "lead'&takeover", "lead time",
+        "lead'&takeover", "lead time",
         ("raft.schedules.leads", "self._leads.append(new)", "pass"),
     ),
     "run-without-progress-is-resumed": Mutant(
-        555, "resume=False&storm", "too long",
+        "resume=False&storm", "too long",
         ("raft.schedules.decision", " and record.booked_s:", ":"),
     ),
     "moved-run-vanishes": Mutant(
-        26, "moved", "results for",
+        "moved", "results for",
         ("raft.schedules.daily", "= moved(self, record)", "= 0"),
     ),
     "board-that-gives-way-starves-the-others": Mutant(
-        63, "bad_spare", "no further run",
+        "bad_spare", "no further run",
         ("raft.locks.backoff", "bool(board) and board not in self._boards", "True"),
     ),
     "computer-takes-the-pump": Mutant(
-        13, "computer_first", "never got its step",
+        "computer_first", "never got its step",
         ("spectator", "self.decline(output.job)", "pass"),
     ),
     "client-waits-for-old-ttl": Mutant(
-        2, "repair", "no further run",
+        "repair", "no further run",
         ("raft.locks.locking", "min(seconds, self.ttl_s)", "seconds"),
     ),
     "any-reading-is-believed": Mutant(
-        9, "wrong_times", "off by",
+        "wrong_times", "off by",
         ("raft.daytime.readings", "(clock.is_settled or is_outranked)", "False"),
     ),
     "bad-setting-is-used": Mutant(
-        19, "is_declared=True&storm", "pin",
+        "is_declared=True&storm", "pin",
         ("raft.settings.setting", "fitting(row, decoded(seen))", "decoded(seen)"),
     ),
     "dead-relay-goes-unnoticed": Mutant(
-        38, "bad_relay", "is dead",
+        "bad_relay", "is dead",
         ("raft.report.job_fields", "return job.fault or", "return"),
     ),
     "repaired-relay-stays-a-problem": Mutant(
-        1, "bad_relay", "all is well",
+        "bad_relay", "all is well",
         ("board.app.proof", "runs and (self._is_stuck or", "self._is_stuck or (False or"),
     ),
 }  # fmt: skip

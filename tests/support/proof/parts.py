@@ -44,9 +44,9 @@ PARTS = (
     ),
     Part(
         "mutants",
-        "the ten classic mistakes are found",
+        "each mistake that is planted in the core is found",
         "tests.cluster.mutants",
-        options="--seconds 200",
+        options="--all --seconds 200",
         short="--seconds 1",
     ),
     Part(
@@ -76,6 +76,13 @@ PARTS = (
         "tests.product",
         options="--pump --seeds 1-200",
         short="--pump --seeds 1-2",
+    ),
+    Part(
+        "search",
+        "random seeds find each fault that is planted in the product",
+        "tests.product.search",
+        options="",
+        short="vote-without-entries-is-not-written",
     ),
     Part(
         "coverage",
