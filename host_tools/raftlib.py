@@ -30,7 +30,7 @@ from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
 from raft.storage.store import Store
 from raft.values import counters, listing, padded, records, summaries
-from raft.wire import access, client_codec, handshake, messages, seal, udp
+from raft.wire import access, board_requests, client_codec, handshake, messages, seal, udp
 
 LEARNER, OUT = "learner", "out"  # what a node without a vote, and a removed one, call their roles
 CLIENT = "client"  # the same of a client board
@@ -49,6 +49,7 @@ __all__ = [
     "StoreError",
     "access",
     "admin",
+    "board_requests",
     "capacity",
     "client_codec",
     "clock",

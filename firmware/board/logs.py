@@ -1,12 +1,12 @@
 """Keeps the latest printed lines for `raftctl logs`. Loaded while somebody reads them.
 
-Its orders stand behind the byte UPDATE in an ADMIN frame, as those of ota/update.py do:
+Its orders stand behind the byte UPDATE in an ADMIN frame, as all of raft/wire/board_requests.py:
 
     u32 any number, u8 what, u32 position
-    LINES    10    from the line with that number on, or from the oldest that is kept. The answer
+    LINES          from the line with that number on, or from the oldest that is kept. The answer
                    has u32 stream, u32 number of its first line, u32 number of the next line to be
                    printed, u32 uptime in ms, the deployment's mark and a line feed, and the lines
-    FAILURE  11    the file of failure.py, from that offset on; nothing at its end
+    FAILURE        the file of failure.py, from that offset on; nothing at its end
 
 An answer begins with "+", or is BUSY. Numbers count within a stream, which is drawn when the first
 reader comes. Reading removes nothing, so a request may be repeated, and several may read.
@@ -19,8 +19,8 @@ import struct
 from board.record import FAILURE_FILE
 from raft.interpreter import draw, free_heap, ticks_diff, ticks_ms
 from raft.limits import LOG_ANSWER_BYTES, LOG_BYTES, SHORT_BYTES
+from raft.wire.board_requests import FAILURE
 
-LINES, FAILURE = 10, 11
 BUSY = b"-busy"
 LINE_BYTES = 200  # a longer line is cut
 AROUND_BYTES = 24  # of heap for each line, beside its text

@@ -4,6 +4,7 @@ import sys
 
 # With the root, because the app may have changed the working directory (failure.py)
 FAILURE_FILE = "/raft-failure.txt" if sys.platform == "esp32" else "raft-failure.txt"
+TASK_CHARACTERS, ERROR_CHARACTERS = 20, 80  # of a failure there, and in the status
 
 # Offsets in the RTC's memory: whether this life runs the app; three bytes and the mark of a task
 # for probation.py; and the mark of the app's task that is running (watched.py).

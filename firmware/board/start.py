@@ -18,8 +18,7 @@ from board.supervision.watched import watch_own_tasks
 from raft.interpreter import APP_CREATES_TASKS, IS_CLIENT, on_stopped_clock
 from raft.loader import BEFORE_OPEN, PREPARATION_CODE, end_stage, free_code
 from raft.report.events import Events
-
-LOG_ORDERS = 10, 11  # of board/logs.py
+from raft.wire.board_requests import FAILURE, LINES, TYPE_AT
 
 
 class Board:
@@ -146,7 +145,7 @@ class Board:
 
     def serve_admin(self, order):
         """Reply to the owner's request for an update, or for the board's output."""
-        if len(order) > 5 and order[5] in LOG_ORDERS:
+        if len(order) > TYPE_AT and order[TYPE_AT] in (LINES, FAILURE):
             if self.tasks.log:
                 return self.tasks.log.answer(order)
             from board import logs

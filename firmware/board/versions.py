@@ -83,7 +83,11 @@ def explain(folder):
         os.stat(folder + FAILURE)
     except OSError:
         why = "the board was reset, or lost its power, before it had run for long enough"
-        if machine.reset_cause() == machine.WDT_RESET and machine.RTC().memory():
+        # The RTC's memory is empty after a power cut, whatever cause an older chip then names.
+        cause = machine.reset_cause() if machine.RTC().memory() else machine.PWRON_RESET
+        if cause == machine.WDT_RESET:
             why = "the watchdog has reset the board: something stood still"
+        elif cause == machine.HARD_RESET:
+            why = "the board has reset itself, by machine.reset() or a crash of MicroPython"
         with open(folder + FAILURE, "w") as f:
             f.write(why)

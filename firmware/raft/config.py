@@ -31,6 +31,7 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.
   Default: none.
 - deployed: the deployment's mark, reported by the `board` event. Default: empty.
+- archive: the hash of `board/modules.bin`. It comes first, where an update reads it. Default: none.
 - desk: for `raftctl node`; see host_tools/virtual/run.py. Default: none.
 
 A client board's file has `client` and perhaps `tls` in `board`, the keys of its `[[client]]`, the

@@ -123,6 +123,7 @@ class Asked:
     and would lose; the latter in place of MicroPython. refusal: why nothing may be written to it.
     psram: the types of PSRAM that it may have. is_released: whether Bluetooth's memory is; None
     without MicroPython. needs_flashing: it lacks a usable prompt or a partition for the log.
+    failing: the tasks that keep failing, and `app` if the main program has failed.
     """
 
     port: str
@@ -141,6 +142,7 @@ class Asked:
     psram: tuple[str, ...] = ANY_PSRAM
     is_released: bool | None = None
     needs_flashing: bool = False
+    failing: tuple[str, ...] = ()
 
     @property
     def bluetooth(self) -> str:
@@ -153,6 +155,11 @@ class Asked:
     def is_running(self) -> bool:
         """Whether a node of ours runs there."""
         return self.runs not in (AT_REPL, OTHER, STUBBORN, NOTHING)
+
+    @property
+    def is_blank(self) -> bool:
+        """Whether it has no node, program or files that it could lose."""
+        return self.node is None and not (self.files or self.program)
 
     @property
     def takes_part(self) -> bool:
@@ -241,6 +248,7 @@ def ask(name: str, may_reset: bool = True) -> Asked:
     answer, heard = _greet(name)
     if answer:
         said = answer.facts
+        failing = [*str(said.get("failing", "")).split(","), "app" * (said.get("app") == "failed")]
         return Asked(
             name, chip_of(said["chip"]), with_colons(said["mac"]),
             said["interpreter"].rpartition("_")[2], answer.node, said["role"], said["deployed"],
@@ -248,7 +256,7 @@ def ask(name: str, may_reset: bool = True) -> Asked:
             int(said.get("term", 0)),
             # A running node is not suspected of unused PSRAM: a new kind would cost it its log.
             psram=(QUAD, OCTAL) if int(said.get("heap", 0)) >= PSRAM_BYTES else (NO_PSRAM,),
-            is_released="released" in said,
+            is_released="released" in said, failing=tuple(filter(None, failing)),
         )  # fmt: skip
     reset = Resetter(bool(heard))
     shown = None

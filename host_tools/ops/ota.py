@@ -12,13 +12,10 @@ from host_tools.client.connection import Asking
 from host_tools.client.pending import Each, Question, Steps, text
 from host_tools.config.cluster import AUTO, Cluster
 from host_tools.ops import quorum
-from host_tools.ops.ota_window import OUT_OF_TURN, Window
+from host_tools.ops.ota_window import Window
 from host_tools.raftlib import CLIENT, LEARNER, OUT, admin, draw, messages
+from host_tools.raftlib import board_requests as wire
 
-# Orders, as the board has them
-BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
-FACTS = 12
-DONE = b"+"
 ANSWER_S = 10.0  # for a board that erases flash, on a bad network
 BEGIN_S = 60.0  # for a board to restart without its app
 
@@ -54,7 +51,7 @@ class Updater(Asking):
 
     def order(self, node: int, what: int, data: bytes = b"") -> bytes:
         """What the board answers. Raises UpdateError."""
-        deadline = self.now() + BEGIN_S if what == BEGIN else 0.0
+        deadline = self.now() + BEGIN_S if what == wire.BEGIN else 0.0
         return self._checked(node, self._run(_ask(node, self._numbered(what, data), deadline)))
 
     def orders(self, node: int, orders: Iterable[tuple[int, bytes]]) -> bytes:
@@ -77,9 +74,9 @@ class Updater(Asking):
                 "when it does"
             )
         status, answer = reply
-        if status == messages.OK and answer[:1] == DONE:
+        if status == messages.OK and answer[:1] == wire.DONE:
             return bytes(answer[1:])
-        if answer == OUT_OF_TURN:
+        if answer == wire.OUT_OF_TURN:
             raise BrokenOff(
                 f"node {node} has restarted meanwhile, or somebody else deploys to it; it goes on "
                 "with what it has: deploy again"

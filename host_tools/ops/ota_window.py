@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from host_tools.client.pending import Question
 from host_tools.client.protocol import Exchange
+from host_tools.raftlib import board_requests as wire
 from host_tools.raftlib import messages
 
-OUT_OF_TURN = b"-out of turn"
 SIZE = 3  # orders in flight: each that waits on a board takes 1.8 KB of its radio's memory
 GAP_S = 0.015  # between two of them, so that they arrive in order; a board takes longer for each
 LEAST_WAIT_S = 0.3  # the longest erase of a board's flash
@@ -60,13 +60,13 @@ class Window(Question):
         place = self._places[number]
         if node != self._node or place < self._done or status == messages.BUSY:
             return
-        if result == OUT_OF_TURN:
+        if result == wire.OUT_OF_TURN:
             # An order before it was lost, or the answer to this one. If that is all that the board
             # says to the whole window again and again, it has restarted.
             self._refused += 1
             if self._refused < 8 * SIZE:
                 return
-        if status != messages.OK or result[:1] != b"+" or place == len(self._orders) - 1:
+        if status != messages.OK or result[:1] != wire.DONE or place == len(self._orders) - 1:
             self.answers.append((status, bytes(result)))
             asks.tell(self, is_over=True)
             return

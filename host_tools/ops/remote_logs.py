@@ -15,12 +15,12 @@ from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.log_parser import UNPRINTABLE, Item, LogParser
 from host_tools.ops import client_boards
-from host_tools.ops.ota import DONE, Updater
+from host_tools.ops.ota import Updater
+from host_tools.raftlib import board_requests as wire
 from host_tools.raftlib import messages
 from host_tools.toolchain import symbols
 
 NETWORK = "network"  # in the place of a port
-LINES, FAILURE = 10, 11
 BUSY = b"-busy"
 HEAD = struct.Struct("<IIII")
 MAX_FAILURE_BYTES = 16384
@@ -66,7 +66,7 @@ def _order(asks: Updater, node: int, what: int, position: int) -> bytes:
         if reply is None:
             raise Unreadable("gone", "doesn't answer")
         status, answer = reply
-        if status == messages.OK and answer[:1] == DONE:
+        if status == messages.OK and answer[:1] == wire.DONE:
             return bytes(answer[1:])
         if status == messages.REFUSED:
             why = f"refuses ({text(answer)}): logs need the cluster's key, in secrets.toml"
@@ -79,7 +79,7 @@ def _order(asks: Updater, node: int, what: int, position: int) -> bytes:
 
 def page(asks: Updater, node: int, number: int) -> Page:
     """From the line with that number on. Raises Unreadable."""
-    answer = _order(asks, node, LINES, number)
+    answer = _order(asks, node, wire.LINES, number)
     deployed, *lines, _ = answer[HEAD.size :].split(b"\n")
     stream, first, end, uptime_ms = HEAD.unpack_from(answer)
     return Page(stream, first, end, uptime_ms, deployed.decode(errors="replace"), lines)
@@ -88,7 +88,7 @@ def page(asks: Updater, node: int, number: int) -> Page:
 def last_failure(asks: Updater, node: int, known: symbols.Symbols | None) -> tuple[str, str]:
     """(task, traceback); both empty if there is none. Raises Unreadable."""
     data = b""
-    while len(data) < MAX_FAILURE_BYTES and (piece := _order(asks, node, FAILURE, len(data))):
+    while len(data) < MAX_FAILURE_BYTES and (piece := _order(asks, node, wire.FAILURE, len(data))):
         data += piece
     lines = [UNPRINTABLE.sub("\ufffd", line) for line in data.decode(errors="replace").splitlines()]
     if not lines:

@@ -114,6 +114,17 @@ def note_run(folder: Path, node: int) -> None:
         _write(folder, node, content | {"has_run": True})
 
 
+def note_failure(folder: Path, node: int, earlier: Sequence[Sequence[str]]) -> None:
+    """What was deployed last has failed. earlier: the problems that the board had before."""
+    if content := _read(folder, node):
+        _write(folder, node, content | {"has_run": False, "earlier": earlier})
+
+
+def earlier_problems(folder: Path, node: int) -> list[list[str]] | None:
+    """As given to `note_failure`; None if it wasn't called for the last deployment."""
+    return _read(folder, node).get("earlier")
+
+
 def was_deployed(folder: Path, node: int) -> bool:
     """Whether that board was ever deployed to from this folder."""
     return bool(_read(folder, node))
@@ -131,10 +142,9 @@ def outputs(folder: Path, node: int, deployed: str = "") -> list[list[Any]] | No
     return content.get("outputs") if deployed in ("", content.get("deployed")) else None
 
 
-def app_hash(folder: Path, node: int, deployed: str) -> str:
-    """As given to `save` for that deployment; empty if it wasn't kept."""
-    content = _read(folder, node)
-    return str(content.get("app", "")) if content.get("deployed") == deployed else ""
+def app_hash(folder: Path, node: int) -> str:
+    """As given to `save` for the last deployment; empty if it wasn't kept."""
+    return str(_read(folder, node).get("app", ""))
 
 
 def exist(folder: Path, node: int) -> bool:

@@ -13,7 +13,7 @@ from typing import Any
 
 from host_tools.client import connection, discovery, hints
 from host_tools.ops import quorum
-from host_tools.ops.deploy import job_check, order
+from host_tools.ops.deploy import judge, order
 from host_tools.raftlib import client_codec
 from tests.boards.world import World
 from tests.support.waiting import PATIENCE_S
@@ -143,7 +143,7 @@ class Outside:
 TAKEN = (
     (client_codec.draw.__globals__, "os"), (vars(connection), "os"), (vars(connection), "time"),
     (vars(connection), "connect"), (vars(order), "time"), (vars(discovery), "own_networks"),
-    (vars(hints), "board_names"), (vars(job_check), "time"), (vars(quorum), "time"),
+    (vars(hints), "board_names"), (vars(judge), "time"), (vars(quorum), "time"),
 )  # fmt: skip
 OWN = [names[name] for names, name in TAKEN]
 

@@ -16,7 +16,7 @@ from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
 from host_tools.ops.deploy.board_files import CONFIG
-from host_tools.ops.deploy.plan import built, config_of, files, record_capacity
+from host_tools.ops.deploy.plan import built, config_file, config_of, files, record_capacity
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
@@ -88,11 +88,8 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
     """Make its file system anew; what else is in that flash stays. more: files of somebody's."""
     kind = kind_of(described, node)
     own = config(described, node)
-    contents = {
-        **files(own, described.folder),
-        CONFIG: json.dumps(own, ensure_ascii=False).encode(),
-        **more,
-    }
+    made = files(own, described.folder)
+    contents = {**made, CONFIG: config_file(own, made), **more}
     record_capacity(described.folder, own)
     vfs = kind.partition(VFS)
     with tempfile.TemporaryDirectory() as folder:

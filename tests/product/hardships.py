@@ -5,8 +5,8 @@ import struct
 from contextlib import suppress
 
 from host_tools.client import ClusterError
-from host_tools.ops import ota, remote_logs
-from host_tools.raftlib import admin, kv
+from host_tools.ops import ota
+from host_tools.raftlib import admin, board_requests, kv
 from raft.storage.sector import HEADER_BYTES, SECTOR_BYTES
 from tests.product import events
 from tests.product.age import CHURNED
@@ -37,9 +37,9 @@ def crowd(run):
 def _read_logs(run):
     """As `raftctl logs` does."""
     for board in run.nodes():
-        order = struct.pack("<BIBI", admin.UPDATE, 0, remote_logs.LINES, 0)
+        order = struct.pack("<BIBI", admin.UPDATE, 0, board_requests.LINES, 0)
         reply = run.admin._run(ota._ask(board.id, order, 0.0))
-        run.count("logs read", bool(reply) and reply[1][:1] == ota.DONE)
+        run.count("logs read", bool(reply) and reply[1][:1] == board_requests.DONE)
 
 
 def churn(run):

@@ -7,22 +7,27 @@ import sys
 
 from board import versions
 from raft.interpreter import NAME, free_heap
+from raft.loader import keep_status_code, unload_idle
+from raft.wire.board_requests import BEGIN, FACTS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
 
-LAYOUT = 3  # of the files (manual/storage.md)
+LAYOUT = 4  # of the files (manual/storage.md)
 
 
-def as_json(tasks: "Tasks", with_room: bool) -> bytes:
-    """with_room: add `free`, the free bytes of the file system, and `levels` (board/levels.py).
+def as_json(tasks: "Tasks", request: int) -> bytes:
+    """The reply to FACTS, BEGIN_SMALL or BEGIN.
 
-    littlefs can take seconds to count the bytes, so a board must hand its duties over first.
+    Only the last has `free`, because littlefs can take seconds to count its free bytes.
     """
+    keep_status_code(False)  # That code gives way to an update's, so it counts as free.
+    unload_idle()
     gc.collect()
     facts = {
         "reuses": True,
+        "small": True,
         "layout": LAYOUT,
         "heap": free_heap(),
         "interpreter": NAME,
@@ -31,10 +36,11 @@ def as_json(tasks: "Tasks", with_room: bool) -> bytes:
         "deployed": tasks.node.about.get("deployed"),  # type: ignore[attr-defined]
         "rom": "/rom" in sys.path,
     }
-    if with_room:
+    if request != FACTS:
         from board.levels import recorded_levels
 
         facts["levels"] = list(recorded_levels()[0])
+    if request == BEGIN:
         size, _, _, free = os.statvfs("/")[:4]
         facts["free"] = size * free
     return json.dumps(facts).encode()

@@ -1,8 +1,8 @@
-"""Frees a board of its duties before it takes raftctl's orders (update.py).
+"""Frees a board of its duties before it takes raftctl's requests for an update (update.py).
 
-Writing files can stall a board for seconds. So a leader first transfers its leadership, and the
-board restarts without its app, which gives its locks back and frees the heap for the update.
-It loads as little as possible until then, because that app may have filled the heap.
+Writing files can stall a board for seconds. So a leader first transfers its leadership. Unless the
+update is small, the board then restarts without its app, which gives its locks back and frees the
+heap. It loads as little as possible until then, because that app may have filled the heap.
 """
 
 import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
@@ -12,39 +12,64 @@ import machine
 
 from board.supervision.safe_mode import END, UPDATING
 from raft.loader import keep
+from raft.wire.board_requests import (
+    BEGIN,
+    BEGIN_SMALL,
+    DATA_AT,
+    DONE,
+    FACTS,
+    FAILED,
+    OUT_OF_TURN,
+    ROLL_BACK,
+    TYPE_AT,
+    WHY,
+)
 
-BEGIN, WHY, FACTS = b"\0", b"\x08", b"\x0c"
 REASON_BYTES = 512
 
 
 def answer(tasks, order) -> "bytes | None":
     """The reply to an order. With None the board doesn't reply, and the host repeats the order."""
-    what, is_updating = order[5:6], tasks.lives.is_updating
+    if len(order) < DATA_AT:
+        return OUT_OF_TURN
+    what, trial = order[TYPE_AT], tasks.lives.trial
     # Files can't replace code in ROMFS, so such a board doesn't have the code for an update.
     if what == FACTS or what == BEGIN and "/rom" in sys.path:
         from board.ota.facts import as_json
 
-        return _reply_of(lambda: as_json(tasks, what == BEGIN))  # raftctl 0.4.0 expects the room
+        return _reply_of(lambda: as_json(tasks, what))
+    if what == WHY:
+        return _reply_of(_failure)
+    if what == ROLL_BACK and trial and order[DATA_AT:] == tasks.node.about["deployed"].encode():
+        trial.fail("the version has failed on another board")
+        return DONE
+    # On trial, an update would overwrite the version that the board may still need.
+    if what == BEGIN or tasks.open_update or what == BEGIN_SMALL and not trial:
+        return _hand_over(tasks, order, what == BEGIN and not tasks.lives.is_updating)
+    return OUT_OF_TURN  # It is a late copy, such as of the one that has started this trial.
+
+
+def _hand_over(tasks, order, must_restart: bool) -> "bytes | None":
     try:
-        from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
+        from board.supervision.halt import restart, transfers_leadership
     except MemoryError:
-        if what == BEGIN:  # Its locks then have to expire, as after any other reset.
+        if must_restart:  # Its locks then have to expire, as after any other reset.
             tasks.lives.record[END] = UPDATING
             tasks.lives.note_running(b"")
             machine.reset()
         return None
-    if what != WHY and (is_updating or what == BEGIN):
-        if transfers_leadership(tasks.node):
-            return None
-        if not is_updating:
-            restart(tasks, machine.reset, UPDATING)
-            return None
-        from board.ota.update import take
+    if transfers_leadership(tasks.node):
+        return None
+    if must_restart:
+        restart(tasks, machine.reset, UPDATING)
+        return None
+    keep(__name__)
+    if not tasks.open_update:
+        keep("board.supervision.halt")
+        from board.ota.update import Update
 
-        keep(__name__)
-        return take(tasks, order)
-    # Any other order is a late copy, such as of the one that has started this version's trial.
-    return _reply_of(_failure) if what == WHY else OUT_OF_TURN
+        Update(tasks)
+    return tasks.open_update.take(order)
 
 
 def _failure() -> bytes:
@@ -57,6 +82,6 @@ def _failure() -> bytes:
 
 def _reply_of(read) -> bytes:
     try:
-        return b"+" + read()
+        return DONE + read()
     except (OSError, MemoryError) as e:
-        return b"-" + repr(e).encode()
+        return FAILED + repr(e).encode()

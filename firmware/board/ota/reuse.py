@@ -16,21 +16,24 @@ from board.versions import FAILURE
 LIST = "raft-list.new"  # of the version that comes
 WHOLE_LIST = "raft-list.txt"  # the same, from when the folder is whole until it is changed again
 HASH_DIGITS = 32
+ARCHIVE = "board/modules.bin"
+CONFIG = "raft-node.json"  # It begins with the hash of the archive that came with it.
 FOLDER_TYPE = 0x4000  # of `os.ilistdir`
 SMALL = (1 << 30) - 1  # such numbers take no heap
 
 
-def fill(there: str, here: str, root: str, piece, missing: bytearray):
+def fill(there: str, sources: tuple, root: str, piece, missing: bytearray):
     """Make the folder `there` hold what its list names, and nothing else.
 
-    here: the folder of the version that runs. piece: a buffer. missing: gets a byte for each line
-    of the list, 1 if that file has to be sent.
+    sources: the folders of whole versions to copy from. piece: a buffer. missing: gets a byte for
+    each line of the list, 1 if that file has to be sent.
     """
     # The root comes later in sys.path. If the firmware that came by cable is the same, it serves.
     is_shared = True
     for digest, path in _listed(there + LIST):
         if is_shared and _is_firmware(path):
-            is_shared = yield from _has(root + path, digest, piece)
+            is_shared = yield from _version_has(root, path, digest, piece)
+    was_whole = _exists(there + WHOLE_LIST)
     kept, is_tidy = _compared(there, is_shared)
     for name in WHOLE_LIST, FAILURE:
         if _exists(there + name):
@@ -43,9 +46,10 @@ def fill(there: str, here: str, root: str, piece, missing: bytearray):
         yield from _prune(there, wanted)
     for digest, path in _listed(there + LIST):
         is_there = kept[len(missing)] or is_shared and _is_firmware(path)
-        is_there = is_there or (yield from _has(there + path, digest, piece))
-        for source in (here, root) if here != root else (here,):
-            if not is_there and (yield from _has(source + path, digest, piece)):
+        if not is_there and (path != ARCHIVE or sources and not was_whole):
+            is_there = yield from _has(there + path, digest, piece)
+        for source in sources:
+            if not is_there and (yield from _version_has(source, path, digest, piece)):
                 yield from _copy(source + path, there + path, piece)
                 is_there = yield from _has(there + path, digest, piece)
         missing.append(0 if is_there else 1)
@@ -114,6 +118,17 @@ def _is_firmware(path: str) -> bool:
 
 def _number(path: str) -> int:
     return crc32(path.encode()) & SMALL
+
+
+def _version_has(folder: str, path: str, digest: str, piece):
+    """As `_has`, for a whole version. Its archive isn't read, because that takes seconds."""
+    if path != ARCHIVE:
+        return (yield from _has(folder + path, digest, piece))
+    try:
+        with io.open(folder + CONFIG, "rb") as file:
+            return digest.encode() in file.read(2 * HASH_DIGITS) and _exists(folder + path)
+    except OSError:
+        return False
 
 
 def _has(path: str, digest: str, piece):

@@ -1,6 +1,6 @@
 """The first life of a version that came by the network: whether it is any good.
 
-It is good when the node has known a leader, and nothing beside it has failed, for WELL_S, and the
+It is good when the node has known a leader, and nothing new has failed, for WELL_S, and the
 heap then has room for a further update. Otherwise the board restarts with the previous version
 (board/versions.py). The code for the trial's end is loaded only then: a heap may be nearly full.
 """
@@ -9,7 +9,7 @@ import os
 import sys
 
 from board.radio.health import measure_radio
-from board.record import FAILURE_FILE, HAS_APP
+from board.record import FAILURE_FILE, HAS_APP, TASK_CHARACTERS
 from board.supervision import safe_mode
 from raft.interpreter import IS_CLIENT, free_heap, ticks_diff, ticks_ms
 
@@ -18,6 +18,9 @@ MOST_S = 120  # for all of that: the network and the other nodes may take their 
 LOW_HEAP_S = 5  # A heap may be low for so long, as during a snapshot.
 # An update needs about 4,000 free bytes to start. The end of the trial frees the other half.
 MIN_FREE_BYTES = 2000
+# In the version's folder: a line for each failure that the board had before, which is a prefix of
+# the task's name, a tab and the error (host_tools/ops/deploy/regressions.py)
+EXCUSED = "raft-excused.txt"
 
 
 class Trial:
@@ -38,6 +41,20 @@ class Trial:
         self._folder = folder
         self._began = self._well_since = ticks_ms()
         self._was_well = False
+        try:
+            with open(folder + EXCUSED, encoding="utf-8") as file:
+                self._excused = file.read().split("\n")
+        except OSError:
+            self._excused = []
+
+    def excuses(self, task: str, error: BaseException) -> bool:
+        """Whether that failure says nothing about this version."""
+        if task != "app" and getattr(error, "is_outage", False):
+            self._was_well = False  # The trial starts again, as it does without a leader.
+            return True
+        line = "%s\t%r" % (task[:TASK_CHARACTERS], error)
+        is_known = any([line.startswith(known) for known in self._excused])
+        return is_known and not isinstance(error, MemoryError)
 
     def step(self):
         """Look whether all is well."""
@@ -109,7 +126,10 @@ class Trial:
         versions.note(self._folder, versions.GOOD, "", "")
         self.node.about.pop("trial")
         if self.node.about.pop("last_failure", None):  # of the version before
-            os.remove(FAILURE_FILE)
+            try:
+                os.remove(FAILURE_FILE)
+            except OSError:
+                pass  # A full file system had no room for it.
         if not IS_CLIENT:
             self.node.review_in = 1  # now it may announce all that this version can do
             self.node.published = 0

@@ -1,31 +1,4 @@
-"""Takes in a new version of all that was deployed, while the node goes on without its app.
-
-An order is what stands behind the byte UPDATE in an ADMIN frame of the cluster's owner:
-
-    u32 number, u8 what, and
-    BEGIN    0           what there is: JSON (facts.py)
-    CLEAR    1           remove one file, or folder, that is left in the new version's place
-    SUM      2, path     SHA-256 of that file of the version that runs; nothing if there is none
-    FILE     3, path     begin with that file of the new version
-    DATA     4, bytes    append them
-    COPY     5, path     append what comes next in that file of the version that runs; without a
-                         path, in the same file. At the file's end it appends nothing
-    CHECK    6           end the file: SHA-256 of what lies in the flash
-    SWITCH   7, mark     all files are there: start anew, with them (board/versions.py). Without a
-                         mark it abandons the update, and restarts the board with its app
-    WHY      8           what the version that came last has failed with: text, its end. This order
-                         needs no BEGIN, and no turn (orders.py)
-    REUSE    9           keep or copy the files that the new version's list names (reuse.py). Is
-                         answered with "." while that goes on, then with "=" and a byte for each
-                         file: 1 if it has to be sent
-    FACTS    12          the same as BEGIN, without `free`. Like WHY, it leaves the app running
-
-With an absolute path, SUM and COPY read a module in the archive that runs (board/archive.py).
-
-BEGIN has any number, each order after it the next one. One that comes again gets the same answer,
-and one that comes early or late is refused, so several may be in flight. An answer begins with
-DONE, or FAILED and why. After CLEAR and COPY it tells whether there is more.
-"""
+"""Receives a new version while the node goes on. raft/wire/board_requests.py has the protocol."""
 
 import asyncio
 import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
@@ -38,13 +11,26 @@ import machine
 from board import versions
 from board.ota.facts import as_json
 from board.ota.reuse import FOLDER_TYPE, create, fill, seal
-from board.supervision.halt import OUT_OF_TURN, restart, transfers_leadership
+from board.supervision.halt import restart, transfers_leadership
 from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
 from raft.loader import keep
+from raft.wire.board_requests import (
+    BEGIN,
+    BEGIN_SMALL,
+    CHECK,
+    CLEAR,
+    COPY,
+    DATA,
+    DATA_AT,
+    DONE,
+    FAILED,
+    FILE,
+    OUT_OF_TURN,
+    REUSE,
+    SUM,
+    SWITCH,
+)
 
-BEGIN, CLEAR, SUM, FILE, DATA, COPY, CHECK, SWITCH, WHY, REUSE = range(10)
-DONE, FAILED = b"+", b"-"
-HEAD_BYTES = 6
 PIECE_BYTES = 512  # that are read at a time
 BURST_MS = 20  # of REUSE, before the node has its turn
 QUIET_MS = 1000  # without an order; each of those transfers leadership too (orders.py)
@@ -54,8 +40,7 @@ MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest co
 
 def start_update(tasks, node, has_app: bool) -> None:
     """Call this in a life for an update, before the node runs. has_app: by the configuration."""
-    tasks.parts.append(Update(tasks))
-    _keep_shared_code()
+    Update(tasks)
     if has_app:
         tasks.lives.facts.update({"left_out": "app", "cause": "update"})
         if not IS_CLIENT:
@@ -80,18 +65,8 @@ class AbsentMachine:
         pass
 
 
-def take(tasks, order):
-    """The answer to an order. tasks: see `Update`."""
-    parts = tasks.parts
-    for part in parts:
-        if part.NAME == Update.NAME:
-            return part.take(order)
-    parts.append(Update(tasks))
-    return parts[-1].take(order)
-
-
 class Update:
-    """tasks: the board's tasks.Tasks; it is one of their parts until the board restarts."""
+    """tasks: the board's tasks.Tasks; this becomes their `open_update`, and one of their parts."""
 
     NAME = "update"
     EVERY = 2  # steps: a quarter of a second
@@ -101,7 +76,8 @@ class Update:
         self._heard = ticks_ms()  # the latest order
         self._reusing = None  # the task of REUSE
         self._reused = b"."  # its answer, or the error that it has ended with
-        self._is_over = False
+        self._is_small = not tasks.lives.is_updating  # Then the app is still running.
+        self._is_over = self._has_switched = False
         self._number = -1  # of the latest order
         self._answer = b""
         self._path = ""
@@ -112,14 +88,22 @@ class Update:
         self._folders = here, versions.FOLDERS[here == versions.FOLDERS[0]]
         self._here = versions.ROOT + here
         self._there = versions.ROOT + self._folders[1]
+        tasks.parts.append(self)
+        tasks.open_update = self
+        _keep_shared_code()
 
     def step(self):
-        """Restart with the app when the update is over, or the host has gone away."""
+        """End the update when it is over, or when the host has gone away."""
         _keep_shared_code()
         idle_ms = ticks_diff(ticks_ms(), self._heard)
         if self._is_over or idle_ms > IDLE_MS:
-            restart(self._tasks, machine.reset)
-        elif idle_ms > QUIET_MS:
+            if self._has_switched or not self._is_small:
+                return restart(self._tasks, machine.reset)
+            self._tasks.open_update = None
+            self._tasks.parts.remove(self)
+            self._stop_reusing()
+            self._close()
+        elif idle_ms > QUIET_MS and not self._is_small:
             transfers_leadership(self._tasks.node)  # without its app it can't do a leader's work
 
     def take(self, order):
@@ -127,12 +111,13 @@ class Update:
         behind = self._number - number
         if behind == 0:
             return self._answer
-        if behind != -1 and (what != BEGIN or 0 < behind < MANY):
+        is_start = what in (BEGIN, BEGIN_SMALL) and not 0 < behind < MANY
+        if self._has_switched or not (is_start or behind == -1):
             return OUT_OF_TURN
         self._heard = ticks_ms()
         self._number = number
         try:
-            self._answer = DONE + self._do(what, order[HEAD_BYTES:])
+            self._answer = DONE + self._do(what, order[DATA_AT:])
         except (OSError, MemoryError, ImportError) as e:
             self._answer = FAILED + repr(e).encode()
         return self._answer
@@ -156,6 +141,7 @@ class Update:
                 if self._reusing:
                     seal(self._there)
                 versions.note(self._folders[1], versions.NEW, self._folders[0], str(data, "utf-8"))
+                self._has_switched = True
             self._is_over = True
         elif what == REUSE:
             self._reusing = self._reusing or asyncio.create_task(self._reuse())
@@ -164,12 +150,14 @@ class Update:
             return self._reused
         else:
             self._stop_reusing()
-            return as_json(self._tasks, True)
+            self._is_over = False
+            return as_json(self._tasks, what)
         return b""
 
     async def _reuse(self):
         missing = bytearray()
-        work = fill(self._there, self._here, versions.ROOT, self._piece, missing)
+        sources = () if self._is_small else (self._here, versions.ROOT)
+        work = fill(self._there, sources, versions.ROOT, self._piece, missing)
         began = ticks_ms()
         try:
             for _ in work:

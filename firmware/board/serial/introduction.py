@@ -22,6 +22,11 @@ def introduce(node, events, deployed, wifi, counts):
     if node:
         core = node.core
         facts.update(role=core.role_name(), term=core.term, leader=core.leader)
+        runner = getattr(node, "runner", None)
+        if runner and runner.has_failures:
+            from raft.report.task_fields import task_fields
+
+            facts["failing"] = ",".join(task_fields(node).get("failing", ()))
         if "gone_back" in node.about:
             facts["gone_back"] = node.about["gone_back"]
     if not node or wifi and not (wifi.has_joined or node.core.leader):

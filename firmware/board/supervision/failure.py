@@ -7,10 +7,9 @@ survives a power cut, and a deployment removes it. Loaded at the first failure.
 import io
 import sys
 
-from board.record import FAILURE_FILE
+from board.record import ERROR_CHARACTERS, FAILURE_FILE, TASK_CHARACTERS
 from raft.interpreter import IS_CPYTHON, ticks_diff, ticks_ms
 
-TASK_CHARACTERS, ERROR_CHARACTERS = 20, 80
 PAUSE_MS = 60000  # between two writes: a task may fail every second for months
 
 _written_at = None

@@ -20,7 +20,6 @@ THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
 LOOKUP_MS = 25000  # lwIP waits 7 s for each of three name servers; see host_tools/device/repl.py
 LONG_MS = 3600 * 1000
 FIRST_REST_S, MAX_REST_S = 60, 900  # in safe mode after crashes
-OUT_OF_TURN = b"-out of turn"  # the answer to an order of raftctl (ota/update.py)
 
 
 def end_well(how=WELL):

@@ -19,9 +19,10 @@ class Tasks(Runner):
     probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     log: None unless somebody reads what the board prints (logs.py).
     restarting: None, or the task that ends the jobs and resets the board (halt.py).
+    open_update: None unless the board is receiving an update (ota/update.py).
     """
 
-    probation = scale = log = restarting = None
+    probation = scale = log = restarting = open_update = None
     _untold = 0
 
     def __init__(self, events, lives):
@@ -46,7 +47,7 @@ class Tasks(Runner):
             print_exception(error)
             self._events("failure", task=name, error=repr(error), count=count)
             self._untold = 0
-            if self.lives.trial:
+            if self.lives.trial and not self.lives.trial.excuses(name, error):
                 return self.lives.trial.fail(error)
             from board.supervision.failure import keep
 

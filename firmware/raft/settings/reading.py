@@ -160,6 +160,8 @@ class Reading:
             except Exception as e:
                 if not has_failed:
                     self._node.events("no_sample", name=self.row[NAME], error=repr(e))
+                    if type(e) in MISTAKES and self._node.runner:  # This ends an update's trial.
+                        self._node.runner.failed(self.row[NAME], e)
                 has_failed = True
             await sleep_ms(self._interval_ms // SAMPLES)
 

@@ -26,11 +26,14 @@ from host_tools.device.detect import Asked, Silent
 from host_tools.ops import page
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
-from host_tools.ops.deploy.rollout import Rollout, precheck
+from host_tools.ops.deploy.preparation import flash_blank_boards, precheck
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.text import UNTOLD
 from host_tools.toolchain import building
 from host_tools.ui import tables
 from host_tools.ui.progress import reporting
+
+ON_TRIAL = "on trial for up to 20 s more; a failure or a power cut until then rolls a board back"
 
 nodes_argument = click.argument(
     "nodes", nargs=-1, metavar="[NODES|PORTS]", shell_complete=completion.nodes
@@ -39,7 +42,8 @@ force_option = click.option(
     "--force",
     is_flag=True,
     help="Check the files even of nodes that seem up to date, and deploy an app that seems too "
-    "large, or that changes an output's lock or safe level.",
+    "large, or that changes an output's lock or safe level. Accept the problems that the "
+    "boards have now.",
 )
 at_once_option = click.option(
     "--at-once", is_flag=True, help="Restart all running nodes at the same time."
@@ -133,9 +137,9 @@ def deploy(
 
     The app in cluster.toml is deployed with all files in its folder. It is refused if it is too
     large for a board's memory, or leaves too little for the stored keys and values; --check prints
-    the figures. If it fails in its first seconds on one board, the others don't get it. That
-    board also leads for a moment if the app has a leader_only job. At the end, the app's jobs are
-    watched; if one keeps failing, the exit status is 2.
+    the figures. If a board with the new version has a problem that it didn't have before, no
+    further board gets it, and the exit status is 2. The first board also leads for a moment if
+    the app has a leader_only job. The last lines name the jobs that have yet to run.
 
     A change of an output's lock or safe level is refused if it could close two relays at once. A
     stored value that a new declaration of its setting doesn't allow gets a warning.
@@ -182,16 +186,18 @@ def _roll_out(
     jobs = [] if firmwares is None else precheck(described, nodes, found, firmwares)
     if not jobs or not all(job.problem for job in jobs):
         _announce_build(jobs)
+        with reporting(console, as_json) as report:
+            flashed = flash_blank_boards(jobs, described, secrets, firmwares or (), baud, report)
         check.refuse_unequal_machines(described)
         check.warn(described, is_flashing=firmwares is not None)
         with reporting(console, as_json) as report:
             rollout = Rollout(described, secrets, firmwares, force, at_once, report, baud)
-            jobs = rollout.run(nodes, found)
+            jobs = rollout.run(nodes, found, flashed)
     failed = [job for job in jobs if job.problem]
     changed = [job for job in jobs if job.written and job.address and not job.problem]
     check.tidy_settings(described, [job.member.id for job in changed])
     for job in jobs:
-        for note in job.notes:
+        for note in [note for note in job.notes if note not in job.untried]:
             click.echo(f"warning: {job.member.title}: {note}", err=True)
     if firmwares is not None:
         faults = known_faults.among((job.member.title, job.micropython, _chip(job)) for job in jobs)
@@ -215,6 +221,10 @@ def _roll_out(
         if firmwares is not None and on_cable and not any(job.problem for job in on_cable):
             if line := one_cable.next_step(described, found):
                 click.echo(line)
+    if on_trial := [job.member.title for job in jobs if job.is_on_trial]:
+        click.echo(f"note: {', '.join(on_trial)}: {ON_TRIAL}", err=True)
+    for line in dict.fromkeys(line for job in jobs for line in job.untried):
+        click.echo(f"note: {line}", err=True)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
 
@@ -301,8 +311,9 @@ def _done(job: Job) -> str:
     if job.problem and not job.asked and not job.reached and job.was_tried:
         return "not found"
     if job.problem:
-        failed = "its app fails" if job.failure else "failed" if job.was_tried else "not tried"
-        return ", ".join([*done, failed])
+        causes = ["its app fails"] if job.failure and job.is_app_blamed else []
+        causes += ["rolled back"] if job.has_rolled_back else []
+        return ", ".join(done + (causes or ["failed" if job.was_tried else "not tried"]))
     count = len(job.written)
     done.append(f"{count} file{'s' if count != 1 else ''} written" if count else "no file written")
     done += [f"{job.room_kb} KB for keys and values"] if job.room_kb else []

@@ -4,7 +4,8 @@
 - survey.py: what each board has, and whether it needs anything.
 - plan.py: what one board gets: configuration, memory and files.
 - order.py: which boards go first, and when a running node may be restarted.
-- install.py: flashes MicroPython, for `up`.
+- judge.py: whether the new version works, by the rule of regressions.py and with job_check.py.
+- install.py: flashes MicroPython, for `up`. preparation.py does so while the firmware is linked.
 - cable.py: carries out a plan over USB, with measure.py, board_files.py and boot_check.py.
 - network.py: carries out a plan over Wi-Fi, with transfer.py.
 """

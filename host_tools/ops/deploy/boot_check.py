@@ -1,7 +1,7 @@
 """Waits until a board's node is up, and its program has come through its first seconds."""
 
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -13,6 +13,7 @@ from host_tools.device import app_failures, ports, usb
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.repl import ReplError
 from host_tools.ops.deploy.outcome import DeployError, Heap
+from host_tools.ops.deploy.regressions import NAME_CHARACTERS, OF_BOARD
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain.symbols import Symbols
 
@@ -23,11 +24,6 @@ TRIES = 3  # failed attempts to join the network, after which it won't
 FULL_DBM = 20  # of transmit power (firmware/board/radio/retry.py)
 LIVES = 3  # a program may bring its node down twice, then that runs without it (blame.py)
 WATCH_MS = 5000  # of a node's life, in which its program may fail yet
-# What fails beside a node, and is no part of a program (firmware/board/)
-OF_BOARD = (
-    "beat", "console", "espnow", "led", "link", "links", "lives", "peers",
-    "log", "probation", "relaunch", "watchdog", "wifi",
-)  # fmt: skip
 
 
 @dataclass(frozen=True)
@@ -44,13 +40,19 @@ class Started:
 
 
 def until_up(
-    port: str, line: serial.Serial, config: Mapping[str, Any], known: Symbols, is_led: bool
+    port: str,
+    line: serial.Serial,
+    config: Mapping[str, Any],
+    known: Symbols,
+    is_led: bool,
+    excused: Sequence[str] = (),
 ) -> Started:
     """Wait until the node has started, or has a leader, too; and until its program has run a while.
 
-    config: `raft-node.json`. known: the symbols of what runs there. Raises ReplError, DeployError.
+    config: `raft-node.json`. known: the symbols of what runs there. excused: see
+    `regressions.excused`. Raises ReplError, DeployError.
     """
-    start = _Start(port, config, is_led)
+    start = _Start(port, config, is_led, excused)
     end = time.monotonic() + UP_S
     with closing(_Console(port, line)) as console:
         while time.monotonic() < end and start.failed_joins < TRIES:
@@ -106,7 +108,10 @@ class _Console:
 class _Start:
     """What is known of a start. is_anew: the board has just begun, once more. lives: how often."""
 
-    def __init__(self, port: str, config: Mapping[str, Any], is_led: bool) -> None:
+    def __init__(
+        self, port: str, config: Mapping[str, Any], is_led: bool, excused: Sequence[str] = ()
+    ) -> None:
+        self._excused = tuple(line.replace(" ", "_") for line in excused)  # as in an event
         self.failed_joins = 0
         self.is_anew = False
         self.lives = 0
@@ -143,7 +148,7 @@ class _Start:
             self._trouble = item.text.rpartition("\n")[2]
         elif what == "start":
             self._has_begun = True
-        elif what == "failure" and facts.get("task") not in OF_BOARD:
+        elif what == "failure" and self._counts(str(facts.get("task")), str(facts.get("error"))):
             self._failure = self._failure or self._crash or self._said or str(facts.get("error"))
         elif what == "blamed" and facts["left_out"] != "nothing":
             self._failure = self._failure or self._crash or app_failures.blame(facts)
@@ -193,6 +198,11 @@ class _Start:
             self._trouble = "it hears no leader"
         self._has_leader = self._has_leader or what == "leader" or bool(facts.get("leader"))
         return self._is_up and (not self._program or self._is_seen(item.ms))
+
+    def _counts(self, task: str, error: str) -> bool:
+        """Whether that failure is the app's, and new."""
+        is_excused = f"{task[:NAME_CHARACTERS]}\t{error}".startswith(self._excused)
+        return task not in OF_BOARD and (not is_excused or error.startswith("MemoryError"))
 
     @property
     def _is_up(self) -> bool:

@@ -1,6 +1,6 @@
 """Carries out a plan by cable: stops the board, writes its files, and waits until it is up."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -59,13 +59,15 @@ def deploy(
     is_led: bool = False,
     force: bool = False,
     refit: Callable[[Repl, Facts], Mapping[str, Any]] | None = None,
+    excused: Sequence[str] = (),
 ) -> Deployed:
     """Make the board with that MAC the node of that configuration, and wait until it is up.
 
     firmware_mark: of the MicroPython image that was flashed; empty leaves it as it is known there.
     folder: where cluster.toml is, for the board's symbols. is_led: wait until it leads or follows,
     too. force: deploy an app that seems too large. refit: measures the stopped board, and gives the
-    configuration for it. Raises PortError, ReplError, DeployError.
+    configuration for it. excused: see `regressions.excused`.
+    Raises PortError, ReplError, DeployError.
     """
     report("stopping what runs", None)
     old_boot = ""
@@ -82,7 +84,7 @@ def deploy(
                 raise ProgramError(why)
             absent = libraries.absent(repl, built(config, folder).missing)
             notes = backup.boot_warnings(old_boot) + check_imports(port, config, absent, folder)
-            written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
+            mark, written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
         except DeployError:
             if old_boot:
                 backup.put_boot_back(repl, old_boot)
@@ -90,13 +92,13 @@ def deploy(
             raise
         report("starting the node", None)
         known = built(config, folder).symbols
-        started = boot_check.until_up(repl.port, repl.restart(), config, known, is_led)
+        started = boot_check.until_up(repl.port, repl.restart(), config, known, is_led, excused)
     heap = started.heap
     failure = started.failure or ("" if force or heap is None else heap.failure)
     if not failure:
         symbols.note_run(folder, config["id"])
     notes += started.notes
-    return Deployed(written, removed, started.has_vote, started.address, failure, heap, notes)
+    return Deployed(written, removed, started.has_vote, started.address, failure, heap, notes, mark)
 
 
 def _bring(
@@ -106,8 +108,8 @@ def _bring(
     firmware_mark: str,
     report: Report,
     folder: Path,
-) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """What was written, and what was removed."""
+) -> tuple[str, tuple[str, ...], tuple[str, ...]]:
+    """The new mark, what was written, and what was removed."""
     firmware_mark = firmware_mark or facts.deployed.partition(".")[2]
     deployed, wanted = contents(config, facts.version, firmware_mark, folder)
     wanted = {**built(config, folder).files, CONFIG: wanted[CONFIG]}
@@ -115,7 +117,7 @@ def _bring(
     report("comparing files", None)
     done = synchronise(repl, wanted, report)
     record(folder, config, deployed, "app" not in config)
-    return done
+    return deployed, *done
 
 
 def _placed(made: Mapping[str, bytes], rom: int, is_small: bool = True) -> dict[str, bytes]:

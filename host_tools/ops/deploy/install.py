@@ -118,6 +118,13 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     if too_large:
         raise ProgramError(too_large)
     plan.check_imports(job.port, job.config, lacking, job.project)
+    flash(job, baud, report)
+
+
+def flash(job: Job, baud: int, report: Report) -> None:
+    """Write the job's image, and wait until it runs. Raises NotUp, FlashError, PortError."""
+    assert job.asked and job.image
+    board = boards.load(job.member.board, project=job.project)
     done = flashing.flash(
         job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
         release=lambda attached: job.releases, erase_files=job.asked.runs == STUBBORN,

@@ -7,8 +7,16 @@ from typing import Any
 
 from host_tools.config.cluster import Member
 from host_tools.device.detect import Asked
-from host_tools.ops.deploy.outcome import Heap, ProgramError
+from host_tools.ops.deploy.outcome import Heap, ProgramError, VersionInDoubt
 from host_tools.ops.ota import Reached
+
+# What to do, by the start of each reason for a rollback that is no fault of the app
+# (firmware/board/versions.py and ota/trial.py)
+REMEDIES = {
+    "the board was reset, or lost its power": "check its supply, and deploy again",
+    "it doesn't join its network": "check the router, and [wifi] in secrets.toml",
+    "its node hears of no leader": "check the other nodes, and your changes of keys and addresses",
+}
 
 
 class NotUp(Exception):
@@ -48,23 +56,45 @@ class Job:
     old_boot: str = ""  # the name under which another program's boot.py was set aside
     written: tuple[str, ...] = ()  # paths on the board
     removed: tuple[str, ...] = ()
+    mark: str = ""  # of the version that it has started
+    is_on_trial: bool = False  # It ends that trial by itself.
+    has_rolled_back: bool = False
     has_vote: bool = False
     room_kb: int | None = None  # for keys and values, where the heap is small
     heap: Heap | None = None  # as the board measured it after the start
     notes: tuple[str, ...] = ()  # warnings, a line each
+    untried: tuple[str, ...] = ()  # those of them that name a job that has yet to run
 
     # What went wrong
     problem: str = ""  # empty if the board is up
     failure: str = ""  # of the app, with its traceback; the node itself runs
+    is_app_blamed: bool = False
     was_tried: bool = True  # False: it was left alone, since the app failed on another board
 
     @property
     def is_done(self) -> bool:
         return self.was_up or self.problem != ""
 
+    @property
+    def was_running(self) -> bool:
+        return bool(self.reached or self.asked and self.asked.is_running)
+
+    @property
+    def old_mark(self) -> str:
+        found = self.reached or self.asked
+        return found.deployed if found else ""
+
+    def roll_back(self, reason: str) -> VersionInDoubt:
+        """Record that the board has rolled back. Returns the error to report."""
+        self.failure, self.has_rolled_back, self.is_on_trial = reason, True, False
+        for start, remedy in REMEDIES.items():
+            if reason.startswith(start):
+                return VersionInDoubt(f"it has rolled back, because {reason}: {remedy}")
+        return self.fail(reason)
+
     def fail(self, failure: str) -> ProgramError:
         """Record that the app fails on this board. Returns the error to report."""
-        self.failure = failure
+        self.failure, self.is_app_blamed = failure, True
         what = f"apps/{self.app}.py" if self.app else "the new version"
         return ProgramError(
             f"{what} fails: {failure.splitlines()[-1]}; correct it, and deploy again"

@@ -3,44 +3,69 @@
 # mypy: allow-untyped-calls
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from host_tools.client import busy
 from host_tools.client.pending import text
+from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import Item
 from host_tools.ops.deploy import plan
-from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError
+from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.deploy.transfer import Transfer, room_for
-from host_tools.ops.ota import ANSWER_S, BEGIN, FACTS, WHY, BrokenOff, Reached, UpdateError, Updater
+from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
+from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive
 from host_tools.toolchain.firmware.linked_firmware import MAIN
 
 LOOK_S = 3.0  # for its status
-PAUSE_S = 0.5  # between two looks
+PAUSE_S = 0.25  # between two looks
 SWITCH_S = 2 * ANSWER_S  # until a board has started anew, if it has heard that it should
 TRIAL_S = 150.0  # until every trial has ended, and freed the heap that an order needs
 GOOD = 0  # the state of an accepted version (firmware/board/versions.py)
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
 # The file with the reason is empty if the board has crashed or lost power while it wrote that.
 NO_REASON = "the board has rolled back without recording why, as it does when it runs out of memory"
+SILENT = (
+    "it has the new version, and isn't heard since: check its power, and see what it says on its "
+    "serial line with `raftctl monitor`"
+)
+SMALL_UPDATE_HEAP_BYTES = 16_000  # Its code and buffers take about 10,000.
+EXCUSED = "raft-excused.txt"  # See firmware/board/ota/trial.py.
+
+
+@dataclass(frozen=True)
+class Guidance:
+    """What a rollout adds to one board's update. Its functions raise to end the update."""
+
+    excused: Sequence[str]  # the failures that the trial ignores (regressions.py)
+    await_turn: Callable[[Report], object]  # returns when the board may restart
+    # It gets the safe levels in the board's NVS, or None from an earlier version.
+    check_levels: Callable[[list[int] | None], None]
+    may_leave: Callable[[Status], bool]  # whether the board may end its trial unwatched
 
 
 class GoneBack(Exception):
-    """The new version has failed there, with this; the one before runs again."""
+    """The new version has failed there, and the one before runs again."""
 
 
-def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float) -> dict[str, Any]:
-    """Wait until the node has found the version of that mark good; its status then.
+def await_trial(
+    places: Iterable[Cluster],
+    node: int,
+    mark: str,
+    switched: float,
+    may_leave: Callable[[Status], bool] = lambda status: False,
+) -> dict[str, Any]:
+    """Wait until the node has accepted the version of that mark, or `may_leave`; its status then.
 
     places: where it may be. switched: when it was told to start that one (s).
     Of a node without the heap for a status, only `start_heap` is known.
-    Raises GoneBack, UpdateError.
+    Raises GoneBack, UpdateError, VersionInDoubt.
     """
     was_busy = False
     with ExitStack() as stack:
@@ -57,8 +82,11 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
                     continue  # it has yet to start anew
                 if status.get("deployed") == mark and "trial" not in status:
                     return status
+                if status.get("deployed") == mark and status["leader"] and "more" not in status:
+                    if may_leave(Status.parse(status)) and (heap := _facts(asks, node).get("heap")):
+                        return status | {"start_heap": (heap, 0)}
                 if status.get("gone_back") == mark:
-                    raise GoneBack(_why(asks, node))
+                    raise GoneBack
                 if status.get("deployed") != mark:
                     raise UpdateError(
                         f"node {node} has not started the new version, and goes on with what it "
@@ -67,27 +95,57 @@ def await_trial(places: Iterable[Cluster], node: int, mark: str, switched: float
             asking[0].pause(PAUSE_S)
     if was_busy:
         raise UpdateError(busy.explained([node], "it is unknown whether it kept the new version"))
-    raise UpdateError(
-        f"node {node} has the new version, and isn't heard since: see what it says on its serial "
-        "line, with `raftctl monitor`"
-    )
+    raise VersionInDoubt(SILENT)
+
+
+def await_earlier_trial(reached: Reached, node: int, report: Report) -> Reached:
+    """A further update would end that trial as a failure. Returns the board as it is then."""
+    status = reached.status
+    with Updater(reached.described, LOOK_S) as asks:
+        end = asks.now() + TRIAL_S
+        while "trial" in status and asks.now() < end:
+            report("waiting for the last update's trial to end", None)
+            asks.pause(PAUSE_S)
+            status = asks.statuses([node]).get(node, status)
+    return replace(reached, status=status)
+
+
+def roll_back(reached: Reached, node: int, mark: str) -> bool:
+    """End the trial of that version as a failure. Returns whether the board has rolled back."""
+    with Updater(reached.places[0], LOOK_S) as asks:
+        asks.ask(node, wire.ROLL_BACK, mark.encode())
+        long_ago = asks.now() - SWITCH_S
+    try:
+        await_trial(reached.places, node, mark, long_ago)
+    except (GoneBack, UpdateError, VersionInDoubt) as e:
+        return isinstance(e, GoneBack)
+    return False
+
+
+def why_rolled_back(places: Iterable[Cluster], config: Mapping[str, Any], folder: Path) -> str:
+    """The reason that the board has recorded, which may be a traceback. Raises DeployError."""
+    node, known = config["id"], plan.built(config, folder).symbols
+    for place in reversed(list(places)):  # The version before is at the last.
+        with suppress(UpdateError), Updater(place) as asks:
+            why = _why(asks, node)
+            return known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
+    raise VersionInDoubt("it has rolled back, and doesn't reply why: deploy again")
 
 
 def _facts(asks: Updater, node: int) -> dict[str, Any]:
     """They take less of the board's heap than a status. Empty if it doesn't send them."""
     try:
-        return dict(json.loads(asks.order(node, FACTS)))
+        return dict(json.loads(asks.order(node, wire.FACTS)))
     except UpdateError:
         return {}
 
 
 def _why(asks: Updater, node: int) -> str:
-    asks.timeout = ANSWER_S
     try:
-        reason = asks.order(node, WHY)
+        reason = asks.order(node, wire.WHY)
     except BrokenOff:  # firmware before layout 3 takes this order only during an update
-        asks.order(node, BEGIN)
-        reason = asks.order(node, WHY)
+        asks.order(node, wire.BEGIN)
+        reason = asks.order(node, wire.WHY)
     return text(reason).strip() or NO_REASON
 
 
@@ -118,7 +176,7 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
         return
     # Firmware before layout 3 refuses this order. `deploy` checks the same once more.
     with suppress(UpdateError), Updater(reached.described) as asks:
-        facts = json.loads(asks.order(node, FACTS))
+        facts = json.loads(asks.order(node, wire.FACTS))
         _check_facts(node, facts, _contents(reached, config, folder)[1])
 
 
@@ -129,7 +187,7 @@ def without_app(reached: Reached, node: int) -> Reached:
     """
     try:
         with Updater(reached.described) as asks:
-            asks.order(node, BEGIN)
+            asks.order(node, wire.BEGIN)
             status = asks.statuses([node]).get(node)
     except UpdateError as e:
         raise DeployError(busy.explained([node], f"it may need a cable ({e})")) from e
@@ -161,17 +219,16 @@ def deploy(
     config: Mapping[str, Any],
     report: Report,
     folder: Path,
-    await_gap: Callable[[Report], object],
-    check_levels: Callable[[list[int] | None], None],
+    guidance: Guidance,
 ) -> Deployed:
     """Let the node run with that `raft-node.json` and its files; whole, or as it was.
 
-    folder: where cluster.toml is, for the board's symbols. await_gap: returns when the board may
-    restart (runs.py). check_levels: gets the safe levels in the board's NVS, or None from an
-    earlier version, before any file changes. Call `check` first. Raises DeployError.
+    folder: where cluster.toml is. Call `check` first. Raises DeployError.
     """
     node = config["id"]
     mark, files = _contents(reached, config, folder)
+    if guidance.excused:
+        files[EXCUSED] = "\n".join(guidance.excused).encode()
     try:
         with Updater(reached.described) as asks:
             members = archive.members(plan.built(config, folder).files)
@@ -179,29 +236,61 @@ def deploy(
 
             def report_wait(step: str, share: float | None) -> None:
                 report(step, share)
-                transfer.keep_open()
+                with suppress(BrokenOff):  # The switch then fails too, and that is reported.
+                    transfer.keep_open()
 
             try:
-                report("making room", None)
-                facts = transfer.facts()
-                check_levels(facts.get("levels"))
-                sent = _bring(transfer, node, facts, files, report)
-                await_gap(report_wait)  # firmware before layout 3 keeps its jobs until the switch
+                is_able = _can_keep_app(asks, node, lambda: guidance.await_turn(report))
+                if not (is_able and _bring_small(transfer, guidance, report)):
+                    guidance.await_turn(report)
+                    report("making room", None)
+                    facts = transfer.facts()
+                    guidance.check_levels(facts.get("levels"))
+                    _bring(transfer, node, facts, files, report)
+                guidance.await_turn(report_wait)
             except BaseException:  # also Ctrl-C
                 transfer.abandon()
                 raise
             switched = transfer.switch(mark)
+        sent = tuple(path for path in transfer.sent if path != EXCUSED)
         report("trying the new version", None)
-        status = await_trial(reached.places, node, mark, switched)
-    except GoneBack as e:
-        why, known = str(e), plan.built(config, folder).symbols
-        told = known.read(Item(0, "", node, "traceback", why, raw=why.encode())).text
-        return Deployed(sent, (), True, "", told)
+        status = await_trial(reached.places, node, mark, switched, guidance.may_leave)
+    except GoneBack:
+        return Deployed(sent, (), True, "", why_rolled_back(reached.places, config, folder))
     except UpdateError as e:
         raise DeployError(str(e)) from e
-    plan.record(folder, config, mark)
     heap = Heap(*status["start_heap"]) if "start_heap" in status else None
-    return Deployed(sent, (), True, "", heap=heap)
+    return Deployed(sent, (), True, "", heap=heap, mark=mark, is_on_trial="trial" in status)
+
+
+def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) -> bool:
+    """Whether the board has the heap for an update beside its app, and has no output on.
+
+    Even a small write may make littlefs compact a folder, which would delay the switching off.
+    """
+
+    def is_idle() -> bool:
+        status = asks.statuses([node]).get(node)
+        if not status or "more" in status or status.get("cause") == "update":
+            return False
+        return not any(is_on for is_on, _ in status.get("active", {}).values())
+
+    facts = _facts(asks, node)
+    if "small" not in facts or (facts["heap"] or 0) < SMALL_UPDATE_HEAP_BYTES:
+        return False
+    if is_idle():
+        return True
+    await_turn()
+    return is_idle()
+
+
+def _bring_small(transfer: Transfer, guidance: Guidance, report: Report) -> bool:
+    """Whether the board has all files. If not, the long way copes or finds the cause."""
+    with suppress(UpdateError):
+        report("comparing files", None)
+        guidance.check_levels(transfer.begin_small()["levels"])
+        return transfer.bring_small(lambda share: report("sending files", share))
+    return False
 
 
 def _bring(
@@ -210,8 +299,8 @@ def _bring(
     facts: Mapping[str, Any],
     files: Mapping[str, bytes],
     report: Report,
-) -> tuple[str, ...]:
-    """Give the node these files; the paths of those that travelled."""
+) -> None:
+    """Give these files to a node that runs without its app."""
     if "reuses" not in facts or facts["free"] < room_for(files):
         transfer.clear()
         facts = transfer.facts()
@@ -224,4 +313,3 @@ def _bring(
         )
     report("comparing files", None)
     transfer.bring(lambda share: report("sending files", share))
-    return tuple(transfer.sent)

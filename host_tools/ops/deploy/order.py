@@ -15,10 +15,12 @@ HEARD_S = 5.0  # until a leader has heard a node that has come up
 CATCH_UP_S = 120.0  # until that node has what was written meanwhile
 
 
-def one_by_one(jobs: Iterable[Job], members: Membership | None) -> list[Job]:
-    """The nodes that take part in the cluster, the leader last."""
+def one_by_one(
+    jobs: Iterable[Job], members: Membership | None, rank: Callable[[Job], tuple[bool, ...]]
+) -> list[Job]:
+    """The nodes that take part in the cluster, by their ranks, and among equals the leader last."""
     running = [job for job in jobs if job.reached or job.asked and job.asked.takes_part]
-    return sorted(running, key=lambda job: _is_leader(job, members))
+    return sorted(running, key=lambda job: (rank(job), _is_leader(job, members)))
 
 
 def _is_leader(job: Job, members: Membership | None) -> bool:
@@ -31,11 +33,15 @@ def _is_leader(job: Job, members: Membership | None) -> bool:
 def batches(jobs: Sequence[Job], up: Iterable[Job] = ()) -> Iterator[list[Job]]:
     """The jobs to do at a time: one alone for each app until that app has run, then the rest.
 
+    Blank boards have no working app to lose, so they all go first and together.
     up: jobs whose apps are known to run. The caller does each batch before it takes the next.
     """
     known = {"", *(job.app for job in up)}
+    blank = [job for job in jobs if job.asked and job.asked.is_blank]
+    yield blank
+    known |= {job.app for job in blank if not job.problem}
     rest = []
-    for job in jobs:
+    for job in [job for job in jobs if job not in blank]:
         if job.is_done or job.app in known:
             rest.append(job)
             continue

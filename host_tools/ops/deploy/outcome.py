@@ -12,7 +12,11 @@ class DeployError(Exception):
     """A board can't be deployed, or doesn't come up; one line that says what to do."""
 
 
-class ProgramError(DeployError):
+class VersionInDoubt(DeployError):
+    """A board hasn't shown that the new version works, so no other board gets it."""
+
+
+class ProgramError(VersionInDoubt):
     """The program can't run, or fails: on other boards, too, most likely."""
 
 
@@ -63,7 +67,8 @@ class Heap(NamedTuple):
 class Deployed:
     """What was done: paths on the board. has_vote: no learner, as far as it has said.
 
-    address: in its network. failure, heap, notes: see `starting.Started`.
+    address: in its network. failure, heap, notes: see `boot_check.Started`. mark: of the new
+    version, if the board runs it.
     """
 
     written: tuple[str, ...]
@@ -73,3 +78,5 @@ class Deployed:
     failure: str = ""
     heap: Heap | None = None
     notes: tuple[str, ...] = ()
+    mark: str = ""
+    is_on_trial: bool = False

@@ -22,6 +22,7 @@ from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, memory_advice, page
 from host_tools.ops.deploy.board_files import CONFIG, sha256
 from host_tools.ops.deploy.outcome import DeployError, ProgramError
+from host_tools.ops.deploy.transfer import HASH_DIGITS
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
 from host_tools.toolchain.analysis import tls
@@ -174,9 +175,16 @@ def contents(
 ) -> tuple[str, dict[str, bytes]]:
     """What tells that deployment, and all its files by their paths. Raises DeployError."""
     deployed = f"{mark(config, micropython, project)}.{firmware_mark}"
+    made = files(config, project)
+    return deployed, {**made, CONFIG: config_file({**config, "deployed": deployed}, made)}
+
+
+def config_file(config: Mapping[str, Any], made: Mapping[str, bytes]) -> bytes:
+    """It begins with the archive's hash, so that an update needn't read that (ota/reuse.py)."""
+    first = {"archive": sha256(made.get(archive.PATH, b""))[:HASH_DIGITS]}
+    rest = json.loads(json.dumps(config, sort_keys=True))
     # MicroPython joins no pair of escapes to one character.
-    text = json.dumps({**config, "deployed": deployed}, sort_keys=True, ensure_ascii=False)
-    return deployed, {**files(config, project), CONFIG: text.encode()}
+    return json.dumps(first | rest, ensure_ascii=False).encode()
 
 
 def too_large(config: Mapping[str, Any], project: Path, has_romfs: bool = False) -> str:

@@ -5,7 +5,9 @@
 2. Bring up the boards on which no node runs, all at the same time.
 3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
    Each restarts between two runs of its schedules (runs.py). Then apply changed priorities.
-4. Bring up the client boards, and watch the app's jobs (job_check.py).
+4. Bring up the client boards.
+
+Before each restart and at the end, the boards that have the new version are judged (judge.py).
 
 A board on USB is deployed to by cable, any other over the network.
 
@@ -38,7 +40,6 @@ from host_tools.ops import board_plan, capacity, client_boards, ota, quorum
 from host_tools.ops.deploy import (
     cable,
     install,
-    job_check,
     measure,
     network,
     order,
@@ -48,36 +49,17 @@ from host_tools.ops.deploy import (
     runs,
 )
 from host_tools.ops.deploy.job import Job, NotTried, NotUp
-from host_tools.ops.deploy.outcome import DeployError, ProgramError
-from host_tools.ops.deploy.survey import check_board, survey
+from host_tools.ops.deploy.judge import Judge
+from host_tools.ops.deploy.outcome import DeployError, ProgramError, VersionInDoubt
+from host_tools.ops.deploy.survey import survey
 from host_tools.ops.members import apply_priorities
-from host_tools.toolchain import building, symbols
-from host_tools.toolchain.analysis.jobs import Jobs
+from host_tools.toolchain import symbols
 from host_tools.toolchain.analysis.outputs import Output
 
 # Called with whose job it is, what is being done, and its share that is done (None: unknown)
 Report = Callable[[str, str, float | None], None]
 
 TROUBLE = (PortError, ReplError, FlashError, DeployError, NotUp, FileError, capacity.TooSmall)
-HAND_BACK_ROUNDS = 3  # of transfers away from a leader whose app fails; one may time out
-
-
-def precheck(
-    described: Cluster,
-    nodes: Iterable[int],
-    found: Sequence[Asked | Silent],
-    firmwares: Sequence[Path],
-) -> list[Job]:
-    """A job for each board of `up`, with any problem that shows before the firmware is linked."""
-    asked = {board.mac: board for board in found if isinstance(board, Asked)}
-    members = [described.everyone[node] for node in dict.fromkeys(nodes)]
-    jobs = [Job(one, asked=asked.get(one.mac), project=described.folder) for one in members]
-    for job in jobs:
-        try:
-            check_board(job, described, firmwares)
-        except TROUBLE as e:
-            job.problem = str(e)
-    return jobs
 
 
 class Rollout:
@@ -105,13 +87,20 @@ class Rollout:
         self._force = force
         self._at_once = at_once
         self._report_as = report
-        self._failed_on: Member | None = None  # the board on which the program has failed
+        self._judge = Judge(described, force)
+        self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
+        self._flashed: dict[int, Job] = {}
+        self._unrecorded: list[Job] = []  # Their boards were on trial, and may still roll back.
 
-    def run(self, nodes: Iterable[int], found: Sequence[Asked | Silent]) -> list[Job]:
+    def run(
+        self, nodes: Iterable[int], found: Sequence[Asked | Silent], flashed: Iterable[Job] = ()
+    ) -> list[Job]:
         """Bring up these nodes and clients on the boards that were found, the nodes first.
 
-        One that fails stops no other, unless its app does. Raises ClusterFileError.
+        One that fails stops no other, unless the new version may be the cause. flashed: from
+        preparation.py. Raises ClusterFileError.
         """
+        self._flashed = {job.member.id: job for job in flashed}
         asked = {board.mac: board for board in found if isinstance(board, Asked)}
         for member in self._cluster.everyone.values():
             if member.mac in asked:
@@ -122,14 +111,20 @@ class Rollout:
         if danger and not self._force:
             return [self._refused(node, asked, danger) for node in wanted]
         members = [node for node in wanted if node in self._cluster.nodes]
-        jobs = self._run_nodes(members, asked) if members else []
-        jobs += self._run_clients([i for i in wanted if i not in members], asked)
+        try:
+            jobs = self._run_nodes(members, asked) if members else []
+            jobs += self._run_clients([i for i in wanted if i not in members], asked)
+            self._judge.finish(partial(self._report_as, ""))
+            self._roll_back_trials()
+        finally:
+            for job in self._unrecorded:
+                if not job.has_rolled_back:
+                    plan.record(job.project, job.config, job.mark)
+            self._judge.record_failure()
         warnings = {board.id: tuple(output_changes.warnings(board)) for board in outputs}
         for job in jobs:
             if job.written:
                 job.notes += tuple(w for w in warnings.get(job.member.id, ()) if w not in job.notes)
-        if not any(job.problem for job in jobs):
-            self._watch_jobs([job for job in jobs if not (job.is_stranger or job.member.sleeps)])
         return jobs
 
     def _run_nodes(self, nodes: list[int], asked: Mapping[str, Asked]) -> list[Job]:
@@ -143,7 +138,8 @@ class Rollout:
         if members or short:
             self._check_rooms(jobs, statuses, short)
 
-        running = [] if self._at_once else order.one_by_one(jobs, members)
+        self._judge.note_before(jobs)
+        running = [] if self._at_once else order.one_by_one(jobs, members, self._judge.rank)
         others = [job for job in jobs if job not in running]
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
         seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
@@ -158,11 +154,10 @@ class Rollout:
             self._each(batch, lambda job: self._deploy(job, is_led and not job.is_stranger))
         majority.seen |= {job.member.id for job in others if job.has_vote} - foreign
 
-        tried = set[str]()  # apps
         for job in running:
             self._each([job], lambda job: self._restart(job, majority))
-            if not job.is_done and job.app not in tried:
-                self._each([job], partial(self._try_as_leader, tried=tried))
+            if not job.is_done:
+                self._judge.try_as_leader(job, self._reporter(job))
 
         if not members and any(job.is_stranger for job in jobs):
             # Only the file was asked. The cluster may answer now, such as with a new key.
@@ -187,9 +182,10 @@ class Rollout:
                     self._reporter(job)("waiting until it wakes", None)
                 job.reached = client_boards.reach(self._cluster, job.member.id)
             self._survey(job)
+            self._judge.note_before([job])
             if not job.was_up:
                 self._check_update(job)
-                self._await_gap(job, self._reporter(job))
+                self._await_turn(job, None, self._reporter(job))
                 self._install(job)
                 self._deploy(job, is_led=False)
 
@@ -236,6 +232,8 @@ class Rollout:
     def _job(self, node: int, asked: Mapping[str, Asked]) -> Job:
         member = self._cluster.everyone[node]
         app = self._cluster.app_of(member).get("name", "")
+        if early := self._flashed.get(node):
+            return replace(early, member=member, app=app)
         return Job(member, app, asked.get(member.mac), project=self._cluster.folder)
 
     def _refused(self, node: int, asked: Mapping[str, Asked], danger: str) -> Job:
@@ -303,13 +301,14 @@ class Rollout:
         """Deploy to a running node, and wait until it has a leader again."""
         node = job.member.id
         self._check_update(job)
+        self._judge.note_before([job])
         majority.release(node, self._reporter(job))
-        if self._await_gap(job, self._reporter(job)):
-            majority.release(node, self._reporter(job))  # the cluster may have changed meanwhile
+        if not job.reached or job.reached.is_busy:  # Any other may get its files before its turn.
+            self._await_turn(job, majority, self._reporter(job))
         if not job.reached:  # over the network it goes on if the deployment fails
             majority.down.add(node)
         self._install(job)
-        self._deploy(job, is_led=not job.is_stranger)
+        self._deploy(job, not job.is_stranger, majority)
         majority.down.discard(node)
         if job.has_vote:
             majority.seen.add(node)
@@ -317,21 +316,46 @@ class Rollout:
     def _check_update(self, job: Job) -> None:
         if job.reached:
             network.check(job.reached, job.config, self._cluster.folder, self._force)
+            job.reached = network.await_earlier_trial(
+                job.reached, job.member.id, self._reporter(job)
+            )
+
+    def _await_turn(
+        self, job: Job, majority: order.Majority | None, report: flashing.Report
+    ) -> None:
+        """Return when the version has shown no fault, and the board is needed for nothing."""
+        if self._at_once:
+            return
+        self._judge.check(report)
+        if not self._judge.culprit and self._await_gap(job, report):
+            self._judge.check(report)
+        self._stop_if_doubted()
+        if majority:
+            majority.release(job.member.id, report)
+
+    def _stop_if_doubted(self) -> None:
+        if (culprit := self._judge.culprit) and not self._at_once:
+            what = "the app fails" if culprit.is_app_blamed else "the update didn't succeed"
+            raise NotTried(f"it was left as it is: {what} on {culprit.member.title}")
 
     def _await_gap(self, job: Job, report: flashing.Report) -> bool:
-        is_running = job.reached or job.asked and job.asked.is_running
-        if self._at_once or not is_running:
+        if not job.was_running or job.member.id in self._interrupted:
             return False
         gap = runs.await_gap(self._cluster, job.member.id, report)
         job.notes += tuple(note for note in gap.notes if note not in job.notes)
+        if gap.notes:
+            self._interrupted.add(job.member.id)
         return gap.has_waited
 
     def _install(self, job: Job) -> None:
+        if early := self._flashed.get(job.member.id):
+            job.port, job.micropython = early.port, early.micropython
+            return
         install.take_over(job, is_flashing=self._firmwares is not None)
         if self._firmwares is not None:
             install.install(job, self._force, self._baud, self._reporter(job))
 
-    def _deploy(self, job: Job, is_led: bool) -> None:
+    def _deploy(self, job: Job, is_led: bool, majority: order.Majority | None = None) -> None:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
@@ -356,13 +380,17 @@ class Rollout:
                     report("writing a snapshot", None)
                     capacity.compact(self._cluster, node)
         if job.reached:
-            await_gap = partial(self._await_gap, job)
-            check = partial(self._check_remote_levels, job, job.reached)
-            done = network.deploy(job.reached, job.config, report, folder, await_gap, check)
+            guidance = network.Guidance(
+                self._judge.excused(job),
+                partial(self._await_turn, job, majority),
+                partial(self._check_remote_levels, job, job.reached),
+                partial(self._judge.has_passed_elsewhere, job),
+            )
+            done = network.deploy(job.reached, job.config, report, folder, guidance)
         else:
             done = cable.deploy(
                 job.port, job.config, job.member.mac, job.firmware_mark, report, folder, is_led,
-                self._force, refit,
+                self._force, refit, self._judge.excused(job),
             )  # fmt: skip
             job.port = usb.current(job.port)
         job.written, job.removed, job.has_vote = done.written, done.removed, done.has_vote
@@ -371,8 +399,14 @@ class Rollout:
         if done.heap and done.heap.warning and "small_heap" in job.config["board"]:
             job.notes += (done.heap.warning,)
         job.room_kb = job.config.get("room_kb")
+        job.mark, job.is_on_trial = done.mark, done.is_on_trial
         if done.failure:
-            raise job.fail(done.failure)
+            raise job.roll_back(done.failure) if job.reached else job.fail(done.failure)
+        if job.is_on_trial:
+            self._unrecorded.append(job)
+        elif job.reached:
+            plan.record(folder, job.config, job.mark)
+        self._judge.watch(job)
 
     def _outputs(self, job: Job) -> frozenset[Output]:
         return plan.outputs(self._cluster.app_of(job.member), job.member.id, job.project)
@@ -387,7 +421,7 @@ class Rollout:
     def _check_remote_levels(
         self, job: Job, reached: ota.Reached, levels: list[int] | None
     ) -> None:
-        """levels: see `network.deploy`. Raises DeployError."""
+        """levels: see `network.Guidance`. Raises DeployError."""
         if self._force or not (outputs := self._outputs(job)):
             return
         olds = output_survey.reported(self._cluster, job.member, reached)
@@ -400,40 +434,21 @@ class Rollout:
                 output_changes.warnings(output_changes.Board(job.member.id, None, outputs))
             )
 
-    # The app's jobs
-
-    def _try_as_leader(self, job: Job, tried: set[str]) -> None:
-        """A board starts as a follower. Before others get its app, let it run what leaders do.
-
-        tried: the apps that were seen to run on a leader. If this board can't lead, such as a
-        learner, its app isn't added, and the next board is tried.
-        """
-        node = job.member.id
-        if not job.has_vote or job.is_stranger or not _jobs_of(job).has_leader_only:
+    def _roll_back_trials(self) -> None:
+        """Take a faulty app off the boards that are still on trial, the latest first."""
+        culprit, majority = self._judge.culprit, order.Majority(self._cluster, set())
+        if not (culprit and culprit.is_app_blamed):
             return
-        self._reporter(job)("trying the app as the leader", None)
-        quorum.await_caught_up(self._cluster.path, node)
-        seen = job_check.watch(self._cluster, {node}, Jobs(True), leader=node)
-        if failure := seen.failures.get(node):
-            # To a named node: a copy of a request for "any other" may hand it back.
-            others = [other for other in self._cluster.nodes if other != node]
-            any(quorum.hand_over(self._cluster.path, other) for other in others * HAND_BACK_ROUNDS)
-            raise job.fail(failure)
-        if not seen.notes:
-            tried.add(job.app)
-
-    def _watch_jobs(self, jobs: list[Job]) -> None:
-        """See the leader and the holders of locks run the app."""
-        owners = {job.member.id: job for job in jobs if _jobs_of(job)}
-        if owners:
-            for job in owners.values():
-                self._reporter(job)("watching the app's jobs", None)
-            wanted = Jobs.joined(map(_jobs_of, owners.values()))
-            seen = job_check.watch(self._cluster, owners.keys(), wanted)
-            for node, failure in seen.failures.items():
-                owners[node].problem = str(owners[node].fail(failure))
-                owners[node].was_up = False
-            owners[min(owners)].notes += seen.notes
+        for job in reversed(self._unrecorded):
+            if not (job.reached and job.is_on_trial and job.app == culprit.app):
+                continue
+            with suppress(NotUp):
+                majority.release(job.member.id, self._reporter(job))
+                self._reporter(job)("rolling back", None)
+                job.has_rolled_back = network.roll_back(job.reached, job.member.id, job.mark)
+                job.is_on_trial = False
+            if job.has_rolled_back and not job.problem:
+                job.problem = f"it was rolled back: the app fails on {culprit.member.title}"
 
     # Helpers
 
@@ -442,16 +457,14 @@ class Rollout:
 
         def attempt(job: Job) -> None:
             try:
-                if self._failed_on is not None and not self._at_once:
-                    raise NotTried(
-                        f"it was left as it is: the app fails on {self._failed_on.title}"
-                    )
+                self._stop_if_doubted()
                 step(job)
             except TROUBLE as e:
                 job.problem = str(e)
                 job.was_tried = not isinstance(e, NotTried)
-                if isinstance(e, ProgramError):
-                    self._failed_on = job.member
+                job.is_app_blamed = isinstance(e, ProgramError)
+                if isinstance(e, VersionInDoubt):
+                    self._judge.culprit = self._judge.culprit or job
                 with suppress(*TROUBLE):  # The job's warning then names the renamed file.
                     install.give_back(job)
 
@@ -476,12 +489,6 @@ class Rollout:
     def _config(self, member: Member) -> dict[str, Any]:
         kind = boards.load(member.board, project=self._cluster.folder)
         return plan.config_of(self._cluster, member, kind, self._secrets)
-
-
-def _jobs_of(job: Job) -> Jobs:
-    """What only one board at a time runs of its app."""
-    chip = boards.load(job.member.board, project=job.project).chip
-    return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()
 
 
 def _mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:

@@ -8,21 +8,8 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from host_tools.ops.ota import (
-    BEGIN,
-    BEGIN_S,
-    CHECK,
-    CLEAR,
-    COPY,
-    DATA,
-    FILE,
-    REUSE,
-    SUM,
-    SWITCH,
-    BrokenOff,
-    UpdateError,
-    Updater,
-)
+from host_tools.ops.ota import BEGIN_S, BrokenOff, UpdateError, Updater
+from host_tools.raftlib import board_requests as wire
 from host_tools.toolchain import archive
 from host_tools.toolchain.apps.app_folder import APPS
 
@@ -31,6 +18,7 @@ LIST, HASH_DIGITS = "raft-list.new", 32  # as in firmware/board/ota/reuse.py
 DATA_BYTES, SMALL_DATA_BYTES, MIN_DATA_BYTES = 1024, 512, 128
 COPY_BYTES = 512  # that a board copies for each order
 ROOMY_HEAP_BYTES = 20_000
+SMALL_FILES, SMALL_BYTES = 4, 16_384  # that a board may receive while its app runs
 BLOCK_BYTES = 4096  # of a board's file system, of which files have some less
 RESTART_PAUSE_S = 0.5
 REUSE_PAUSE_S = 0.1
@@ -59,17 +47,32 @@ class Transfer:
     def facts(self) -> dict[str, Any]:
         """Begin anew; what the board says of itself. Raises UpdateError."""
         try:
-            self._facts = dict(json.loads(self._order(BEGIN)))
+            self._facts = dict(json.loads(self._order(wire.BEGIN)))
         except KeyboardInterrupt:
             # The board may be restarting without its app, and `abandon` needs its reply.
             with suppress(UpdateError):
-                self._facts = dict(json.loads(self._order(BEGIN)))
+                self._facts = dict(json.loads(self._order(wire.BEGIN)))
             raise
         return self._facts
 
+    def begin_small(self) -> dict[str, Any]:
+        """As `facts`, but the board keeps its app running. Raises UpdateError."""
+        self._facts = dict(json.loads(self._order(wire.BEGIN_SMALL)))
+        return self._facts
+
+    def bring_small(self, progress: Callable[[float], None]) -> bool:
+        """As `bring`, unless the board lacks too much. Returns whether it has all files now."""
+        self._data_bytes = SMALL_DATA_BYTES
+        paths = self._missing()
+        if len(paths) > SMALL_FILES or sum(len(self._files[p]) for p in paths) > SMALL_BYTES:
+            self._data_bytes = DATA_BYTES
+            return False
+        self._send(paths, progress)
+        return True
+
     def clear(self) -> None:
         """Make room: what an earlier version has left goes."""
-        while self._order(CLEAR):
+        while self._order(wire.CLEAR):
             pass
 
     def bring(self, progress: Callable[[float], None]) -> None:
@@ -81,7 +84,8 @@ class Transfer:
             self._data_bytes = SMALL_DATA_BYTES
         while True:
             try:
-                return self._bring(progress)
+                paths = self._missing() if "reuses" in self._facts else sorted(self._files)
+                return self._send(paths, progress)
             except BrokenOff:
                 # A board drops a datagram for which its heap has no free block. If it answers,
                 # go on with shorter ones. It keeps the files that have arrived.
@@ -92,8 +96,7 @@ class Transfer:
                     raise  # BEGIN would wait much longer
                 self.facts()
 
-    def _bring(self, progress: Callable[[float], None]) -> None:
-        paths = self._missing() if "reuses" in self._facts else sorted(self._files)
+    def _send(self, paths: list[str], progress: Callable[[float], None]) -> None:
         done, total = 0, sum(len(self._files[path]) for path in paths)
         for path in paths:
             progress(done / max(1, total))
@@ -103,7 +106,7 @@ class Transfer:
                 self._write(path, data, pieces)
                 if path not in self.sent:
                     self.sent.append(path)
-                self.bytes += sum(len(piece) for what, piece in pieces if what == DATA)
+                self.bytes += sum(len(piece) for what, piece in pieces if what == wire.DATA)
             done += len(data)
 
     def _missing(self) -> list[str]:
@@ -113,7 +116,7 @@ class Transfer:
         listed = "".join(lines).encode()
         self._write(LIST, listed, self._pieces(listed))
         end = self._asks.now() + REUSE_S
-        while not (answer := self._order(REUSE)).startswith(b"="):
+        while not (answer := self._order(wire.REUSE)).startswith(b"="):
             if self._asks.now() > end:
                 raise UpdateError(f"node {self._node} doesn't finish copying files: deploy again")
             self._asks.pause(REUSE_PAUSE_S)
@@ -121,7 +124,7 @@ class Transfer:
 
     def _copy(self, path: str, data: bytes) -> bool:
         """Whether a board that doesn't know REUSE has that file, and has copied it."""
-        if self._order(SUM, path.encode()) != _hash(data):
+        if self._order(wire.SUM, path.encode()) != _hash(data):
             return False
         self._write(path, data, _copies(b"", data))
         return True
@@ -132,7 +135,7 @@ class Transfer:
         done = start = 0
         for name, member in self._members.items() if "layout" in self._facts else ():
             path = (archive.MOUNT + name).encode()
-            if self._order(SUM, path) == _hash(member):
+            if self._order(wire.SUM, path) == _hash(member):
                 pieces += self._pieces(data[done:start]) + _copies(path, member)
                 done = start + len(member)
             start += len(member)
@@ -140,10 +143,10 @@ class Transfer:
 
     def _pieces(self, data: bytes) -> list[tuple[int, bytes]]:
         size = self._data_bytes
-        return [(DATA, data[at : at + size]) for at in range(0, len(data), size)]
+        return [(wire.DATA, data[at : at + size]) for at in range(0, len(data), size)]
 
     def _write(self, path: str, data: bytes, pieces: list[tuple[int, bytes]]) -> None:
-        orders = [(FILE, path.encode()), *pieces, (CHECK, b"")]
+        orders = [(wire.FILE, path.encode()), *pieces, (wire.CHECK, b"")]
         if self._asks.orders(self._node, orders) != _hash(data):
             raise UpdateError(
                 f"node {self._node} has not kept {path} as it was sent: its flash may be worn out; "
@@ -154,12 +157,12 @@ class Transfer:
         """Let it start anew, with the new version; when it was told to (s). See `await_trial`."""
         told_at = self._asks.now()
         with suppress(BrokenOff):  # it doesn't wait until its answer has arrived
-            self._order(SWITCH, mark.encode())
+            self._order(wire.SWITCH, mark.encode())
         return told_at
 
     def keep_open(self) -> None:
         """Give an order without effect, since a board drops an update after a minute of silence."""
-        self._order(SUM, LIST.encode())
+        self._order(wire.SUM, LIST.encode())
 
     def abandon(self) -> None:
         """Let the board run its app again, and wait for that, so that the next can leave its jobs.
@@ -169,8 +172,13 @@ class Transfer:
         if "layout" in self._facts:
             with suppress(UpdateError):
                 # After a failure the board may expect another number, and only BEGIN can have any.
-                self._asks.orders(self._node, [(BEGIN, b"")])
-                self._await_restart(self.switch(""))
+                is_app_out = "free" in self._facts
+                self._asks.orders(
+                    self._node, [(wire.BEGIN if is_app_out else wire.BEGIN_SMALL, b"")]
+                )
+                ended = self.switch("")
+                if is_app_out:
+                    self._await_restart(ended)
 
     def _await_restart(self, since: float) -> None:
         while self._asks.now() < since + BEGIN_S:
@@ -185,7 +193,7 @@ class Transfer:
 
 def _copies(path: bytes, data: bytes) -> list[tuple[int, bytes]]:
     """The orders that copy a file with those contents. The last one finds its end."""
-    return [(COPY, path)] * (len(range(0, len(data), COPY_BYTES)) + 1)
+    return [(wire.COPY, path)] * (len(range(0, len(data), COPY_BYTES)) + 1)
 
 
 def _hash(data: bytes) -> bytes:

@@ -1,6 +1,6 @@
 """A board that takes in another version, and loses its power at each write to its files in turn.
 
-    <interpreter> /.../cuts.py
+    <interpreter> /.../cuts.py long|small
 
 It lives through an update: files, switch, first start, and that it is found good. Prints how many
 writes that takes, how often a start after a cut took the old version, and the new one, and the most
@@ -26,18 +26,27 @@ sys.modules["esp32"] = esp32
 import board.levels  # noqa: E402
 from board import versions  # noqa: E402
 from board.ota import reuse, update  # noqa: E402
+from raft.wire import board_requests as wire  # noqa: E402
 
 BLOCK_BYTES, BLOCKS = 4096, 64
 ERASED = b"\xff" * BLOCK_BYTES
 NO_ANSWER = -5  # EIO
 SAME = "board/modules.bin"
+IS_SMALL = sys.argv[1] == "small"  # Then the app stays, and the firmware at the root serves.
+ARCHIVE = b"n" * 9000
+HEAD = ('{"archive": "%s", ' % sha256(ARCHIVE).digest().hex()[: reuse.HASH_DIGITS]).encode()
 OLD = {
-    SAME: b"n" * 9000,
+    SAME: ARCHIVE,
     "raft/__init__.mpy": b"1",
     "apps/a.mpy": b"a" * 700,
-    "config.json": b"old",
+    reuse.CONFIG: HEAD + b"old",
 }
-NEW = {SAME: OLD[SAME], "raft/__init__.mpy": b"2", "apps/b.mpy": b"b" * 5000, "config.json": b"new"}
+NEW = {
+    SAME: ARCHIVE,
+    "raft/__init__.mpy": b"1" if IS_SMALL else b"2",
+    "apps/b.mpy": b"b" * 5000,
+    reuse.CONFIG: HEAD + b"new",
+}
 # In the new version's folder: what is left of an earlier one
 LEFT = {"apps/b.mpy": b"b" * 4999, "apps/b.py": b"stale", "gone/c.mpy": b"c"}
 
@@ -101,7 +110,10 @@ class Host:
     def __init__(self, flash):
         self.most = 0
         self._flash = flash
-        self.parts = []  # as the tasks of a board have
+        # It also stands in for a board's tasks, and their node and lives.
+        self.parts, self.about, self.is_updating = [], {}, not IS_SMALL
+        self.node = self.lives = self
+        update.Update(self)
         self._number = 0
         self._before = b""
 
@@ -109,17 +121,17 @@ class Host:
         self._number += 1
         order = b"\6" + struct.pack("<IB", self._number, what) + data
         before = self._flash.erases
-        answer = update.take(self, order)
+        answer = self.open_update.take(order)
         self.most = max(self.most, self._flash.erases - before)
-        assert answer[:1] == update.DONE, answer
-        assert update.take(self, order) == answer, "what comes twice is done once"
+        assert answer[:1] == wire.DONE, answer
+        assert self.open_update.take(order) == answer, "what comes twice is done once"
         if self._before:  # what comes late isn't done
-            assert update.take(self, self._before)[:1] == update.FAILED
+            assert self.open_update.take(self._before)[:1] == wire.FAILED
         self._before = order
         return answer[1:]
 
     def bring(self, files):
-        self.order(update.BEGIN)
+        self.order(wire.BEGIN_SMALL if IS_SMALL else wire.BEGIN)
         paths = sorted(files)
         digests = [sha256(files[path]).digest().hex()[: reuse.HASH_DIGITS] for path in paths]
         self.send(reuse.LIST, "".join(["%s\t%s\n" % line for line in zip(digests, paths)]).encode())
@@ -127,18 +139,18 @@ class Host:
             if is_missing:
                 assert path != SAME
                 self.send(path, files[path])
-        self.order(update.SWITCH, b"marked")
+        self.order(wire.SWITCH, b"marked")
 
     async def missing(self):
-        while (answer := self.order(update.REUSE)) == b".":
+        while (answer := self.order(wire.REUSE)) == b".":
             await asyncio.sleep(0)
         return answer[1:]
 
     def send(self, path, data):
-        self.order(update.FILE, path.encode())
+        self.order(wire.FILE, path.encode())
         for at in range(0, len(data), 512):
-            self.order(update.DATA, data[at : at + 512])
-        assert self.order(update.CHECK) == sha256(data).digest()
+            self.order(wire.DATA, data[at : at + 512])
+        assert self.order(wire.CHECK) == sha256(data).digest()
 
 
 def start():
@@ -148,10 +160,10 @@ def start():
     sys.path[:] = path
     sys.modules["board"] = board  # the host's files are out of reach by now
     sys.modules["board.versions"] = versions
-    with open(folder + "config.json") as f:
-        found = NEW if f.read() == "new" else OLD
+    with open(folder + reuse.CONFIG) as f:
+        found = NEW if f.read().endswith("new") else OLD
     for path in found:
-        is_shared = found is OLD and path.split("/")[0] in ("raft", "board")
+        is_shared = (found is OLD or IS_SMALL) and path.split("/")[0] in ("raft", "board")
         with open(path if is_shared else folder + path, "rb") as f:
             assert f.read() == found[path], (folder, path)
     if found is NEW:
@@ -172,11 +184,22 @@ def alternate(host):
         host.bring(files)
         assert start() is files
         versions.note(versions.now()[0], versions.GOOD, "", "")
-        assert ("raft" in os.listdir(versions.now()[0][:-1])) == (files is NEW)
+        assert ("raft" in os.listdir(versions.now()[0][:-1])) == (files is NEW and not IS_SMALL)
         host = Host(host._flash)
 
 
+def refuse_to_read_a_whole_versions_archive():
+    has = reuse._has
+
+    def checked(path, *arguments):
+        assert path not in (SAME, versions.now()[0] + SAME) and not (IS_SMALL and SAME in path)
+        return has(path, *arguments)
+
+    reuse._has = checked
+
+
 def main():
+    refuse_to_read_a_whole_versions_archive()
     first = Flash(ERASED * BLOCKS)
     vfs.VfsLfs2.mkfs(first)
     mounted(first)

@@ -10,7 +10,8 @@ import pytest
 from host_tools.client import Client
 from host_tools.ops.deploy import network, runs
 from host_tools.ops.deploy.transfer import Transfer
-from host_tools.ops.ota import BEGIN, UpdateError, Updater
+from host_tools.ops.ota import UpdateError, Updater
+from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths
 from tests.boards.greenhouse import Greenhouse
 
@@ -91,10 +92,10 @@ def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: G
     def begin() -> None:
         with Client(house.described.path) as client, Updater(house.described) as asks:
             client.transfer(node)
-            asks.order(node, BEGIN)
+            asks.order(node, board_requests.BEGIN)
             assert not client.get("water").partition(b" ")[2].startswith(b"%d-" % node)
             client.transfer(node)  # as a higher priority would
-            asks.order(node, BEGIN)
+            asks.order(node, board_requests.BEGIN)
             status = asks.statuses([node])[node]
             assert status["role"] == "follower" and "jobs" not in status
             while "jobs" not in asks.statuses([node]).get(node, {}):
@@ -109,7 +110,7 @@ def test_a_failed_transfer_gives_each_board_its_app_back(
     def fail(*arguments: object) -> None:
         raise UpdateError("worn out")
 
-    monkeypatch.setattr(Transfer, "bring", fail)
+    monkeypatch.setattr(Transfer, "_send", fail)
     house.change(session_s=1000)
 
     assert [job.problem for job in house.deploy()] == ["worn out"] * 3

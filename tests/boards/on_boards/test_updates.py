@@ -18,7 +18,8 @@ from host_tools.ops import key_rotation, quorum
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
-from host_tools.ops.ota import BEGIN, UpdateError, Updater
+from host_tools.ops.ota import UpdateError, Updater
+from host_tools.raftlib import board_requests
 from host_tools.toolchain import archive
 from host_tools.toolchain.mpy.compiler import compiled
 from tests.boards import callers, deployed
@@ -172,7 +173,8 @@ def test_a_changed_setting_takes_seconds_beside_the_start_and_the_trial(built):
 
     seconds = [seconds_of_update(house, 1000 + number) for number in range(3)]
 
-    assert 20 < min(seconds) <= max(seconds) < 40, seconds
+    assert 20 < min(seconds) <= max(seconds) < 30, seconds
+    assert house.boards[0].log.read_text().count(" start ") == 1 + 3, "each takes one restart"
 
 
 def test_a_board_that_restarts_while_files_are_sent_gets_the_rest(built):
@@ -271,7 +273,7 @@ def test_a_full_file_system_is_told_before_anything_is_sent(built: Built) -> Non
     house = built(more={f"{i}.wav": bytes(SONG_BYTES) for i in range(many)})
     assert any(len(house.statuses()) == 3 for _ in range(30))  # so many files slow the start down
     before = house.versions()
-    house.change(session_s=1800)
+    house.change(app=deployed.settings_of("leader_led"))
 
     jobs = house.deploy()
 
@@ -390,7 +392,7 @@ def test_only_the_owner_may_bring_one(built: Built) -> None:
     def ask() -> None:
         with Updater(house.described) as asks:
             try:
-                asks.order(1, BEGIN)
+                asks.order(1, board_requests.BEGIN)
             except UpdateError as e:
                 refused.append(str(e))
 
@@ -445,10 +447,11 @@ def test_a_new_key_and_new_ports_reach_boards_by_the_network(built: Built) -> No
     assert house.status()["keys"] != old and len(house.status()["keys"]) == 1
 
 
-def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole() -> None:
+@pytest.mark.parametrize("way", ["long", "small"])
+def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole(way) -> None:
     command = [*launcher.interpreter_command(launcher.MICROPYTHON), "-X", "heapsize=4m", str(CUTS)]
 
-    done = subprocess.run(command, capture_output=True, text=True)
+    done = subprocess.run([*command, way], capture_output=True, text=True)
 
     assert done.returncode == 0, done.stdout + done.stderr
     writes, olds, news, _ = map(int, done.stdout.split())

@@ -1,5 +1,6 @@
 """In which order boards are brought up, and which are better left as they are."""
 
+import threading
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -23,6 +24,7 @@ from host_tools.toolchain.memory.plan import Plan
 from host_tools.toolchain.symbols import Symbols
 from tests.support.clusters import KEYS
 from tests.support.fake import Reply, Request, fake_cluster, members_answer, silent
+from tests.support.waiting import PATIENCE_S
 
 
 class Boards:
@@ -66,7 +68,7 @@ class Boards:
 
     def deploy(
         self, port: str, config: dict[str, Any], mac: str, mark: str, report: Report, folder: Path,
-        is_led: bool, force: bool, refit: object = None,
+        is_led: bool, force: bool, refit: object = None, excused: object = (),
     ) -> Deployed:  # fmt: skip
         node = config["id"]
         self.restarted.append((node, is_led))
@@ -91,6 +93,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
         monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
+        monkeypatch.setattr(ota.Updater, "statuses", lambda asks, nodes: {})
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
@@ -169,6 +172,15 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     boards = Boards({1: "leader", 2: "follower", 3: "follower"}, failing=(1, 2, 3))
     jobs = roll_out(boards, nodes=3, app="leader_led", at_once=True)
     assert all(job.was_tried for job in jobs) and len(boards.restarted) == 3
+
+
+def test_blank_boards_are_written_at_the_same_time(roll_out, monkeypatch):
+    monkeypatch.setattr(plan, "built", lambda *args: Built({}, Symbols({}, []), Plan()))
+    boards = Boards(dict.fromkeys((1, 2, 3), AT_REPL), new=(1, 2, 3))
+    together, deploy = threading.Barrier(3, timeout=PATIENCE_S), boards.deploy
+    boards.deploy = lambda *arguments: (together.wait(), deploy(*arguments))[1]
+
+    assert not problems(roll_out(boards, nodes=3, app="leader_led"))
 
 
 def test_a_busy_board_waits_its_turn_and_counts_towards_the_majority(roll_out, monkeypatch):

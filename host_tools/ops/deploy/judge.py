@@ -1,0 +1,322 @@
+"""Watches the boards that run a new version, and applies the rule of regressions.py to them."""
+
+import time
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from threading import RLock
+
+from host_tools.client import Client, ClusterError
+from host_tools.client.status import Status, parsed
+from host_tools.config import boards
+from host_tools.config.cluster import Cluster
+from host_tools.device.flashing import Report
+from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops import quorum, remote_logs
+from host_tools.ops.deploy import network, plan, regressions
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.job_check import LEADING, RUN_S, JobTracker
+from host_tools.ops.deploy.outcome import DeployError
+from host_tools.ops.deploy.regressions import CRASHED, RAISED, Problem
+from host_tools.ops.ota import Updater
+from host_tools.toolchain import building, symbols
+from host_tools.toolchain.analysis.jobs import Jobs
+
+POLL_S = 0.4
+SILENT_S = 60.0  # A board that was reset by its watchdog is back by then.
+START_S = 20.0  # for a transfer of leadership, or for the lock of a restarted board to expire
+SAMPLE_S = 600.0  # for a sensor's first sample, unless its `max_age_s` ends earlier
+# A board doesn't announce these on trial, and the owner's next command may depend on them.
+ANNOUNCED = "keys", "room", "version"
+KEPT = (
+    "it keeps the new version until you deploy a correction; if that version isn't the cause, "
+    "`raftctl deploy --force` goes on"
+)
+
+
+@dataclass
+class _Board:
+    job: Job
+    places: tuple[Cluster, ...]
+    before: set[Problem] = field(default_factory=set)
+    old: Status | None = None  # its last status on the version before
+    first: Status | None = None  # on the new version, like the next
+    latest: Status | None = None  # None if it hasn't sent a whole status at the last poll
+    started_at: float = 0.0
+    heard_at: float = 0.0
+
+
+class Judge:
+    """force: what a failed deployment has caused counts as an earlier problem too.
+
+    culprit: the first job whose board stops the rollout. It has its `problem`.
+    """
+
+    def __init__(self, described: Cluster, force: bool) -> None:
+        self.culprit: Job | None = None
+        self._cluster = described
+        self._force = force
+        self._boards: dict[int, _Board] = {}
+        self._watched: dict[int, _Board] = {}  # those that run the new version
+        self._trackers: dict[str, JobTracker] = {}  # by app
+        self._busy: set[int] = set()
+        self._lock = RLock()  # Boards that the majority doesn't need are deployed to in threads.
+
+    # Before a board's restart
+
+    def note_before(self, jobs: Iterable[Job]) -> None:
+        """Learn the problems that these boards have now."""
+        with self._lock:
+            known = [self._board(job) for job in jobs if not job.problem]
+            statuses = self._statuses(one for one in known if one.job.app and one.job.was_running)
+            for board in known:
+                job = board.job
+                board.old = statuses.get(job.member.id, board.old)
+                if job.reached and not (board.old or job.reached.is_busy):
+                    board.old = Status.parse(job.reached.status)
+                board.before |= self._earlier_problems(board)
+                if job.was_up:
+                    self.watch(job)
+
+    def _earlier_problems(self, board: _Board) -> set[Problem]:
+        """Those of a version that has failed don't count, or each repeat would spread it."""
+        job, folder = board.job, self._cluster.folder
+        if self.is_suspect(job) and not self._force:
+            stored = symbols.earlier_problems(folder, job.member.id)
+            others = [one.job for one in self._boards.values() if not self.is_suspect(one.job)]
+            if stored is not None or not any(one.old_mark == job.old_mark for one in others):
+                return {Problem(*problem) for problem in stored or ()}
+        if board.old:
+            return set(regressions.problems(board.old))
+        return {Problem("failing", task) for task in job.asked.failing} if job.asked else set()
+
+    def is_suspect(self, job: Job) -> bool:
+        """Whether the deployment of the version that the board runs has failed."""
+        return not symbols.has_run(self._cluster.folder, job.member.id, job.old_mark)
+
+    def rank(self, job: Job) -> tuple[bool, bool]:
+        """A board that needs a correction goes first, and then those that can show every fault."""
+        return not self.is_suspect(job), bool(self._board(job).before)
+
+    def excused(self, job: Job) -> list[str]:
+        with self._lock:
+            return regressions.excused(self._board(job).before, self._all_before())
+
+    def has_passed_elsewhere(self, job: Job, status: Status) -> bool:
+        """Whether a sound board has passed this version's trial, and can do this board's work."""
+        with self._lock:
+            old, sound = (
+                self._board(job).old,
+                [b.latest for b in self._watched.values() if b.latest],
+            )
+        if job.member.sleeps or not old or any(old.get(k) != status.get(k) for k in ANNOUNCED):
+            return False
+        return any(_can_stand_in(other, status) for other in sound)
+
+    # After it
+
+    def watch(self, job: Job) -> None:
+        """That board runs the new version now."""
+        if job.is_stranger or job.member.sleeps or not (job.app or job.reached):
+            return
+        with self._lock:
+            board = self._watched[job.member.id] = self._board(job)
+            board.started_at = board.heard_at = time.monotonic()
+            if job.app and not job.was_up and job.app not in self._trackers:
+                self._trackers[job.app] = JobTracker(_declared_jobs(job))
+
+    def check(self, report: Report, goes_on: Callable[[], bool] = bool) -> None:
+        """Poll until each board has shown how it is and `goes_on` is false, or one is a culprit."""
+        with self._lock:
+            while self._watched and not self.culprit:
+                awaited = self._poll()
+                if self.culprit or not (goes_on() or awaited):
+                    return
+                report(awaited or "watching the app's jobs", None)
+                time.sleep(POLL_S)
+
+    def try_as_leader(self, job: Job, report: Report) -> None:
+        """Let the board lead until the app's `leader_only` jobs have run, if they haven't yet."""
+        node, tracker = job.member.id, self._trackers.get(job.app)
+        if not (tracker and LEADING in tracker.untried and job.has_vote and node in self._watched):
+            return
+        report("trying the app as the leader", None)
+        quorum.await_caught_up(self._cluster.path, node)
+        end = time.monotonic() + START_S
+
+        def goes_on() -> bool:
+            status = self._boards[node].latest
+            if not status or LEADING not in tracker.untried or time.monotonic() > end:
+                return False
+            if status["role"] != "leader":  # A transfer can time out, and an election can undo it.
+                quorum.hand_over(self._cluster.path, node)
+            return True
+
+        self.check(report, goes_on)
+        if self.culprit is job:
+            # The successor is named, because a copy of a request for any node may hand it back.
+            others = [other for other in self._cluster.nodes if other != node]
+            any(quorum.hand_over(self._cluster.path, other) for other in 3 * others)
+
+    def finish(self, report: Report) -> None:
+        """Give the jobs the time to start, and note on the boards what remains wrong or unknown."""
+        began = time.monotonic()
+
+        def goes_on() -> bool:
+            waited_s, trackers = time.monotonic() - began, self._trackers.values()
+            return any(
+                t.untried and waited_s < (START_S if t.is_under_way else RUN_S) for t in trackers
+            )
+
+        self.check(report, goes_on)
+        if self.culprit:
+            return
+        for node, board in sorted(self._boards.items()):
+            job = board.job
+            if job.problem or not job.app or job.is_stranger or job.member.sleeps:
+                continue
+            if board.latest:
+                symbols.note_run(self._cluster.folder, node)
+                lasting = [one for one in regressions.problems(board.latest) if one.type != RAISED]
+                job.notes += tuple(f"as before, {_sentence(job, one)}" for one in lasting)
+            elif board.old or board.before or job.reached:
+                job.notes += ("it has sent no status, so see `raftctl status` for how its app is",)
+            if not job.was_up and (tracker := self._trackers.pop(job.app, None)):
+                job.untried = () if self._joins_same_app(job) else tuple(tracker.advice())
+                job.notes += job.untried
+
+    def record_failure(self) -> None:
+        """Keep the earlier problems of the boards that stay with a faulty app."""
+        if not (self.culprit and self.culprit.is_app_blamed and self.culprit.failure):
+            return
+        for node, board in self._boards.items():
+            job = board.job
+            has_it = (node in self._watched or job.mark) and not job.has_rolled_back
+            if job.app == self.culprit.app and has_it and job.was_running:
+                symbols.note_failure(self._cluster.folder, node, sorted(board.before))
+                job.notes += (KEPT,)
+
+    def _poll(self) -> str:
+        """Judge each board once. Returns what has yet to be seen, if anything."""
+        statuses, now = self._statuses(self._watched.values()), time.monotonic()
+        awaited = []
+        for node, board in list(self._watched.items()):
+            board.latest = statuses.get(node)
+            try:
+                awaited.append(self._judge(board, now))
+            except DeployError as e:
+                board.job.problem, board.job.was_up = str(e), False
+                self.culprit = self.culprit or board.job
+        with suppress(OSError, ClusterError), Client(self._cluster.path, quorum.ASK_S) as client:
+            for app, tracker in self._trackers.items():
+                own = {
+                    i: status for i, status in statuses.items() if self._boards[i].job.app == app
+                }
+                tracker.observe(own, client, now)
+        return max(awaited, default="")
+
+    def _judge(self, board: _Board, now: float) -> str:
+        """Raises DeployError if the board stops the rollout."""
+        job, status, title = board.job, board.latest, board.job.member.title
+        if status or job.member.id in self._busy:
+            board.heard_at = now
+        elif not (job.reached or board.first or board.old and now - board.started_at < START_S):
+            del self._watched[job.member.id]  # Only a cable leads there, so its start had to do.
+        elif now - board.heard_at < SILENT_S:
+            return f"waiting for the status of {title}"
+        else:
+            raise DeployError(network.SILENT)
+        if not status:
+            return ""
+        if job.is_on_trial and status.get("deployed") != job.mark:
+            raise job.roll_back(network.why_rolled_back(board.places, job.config, job.project))
+        board.first = board.first or status
+        job.is_on_trial &= "trial" in status
+        if problem := next(iter(self._new_problems(board, status)), None):
+            raise job.fail(self._traceback(board, status, problem) or _sentence(job, problem))
+        for name, state in board.old.summary.sensors if board.old else ():
+            is_missed = state == "ok" and (name, "starting") in status.summary.sensors
+            if is_missed and now - board.started_at < SAMPLE_S:
+                return f"waiting for a sample of {name} on {title}"
+        return f"watching {title}" if job.is_on_trial and now - board.started_at < RUN_S else ""
+
+    def _new_problems(self, board: _Board, status: Status) -> list[Problem]:
+        found, own, anywhere = regressions.problems(status), board.before, self._all_before()
+        had_crashed = board.old and board.old.get("restarts")
+        if board.first and status.get("restarts", 0) > board.first.get("restarts", 0):
+            found += [] if had_crashed else [Problem(CRASHED, regressions.APP)]
+        if found and status["role"] == "leader" and _declared_jobs(board.job).has_leader_only:
+            own = own | {Problem("failing", old.name) for old in anywhere}
+        return [problem for problem in found if regressions.is_new(problem, own, anywhere)]
+
+    def _traceback(self, board: _Board, status: Status, problem: Problem) -> str:
+        """Empty unless the board's file has that of this problem: it is written once a minute."""
+        job, last = board.job, status.get("last_failure", ("", ""))
+        if not problem.has_error_of(Problem(RAISED, *last)):
+            return ""
+        known = plan.built(job.config, job.project).symbols
+        with (
+            suppress(remote_logs.Unreadable),
+            Updater(board.places[0], remote_logs.ANSWER_S) as asks,
+        ):
+            task, traceback = remote_logs.last_failure(asks, job.member.id, known)
+            return traceback if task == last[0] else ""
+        return ""
+
+    def _joins_same_app(self, job: Job) -> bool:
+        """Whether it is a new board whose app the boards outside this deployment run already."""
+        folder, outside = self._cluster.folder, self._cluster.everyone.keys() - self._boards.keys()
+        others = {symbols.app_hash(folder, node) for node in outside} - {""}
+        return not job.was_running and symbols.app_hash(folder, job.member.id) in others
+
+    def _all_before(self) -> list[Problem]:
+        return [problem for board in self._boards.values() for problem in board.before]
+
+    def _board(self, job: Job) -> _Board:
+        places = (
+            job.reached.places
+            if job.reached
+            else (remote_logs.place_of(self._cluster, job.member),)
+        )
+        return self._boards.setdefault(job.member.id, _Board(job, places))
+
+    def _statuses(self, wanted: Iterable[_Board]) -> dict[int, Status]:
+        """The complete ones. A board that replies with less is noted as busy."""
+        left = {board.job.member.id: board.places for board in wanted}
+        places = [place for own in left.values() for place in own]
+        statuses: dict[int, Status] = {}
+        self._busy = set()
+        for place in [place for i, place in enumerate(places) if place not in places[:i]]:
+            if nodes := [node for node in left.keys() - statuses.keys() if place in left[node]]:
+                with suppress(OSError), Updater(place, quorum.ASK_S) as asks:
+                    statuses |= parsed(asks.statuses(nodes))
+                    self._busy |= {*asks.busy_nodes, *statuses}
+        return {node: status for node, status in statuses.items() if "more" not in status}
+
+
+def _can_stand_in(other: Status, status: Status) -> bool:
+    """A board on trial runs no job with an output, so the other one has to be ready for them."""
+    ready = {
+        name
+        for name, job in other.jobs.items()
+        if job.state == "running" or job.state == "waiting" and not job.reason
+    }
+    functions = [one.jobs.keys() - one.get("locks", ()) for one in (status, other)]
+    return (
+        other.get("deployed") == status["deployed"]
+        and "trial" not in other
+        and not regressions.problems(other)
+        and status.jobs.keys() <= ready
+        and functions[0] <= functions[1]
+        and all(output in other.get("outputs", ()) for output in status.get("outputs", ()))
+    )
+
+
+def _sentence(job: Job, problem: Problem) -> str:
+    error = plan.built(job.config, job.project).symbols.text(problem.error)
+    return UNPRINTABLE.sub("\ufffd", problem._replace(error=error).sentence)
+
+
+def _declared_jobs(job: Job) -> Jobs:
+    chip = boards.load(job.member.board, project=job.project).chip
+    return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()

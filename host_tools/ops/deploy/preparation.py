@@ -1,0 +1,61 @@
+"""Before its rollout, `up` checks the boards, and flashes blank ones while it links."""
+
+from collections.abc import Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+from host_tools.config.cluster import Cluster
+from host_tools.config.secrets_file import Secrets
+from host_tools.device.detect import Asked, Silent
+from host_tools.ops.deploy import install, plan
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.rollout import TROUBLE, Report
+from host_tools.ops.deploy.survey import check_board
+
+
+def precheck(
+    described: Cluster,
+    nodes: Iterable[int],
+    found: Sequence[Asked | Silent],
+    firmwares: Sequence[Path],
+) -> list[Job]:
+    """A job for each board of `up`, with any problem that shows before the firmware is linked."""
+    asked = {board.mac: board for board in found if isinstance(board, Asked)}
+    members = [described.everyone[node] for node in dict.fromkeys(nodes)]
+    jobs = [Job(one, asked=asked.get(one.mac), project=described.folder) for one in members]
+    for job in jobs:
+        try:
+            check_board(job, described, firmwares)
+        except TROUBLE as e:
+            job.problem = str(e)
+    return jobs
+
+
+def flash_blank_boards(
+    checked: Iterable[Job],
+    described: Cluster,
+    secrets: Secrets,
+    firmwares: Sequence[Path],
+    baud: int,
+    report: Report,
+) -> list[Job]:
+    """Returns their jobs. Any other board is flashed only once its app is known to fit."""
+    sound = [job for job in checked if not job.problem]
+    blank = [job for job in sound if job.asked and job.asked.is_blank and job.asked.needs_flashing]
+
+    def flash(job: Job) -> None:
+        try:
+            install.flash(job, baud, partial(report, job.member.title))
+        except TROUBLE as e:
+            job.problem = str(e)
+
+    kinds = [(job.member, check_board(job, described, firmwares)) for job in blank]
+    with ThreadPoolExecutor(len(blank) or 1) as pool:
+        flashing = pool.map(flash, blank)
+        for member, kind in kinds:
+            with suppress(*TROUBLE):  # The rollout reports it.
+                plan.built(plan.config_of(described, member, kind, secrets), described.folder)
+        list(flashing)
+    return blank

@@ -1,0 +1,164 @@
+"""An owner edits an app and deploys it over the network: a bad edit stops, a good one is quick."""
+
+import pytest
+
+from host_tools.client import Client
+from host_tools.ops.deploy.transfer import Transfer
+from host_tools.toolchain import building
+from tests.boards import fixed_paths
+from tests.boards.board import RELEASED_HEAP
+from tests.boards.greenhouse import Greenhouse
+
+pytestmark = pytest.mark.slow
+
+RELEASED = '{"bytes": 112000, "variant": "", "has_romfs": false, "is_released": true}'
+APP = """# "app": {{"name": "mine"}}
+import asyncio
+from raft import Node
+
+node = Node.from_config()
+heater = node.output(26, lock="heat")
+
+@node.task
+async def measure():
+    {task}
+
+@node.exclusive("heat")
+async def heat(number):
+    heater.value({is_on})
+    {job}
+    await asyncio.sleep(9000)
+
+@node.schedule("water", every_s=3600)
+async def water(run):
+    {run}
+
+node.run()
+"""
+GOOD, SLIP = "print('edited')", "print('for ' + node.id)"
+LOOSE = "if node.id == 1: raise OSError(19)"
+
+
+def edit(folder, task="pass", job="pass", run="pass", is_on=False):
+    (folder / "apps" / "mine.py").write_text(APP.format(task=task, job=job, run=run, is_on=is_on))
+    building.forget()
+
+
+@pytest.fixture
+def house(request, tmp_path, monkeypatch):
+    monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_RELEASED", "1")
+    for name in "apps", "symbols":
+        (tmp_path / name).mkdir()
+    for node in 1, 2, 3:
+        (tmp_path / "symbols" / f"heap-24-0a-c4-00-00-0{node}.json").write_text(RELEASED)
+    edit(tmp_path, **getattr(request, "param", {}))
+    made = Greenhouse(tmp_path, 3, {}, RELEASED_HEAP, "mine")
+    pass_time(made, 8)
+    made.old = made.versions()[0]
+    yield made
+    made.end()
+
+
+def pass_time(house, seconds):
+    house.world.timeline.run_until(house.world.timeline.now + 1000 * seconds)
+
+
+def deploy(house, **edits):
+    edit(house.described.folder, **edits)
+    return house.deploy()
+
+
+def restarts(house):
+    return [board.log.read_text().count(" start ") - 1 for board in house.boards]
+
+
+def ask(house, method, *arguments):
+    def call():
+        with Client(house.described.path, 30) as client:
+            getattr(client, method)(*arguments)
+
+    house.do(call)
+
+
+def test_a_good_edit_takes_one_restart_and_one_trial_and_the_next_may_follow_at_once(house):
+    house.write(clients=1)
+    began = house.world.timeline.now
+
+    jobs = deploy(house, run=GOOD)
+
+    assert [job.problem for job in jobs] == [""] * 3 and restarts(house) == [1, 1, 1]
+    assert house.world.timeline.now - began < 50_000
+    assert sum(job.is_on_trial for job in jobs) == 2
+    (note,) = [note for job in jobs for note in job.notes]
+    assert note.startswith("job water") and "`raftctl jobs --run water`" in note
+
+    assert [job.problem for job in deploy(house, task=GOOD)] == [""] * 3
+    assert restarts(house) == [2, 2, 2] and house.written and not house.refused
+
+
+@pytest.mark.parametrize("house", [{"is_on": True}], indirect=True)
+def test_a_board_writes_no_file_while_its_output_is_on(house):
+    holder = next(i for i, s in house.statuses().items() if s["jobs"]["heat"][0] == "running")
+
+    assert [job.problem for job in deploy(house, run=GOOD, is_on=True)] == [""] * 3
+
+    assert " updating" in house.boards[holder - 1].log.read_text()
+
+
+def test_a_slip_in_a_job_leaves_a_board_that_does_the_job_even_if_it_is_deployed_twice(house):
+    jobs = deploy(house, job=SLIP)
+
+    assert any("TypeError" in job.problem and "in heat" in job.failure for job in jobs)
+    versions = house.versions()
+    assert versions.count(house.old) == 2
+
+    assert any("TypeError" in job.problem for job in house.deploy())
+    assert house.versions() == versions
+    assert [job.problem for job in deploy(house, job=GOOD)] == [""] * 3
+
+
+@pytest.mark.parametrize("house", [{"task": LOOSE}], indirect=True)
+def test_a_loose_sensor_neither_stops_a_good_edit_nor_hides_a_bad_one(house):
+    assert any("TypeError" in job.problem for job in deploy(house, task=SLIP))
+    assert house.versions() == [house.old] * 3
+
+    jobs = deploy(house, task=LOOSE, run=GOOD)
+
+    assert [job.problem for job in jobs] == [""] * 3
+    assert any("as before, task measure keeps failing" in note for note in jobs[0].notes)
+    pass_time(house, 25)
+    assert house.old not in house.versions()
+
+
+def test_a_board_that_was_left_on_trial_rolls_back_by_itself(house):
+    ask(house, "transfer", 3)
+
+    jobs = deploy(house, task="await asyncio.sleep(12); assert node.id != 3")
+    pass_time(house, 20)
+
+    assert jobs[2].is_on_trial
+    assert [mark == house.old for mark in house.versions()] == [False, False, True]
+
+
+def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):
+    ask(house, "transfer", 3)
+    clock = house.world.timeline
+    clock.at(clock.now + 12_000, house.boards[0].power_off)
+    clock.at(clock.now + 13_000, house.boards[0].power_on)
+
+    jobs = deploy(house, run=GOOD)
+
+    assert "lost its power" in jobs[0].problem and house.versions() == [house.old] * 3
+    assert not any("app" in job.problem for job in jobs)
+
+
+def test_an_abandoned_small_update_restarts_no_board(house, monkeypatch):
+    def interrupt(*arguments):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(Transfer, "_send", interrupt)
+        deploy(house, run=GOOD)
+    pass_time(house, 5)
+
+    assert restarts(house) == [0, 0, 0]
