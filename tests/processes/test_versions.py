@@ -219,7 +219,10 @@ def test_a_rolling_upgrade_loses_and_doubles_no_write(cluster, release):
 def test_a_rolling_rollback_and_the_next_upgrade_refuse_no_member(cluster, release):
     with cluster(3) as nodes:
         nodes.run(1, 2, 3)
-        nodes.client.put("mode", "kept")
+        for node in 1, 2, 3:  # A founder that first joins under the release would be foreign.
+            nodes.lead(node)
+            nodes.client.put("mode", "kept")
+            nodes.catch_up(1, 2, 3)
         for node in 1, 2, 3:
             nodes.run(node, version=release)
             nodes.lead(node)

@@ -121,7 +121,7 @@ class Nodes(Processes):
                 self.client.transfer(node)
             return self.status(node).get("role") == "leader"
 
-        until(leads)
+        until(leads, lambda: {id: (self.status(id), self.lines[id][-20:]) for id in self.nodes})
 
     def catch_up(self, *nodes: int) -> None:
         """Wait until these nodes have applied all that is committed."""
