@@ -59,7 +59,8 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
     if has_app:
         _start_app(board.tasks, node)
     _end_start(board)
-    free_code(NODE_START_CODE)
+    if not IS_CLIENT:  # The linker checks this table before it drops unused functions.
+        free_code(NODE_START_CODE)
 
 
 async def open_client(board: "Board", node: "Node", has_app: bool) -> None:
