@@ -1,4 +1,4 @@
-"""What each pass of the linker saves: the heap of a leader without it, against that with all.
+"""What a pass of the linker saves: the heap of a leader without it, against that with all.
 
 python -m tests.benchmarks.linker [PASS ...]
 """
@@ -19,8 +19,8 @@ def nothing(*arguments):
     return None
 
 
-def unchanged(*arguments):
-    return arguments[-1]
+def unchanged(name, source, positional):
+    return source
 
 
 # What stands in for the functions of each pass when it is left out
@@ -39,7 +39,7 @@ PASSES = {
     "unrolling": {"linker.passes.comprehensions.unroll": nothing},
     "receivers": {"linker.passes.devirtualize.tell_apart": nothing},
     "places": {"linker.passes.slots.share": nothing},
-    "ordering": {"linked_firmware.ordered": unchanged},
+    "ordering": {"firmware.linked_firmware.ordered": unchanged},
 }
 
 

@@ -21,13 +21,6 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
     known: what is known of expressions before the program runs, such as
     {"sys.implementation.name": "micropython"}. Raises LinkError.
     """
-    tree = parse(path, module)
-    _Stripper(known).visit(tree)
-    return tree
-
-
-def parse(path: Path, module: str) -> ast.Module:
-    """All of it, whose imports aren't relative any more. Raises LinkError."""
     try:
         tree = ast.parse(path.read_bytes(), str(path))
     except SyntaxError as e:
@@ -37,6 +30,7 @@ def parse(path: Path, module: str) -> ast.Module:
         if isinstance(node, ast.ImportFrom) and node.level:
             node.module = ".".join([*parts[: -node.level], *filter(None, [node.module])])
             node.level = 0
+    _Stripper(known).visit(tree)
     return tree
 
 

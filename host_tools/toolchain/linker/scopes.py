@@ -65,12 +65,10 @@ class Scope:
 
 
 class Binder(Transformer):
-    """Binds the names of one module. imported: modules of the program that it wants when it is
-    loaded, in order. aliases: its globals that are other modules' -> "module:name"."""
+    """Binds one module's names. aliases: its globals that are other modules' -> "module:name"."""
 
     def __init__(self, module: str, imports: Imports) -> None:
         self.module = module
-        self.imported: list[str] = []
         self.aliases: dict[str, Meaning] = {}
         self._imports = imports
         self._scopes: list[Scope] = []
@@ -221,8 +219,6 @@ class Binder(Transformer):
             if len(self._scopes) > 1 and not self._imports.is_there(module):
                 scope.wanted.setdefault(module, {})[own] = meaning = f"{name}__"
         scope.names[name] = meaning
-        if len(self._scopes) == 1 and module not in self.imported:
-            self.imported.append(module)
         return module
 
     # Scopes

@@ -282,3 +282,12 @@ def test_a_method_of_a_module_that_is_loaded_on_demand_stays_there(tmp_path):
     sources = linker.link([tmp_path], {"main": ["main"]}, ()).sources
 
     assert "seldom" in sources["rare"] and "seldom" not in sources["main"]
+
+
+def test_a_function_can_free_one_that_it_has_called(tmp_path):
+    source = "def step():\n    pass\ndef start():\n    step()\n    free_code(CODE)\nstart()\n"
+    (tmp_path / "main.py").write_text(source + "assert step is None\n")
+
+    linked = linker.link([tmp_path], {"main": ["main"]}, (), freed={"CODE": "main:step"})
+
+    exec(linked.sources["main"], {})

@@ -87,7 +87,7 @@ class Inliner:
     def replace_calls(self, module: str, function: Function, ready: dict[str, Candidate]) -> None:
         """Replace at most one call of each function in `ready`, and remove those from `ready`."""
         self._module, self._ready = module, ready
-        if self._calls_ready(function):
+        if ready and self._calls_ready(function):
             self._go_through(function, function.body, True)
 
     def _name(self, call: ast.Call) -> str:
@@ -99,7 +99,7 @@ class Inliner:
     def _go_through(self, function: Function, body: list[ast.stmt], ends: bool) -> None:
         """Replace calls among these statements of `function`. ends: it does, behind them."""
         at = 0
-        while at < len(body):
+        while at < len(body) and self._ready:
             is_last = ends and at == len(body) - 1
             found = self._replaced(body[at], is_last)
             if found and self._is_too_long(function, found[1]):

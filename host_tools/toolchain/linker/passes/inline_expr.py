@@ -16,6 +16,7 @@ from host_tools.toolchain.linker.candidates import (
     is_fixed,
     name_of,
 )
+from host_tools.toolchain.linker.passes.inline import Replacer
 from host_tools.toolchain.linker.program import Program
 from host_tools.toolchain.linker.scopes import Comprehension
 from host_tools.toolchain.linker.traversal import Transformer, clone, walk
@@ -68,7 +69,7 @@ def _is_read_first(name: str, value: ast.expr) -> bool:
 
 
 def _put(value: ast.expr, arguments: list[tuple[str, ast.expr]]) -> ast.expr:
-    new: ast.expr = _Given(dict(arguments)).visit(clone(value))
+    new: ast.expr = Replacer(dict(arguments)).visit(clone(value))
     return new
 
 
@@ -109,11 +110,3 @@ class _Putter(Transformer):
         returned = candidate.function.body[0]
         assert isinstance(returned, ast.Return) and returned.value
         return _put(returned.value, given(candidate, node) or [])
-
-
-class _Given(Transformer):
-    def __init__(self, values: dict[str, ast.expr]) -> None:
-        self._values = values
-
-    def visit_Name(self, node: ast.Name) -> ast.AST:
-        return clone(self._values.get(node.id, node))

@@ -101,14 +101,15 @@ class Flow(Visitor):
 
     def solve(self) -> defaultdict[str, set[str]]:
         """Place -> the classes of what may be there."""
-        found: defaultdict[str, set[str]] = defaultdict(set)
-        for symbol in (OTHER, *self.classes):
-            waiting = [CLASS + symbol]
-            while waiting:
-                place = waiting.pop()
-                if symbol not in found[place]:
-                    found[place].add(symbol)
-                    waiting += self._flows[place]
+        found = defaultdict(set, {CLASS + symbol: {symbol} for symbol in (OTHER, *self.classes)})
+        grown = set(found)
+        while grown:
+            sources, grown = grown, set()
+            for source in sources:
+                for place in self._flows[source]:
+                    if not found[source] <= found[place]:
+                        found[place] |= found[source]
+                        grown.add(place)
         return found
 
     def _define(self, body: Iterable[ast.stmt], owner: str) -> None:

@@ -40,12 +40,12 @@ def replace(
 
     function: in which they are. is_seldom: its calls may. Returns whether it did.
     """
-    old = body[at]
-    was_dear = is_seldom or isinstance(function, ast.AsyncFunctionDef) or is_dear(function)
-    body[at : at + 1] = new
-    if not was_dear and is_dear(function):
+    old, body[at : at + 1] = body[at], new
+    if not is_seldom and not isinstance(function, ast.AsyncFunctionDef) and is_dear(function):
         body[at : at + len(new)] = [old]
-        return False
+        if not is_dear(function):
+            return False
+        body[at : at + 1] = new
     return True
 
 
