@@ -32,6 +32,7 @@ from host_tools.toolchain.symbols import Symbols
 from host_tools.virtual.hardware.specs import Spec
 
 MIN_SAVED_BYTES = 256  # by shorter names; for less, an app that fits keeps its own
+NO_FIRMWARE = Firmware({}, (), Symbols({}, ()))
 
 
 @dataclass(frozen=True)
@@ -180,26 +181,38 @@ def _build(name: str, board: frozenset[str], project: Path | None) -> Built:
 
 
 def _for_small_heap(app: App, used: Features, board: frozenset[str]) -> Built:
-    """Use the link that similar apps share, unless the app may need the heap that it adds."""
-    built = _with_firmware(app, shared_links.with_small_members(used), board)
-    at_best = replace(built.memory, node=built.memory.node - shared_links.MAX_ADDED_BYTES)
-    is_complete = built.shared == sharing.needed(app.usage, bool(app.missing), board)
-    if is_complete and built.memory.room_kb == at_best.room_kb and not _is_cramped(built):
-        return built
+    """Use the link that similar apps share, unless the app may need the heap that it adds.
+
+    An estimate decides that, because measuring the shared link would often cost a second link.
+    """
+    unlinked = _assembled(app, used, board, NO_FIRMWARE).memory
+    code = costs.max_code({**unlinked.counts, "espnow": "espnow" in board})
+    if _is_ample(replace(unlinked, node=unlinked.node + code)):
+        built = _with_firmware(app, shared_links.with_small_members(used), board)
+        if built.shared == sharing.needed(app.usage, bool(app.missing), board):
+            if _is_ample(built.memory):
+                return built
     built = _with_firmware(app, used, board)
-    return _squeezed(built, app, board) if _is_cramped(built) else built
+    return _squeezed(built, app, board) if _is_cramped(built.memory) else built
 
 
-def _is_cramped(built: Built) -> bool:
-    memory = built.memory
+def _is_ample(memory: Plan) -> bool:
+    """Whether more heap would give the app nothing."""
+    return memory.room_kb >= (memory.chosen_kb or memory.max_kb) and not _is_cramped(memory)
+
+
+def _is_cramped(memory: Plan) -> bool:
     has_little_room = memory.room_kb < plan.MODEST_ROOM_KB <= memory.max_kb and not memory.chosen_kb
     return has_little_room or memory.reserve < plan.SAFE_RESERVE
 
 
 def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
-    node = cache.firmware(used, board)
+    return _assembled(app, used, board, cache.firmware(used, board))
+
+
+def _assembled(app: App, used: Features, board: frozenset[str], node: Firmware) -> Built:
     has_page = page_server.KEY in board
-    page = page_server.linked_for(app) if has_page else Firmware({}, (), Symbols({}, ()))
+    page = page_server.linked_for(app) if has_page else NO_FIRMWARE
     own = [*(app.files[path] for path in app.loaded), *(page.files[path] for path in page.loaded)]
     calls = _calls(app.sources)
     counts = calls | Counter([*used.parts, *["client"] * used.asks, *["clock"] * used.has_clock])

@@ -276,7 +276,7 @@ def as_toml(measured):
     lines = [
         "# `make sizes` writes this file from runs on virtual boards. Don't edit it.",
         "# [heap] and [store] have the bytes of a part's first use, and of each further one.",
-        "# The sizes in [code] are for the manual: a plan counts the files of its own link.",
+        "# The sizes in [code] are only estimates: a plan counts the files of its own link.",
     ]
     for name, table in measured.items():
         lines += ["", f"[{name}]", *(f"{key} = {value}" for key, value in table.items())]

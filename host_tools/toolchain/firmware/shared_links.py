@@ -23,7 +23,6 @@ SMALL_OF_PARTS = {
     "setting": "value",
     "reading": "value report",
 }
-MAX_ADDED_BYTES = 512  # All of them together take less heap than this.
 ERRORS = {
     "raft.lock": {"GiveWay", "LockLost"},
     "raft.requests": {"ClusterError", "Gone", "NotCommitted", "Unknown"},
@@ -31,7 +30,7 @@ ERRORS = {
 
 
 def with_small_members(used: Features) -> Features:
-    """The features for a board without PSRAM that can spare MAX_ADDED_BYTES."""
+    """The features for a board without PSRAM that has heap to spare."""
     of_node = SMALL_OF_NODE.split()
     of_parts = [name for part in used.parts for name in SMALL_OF_PARTS.get(part, "").split()]
     keywords = [name for method in of_node for name in node_parameters(method)]

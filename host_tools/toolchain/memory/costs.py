@@ -11,6 +11,7 @@ from host_tools.toolchain.mpy.bytecode import Module
 FILE = Path(__file__).with_name("costs.toml")
 MEASURED = tomllib.loads(FILE.read_text(encoding="utf-8"))
 CHIP_ALLOWANCE = 3_500  # A chip takes so much more than a virtual board (manual/firmware.md).
+CODE_MARGIN = 13_000  # [code] omits what parts add to the node: 10 KB in the starter with a page.
 EXPIRY_BYTES: int = expiry.CODE_BYTES  # of the store, while any key expires
 
 # The sizes of MicroPython's own objects, with 32 bits
@@ -40,6 +41,12 @@ def of_parts(table: str, counts: Mapping[str, int]) -> int:
     """The bytes that so many of each part take by that table, which is "heap" or "store"."""
     used = [(counts[part], *cost) for part, cost in MEASURED[table].items() if counts.get(part)]
     return sum(first + (count - 1) * further for count, first, further in used)
+
+
+def max_code(counts: Mapping[str, int]) -> int:
+    """A high estimate of the linked files of a node with those parts."""
+    code: dict[str, int] = MEASURED["code"]
+    return code["node"] + sum(code[part] for part in code if counts.get(part)) + CODE_MARGIN
 
 
 def of_plain_keys(counts: Mapping[str, int]) -> int:

@@ -9,7 +9,13 @@ from host_tools.config import boards
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain import building
 from host_tools.toolchain.apps.app import compile_app
-from host_tools.toolchain.firmware import features, linked_firmware, page_server, shared_links
+from host_tools.toolchain.firmware import (
+    cache,
+    features,
+    linked_firmware,
+    page_server,
+    shared_links,
+)
 from host_tools.toolchain.firmware.features import Features
 from tests.support import starter_edits
 
@@ -27,6 +33,23 @@ def edited(folder: Path, line: str = "") -> Path:
     starter_edits.project(folder, KIND, line)
     building.forget()
     return folder / starter.FILES[0]
+
+
+@pytest.fixture
+def links(monkeypatch):
+    """The features of each link that is requested."""
+    found, firmware = set(), cache.firmware
+    monkeypatch.setattr(
+        cache, "firmware", lambda used, board: found.add(used) or firmware(used, board)
+    )
+    return found
+
+
+@pytest.mark.slow
+def test_the_starter_with_the_page_links_once(links, tmp_path):
+    building.build(edited(tmp_path).stem, BOARD | {page_server.KEY}, tmp_path)
+
+    assert len(links) == 1
 
 
 def test_only_an_assigned_name_that_could_collide_changes_the_link(tmp_path: Path) -> None:
@@ -61,16 +84,18 @@ def test_small_edits_of_the_starter_change_only_its_file(
 
 @pytest.mark.slow
 def test_a_growing_app_keeps_the_capacity_of_its_own_link(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    links: set[Features], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     main, plans = edited(tmp_path), []
     # This app names the parts but none of their small members, so the shared link adds the most.
     code = "from raft import Node\nnode = Node.from_config()\nnode.schedule('a', every_s=60)\n"
     code += "".join(f"node.{part}\n" for part in shared_links.SMALL_OF_PARTS) + "node.run()\n"
     for size in range(0, 60_000, 1_700):
+        links.clear()
         main.write_text(f"{code}print({'.' * size!r})\n")
         building.forget()
         shared = building.build(main.stem, BOARD, tmp_path).memory
+        assert len(links) == 1
         building.forget()
         with monkeypatch.context() as patch:
             patch.setattr(shared_links, "with_small_members", lambda used: used)
@@ -78,6 +103,6 @@ def test_a_growing_app_keeps_the_capacity_of_its_own_link(
         plans.append(own)
 
         assert (shared.room_kb, shared.missing) == (own.room_kb, own.missing)
-        assert shared.node - own.node <= shared_links.MAX_ADDED_BYTES
+        assert shared.node - own.node <= 512
 
     assert not plans[0].is_short and plans[-1].missing
