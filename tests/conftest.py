@@ -73,10 +73,6 @@ def pytest_configure(config: pytest.Config) -> None:
         if file := config.getoption("record"):
             config.pluginmanager.register(durations.Recorder(file))
         return
-    if portable.CAN_LINK:
-        from tests.support import linking
-
-        linking.link_each_form_once(config.rootpath / ".tools" / "cache" / "locks")
     # The allocator repeats no port within a process, and each worker gets a range of its own.
     ports = free_ports.port_range()
     worker = int(config.workerinput["workerid"].removeprefix("gw"))

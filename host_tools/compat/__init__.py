@@ -30,3 +30,4 @@ on_stop_signals = _system.on_stop_signals
 replace = _system.replace
 sync = _system.sync
 udp_socket = _system.udp_socket
+unlock_folder = _system.unlock_folder

@@ -162,6 +162,10 @@ def lock_folder(folder: Path) -> int:
     return lock
 
 
+def unlock_folder(lock: int) -> None:
+    os.close(lock)
+
+
 def on_stop_signals(callback: Callable[[], object]) -> None:
     """From now on, Ctrl-C and SIGTERM make the running event loop call this."""
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -269,6 +269,10 @@ def lock_folder(folder: Path) -> int:
     return lock
 
 
+def unlock_folder(lock: int) -> None:
+    win32.CloseHandle(lock)
+
+
 def create_private(file: Path) -> int:
     """Modes mean nothing here: its access list names the user, the system and administrators."""
     descriptor = LPVOID()

@@ -1,20 +1,27 @@
-"""Keeps linked firmware in the user's cache folder, because linking is slow."""
+"""Keeps linked firmware in the user's cache folder, because linking is slow.
 
+The key covers the syntax trees of the sources. Linked files and their symbols have no line numbers,
+so comments, docstrings and layout can't change them.
+"""
+
+import ast
 import gc
 import hashlib
 import json
 import sys
 import tempfile
+import time
 import zipfile
 import zlib
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
 import mpy_cross
 import platformdirs
 
+from host_tools import compat
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain.firmware import linked_firmware
 from host_tools.toolchain.firmware.features import Features
@@ -22,43 +29,103 @@ from host_tools.toolchain.firmware.linked_firmware import Firmware
 from host_tools.toolchain.symbols import Symbols
 
 MAX_ENTRIES = 128  # of about 60 KB each; those that were used longest ago go first
+MAX_DIGESTS = 2048  # of versions of source files
+MAX_WAIT_S, POLL_S = 300, 0.1  # for another process's link; that process may be suspended
 INDEX = "index.json"
-# All that the result depends on, beside the arguments
+# All that the result depends on, beside the arguments and mpy-cross
 INPUTS = (
-    (FIRMWARE, ("main.py", "raft/**/*.py", "board/**/*.py")),
-    (PACKAGE / "toolchain", ("firmware/*.py", "mpy/*.py", "symbols.py")),
-    (PACKAGE / "toolchain" / "linker", ("**/*.py", "names.txt")),
+    (FIRMWARE, ("raft/**/*.py", "board/**/*.py")),
+    (PACKAGE / "toolchain", ("linker/**/*.py", "linker/names.txt", "mpy/*.py")),
+    (PACKAGE / "toolchain" / "firmware", ("features.py", "linked_firmware.py", "namesakes.py")),
 )
 
 
 def firmware(features: Features | None, board: Collection[str]) -> Firmware:
     """For a board with those keys in its configuration. Raises BuildError."""
-    return linked_firmware.with_native(_linked(features, linked_firmware.deciding(board)), board)
+    return linked_firmware.completed(_linked(features, linked_firmware.deciding(board)), board)
 
 
 def _linked(features: Features | None, board: list[str]) -> Firmware:
     """As `linked_firmware.build`. A cache that is damaged, or can't be written, only costs time."""
-    key = hashlib.sha256(repr((_inputs(), features, board)).encode()).hexdigest()
-    file = platformdirs.user_cache_path("raftctl") / "linked" / f"{key[:32]}.zip"
-    with suppress(OSError, ValueError, KeyError, TypeError, zipfile.BadZipFile, zlib.error):
-        return _load(file)
-    gc.disable()  # linking leaves little garbage, and looking for it would take a sixth of its time
-    try:
+    key = _digest(repr((_first_inputs(), features, board)).encode())
+    file = _folder() / "linked" / f"{key}.zip"
+    with ExitStack() as stack:
+        for _ in range(round(MAX_WAIT_S / POLL_S)):
+            is_own_turn = _lock(_folder() / "locks" / key[:2], stack)
+            with suppress(OSError, ValueError, KeyError, TypeError, zipfile.BadZipFile, zlib.error):
+                return _load(file)
+            if is_own_turn:
+                break
+            time.sleep(POLL_S)
+        gc.disable()  # Linking leaves little garbage, and looking for it is slow.
+        stack.callback(gc.enable)
         made = linked_firmware.build(features, board)
-    finally:
-        gc.enable()
-    with suppress(OSError):
-        _save(file, made)
-    return made
+        with suppress(OSError):
+            if _inputs() == _first_inputs():  # A source may have been edited meanwhile.
+                _save(file, made)
+        return made
 
 
-@cache
+def _folder() -> Path:
+    return platformdirs.user_cache_path("raftctl")
+
+
+def _lock(folder: Path, stack: ExitStack) -> bool:
+    """Lock the folder until the stack closes, if possible. Returns False if it is in use."""
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        stack.callback(compat.unlock_folder, compat.lock_folder(folder))
+    except OSError as e:
+        return not isinstance(e, BlockingIOError)
+    return True
+
+
 def _inputs() -> str:
-    files = [file for folder, names in INPUTS for n in names for file in sorted(folder.glob(n))]
-    digest = hashlib.sha256(repr(sys.version_info[:2]).encode())
-    for file in (*files, Path(mpy_cross.mpy_cross)):
-        digest.update(hashlib.sha256(file.read_bytes()).digest())
-    return digest.hexdigest()
+    """A digest of INPUTS. Parsing is slow, so a file keeps the digest of each source's tree."""
+    memo = _folder() / f"trees-{sys.implementation.cache_tag}.json"
+    known: dict[str, str] = {}
+    with suppress(OSError, ValueError, TypeError):
+        known = dict(json.loads(memo.read_bytes()))
+    count, digests = len(known), [memo.name, _digest(Path(mpy_cross.mpy_cross).read_bytes())]
+    for folder, patterns in INPUTS:
+        for file in sorted(file for pattern in patterns for file in folder.glob(pattern)):
+            own = _digest(source := file.read_bytes())
+            with suppress(SyntaxError):  # The linker reports it.
+                if file.suffix == ".py":
+                    known[own] = known.pop(own, "") or _digest(_dump(ast.parse(source)).encode())
+            digests += file.relative_to(folder).as_posix(), known.get(own, own)
+    if len(known) > count:
+        with suppress(OSError), _replacing(memo) as new:
+            new.write_text(json.dumps(list(known.items())[-MAX_DIGESTS:]), encoding="utf-8")
+    return _digest(repr(digests).encode())
+
+
+_first_inputs = cache(_inputs)
+
+
+def _dump(node: object) -> str:
+    """Like `ast.dump`, but faster, and without docstrings."""
+    if isinstance(node, ast.AST):
+        return f"{type(node).__name__}({','.join([_dump(getattr(node, f)) for f in node._fields])})"
+    if type(node) is list:
+        code = [
+            _dump(n) for n in node if type(n) is not ast.Expr or type(n.value) is not ast.Constant
+        ]
+        return f"[{','.join(code)}]"
+    return repr(node)
+
+
+def _digest(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()[:32]
+
+
+@contextmanager
+def _replacing(file: Path) -> Iterator[Path]:
+    """Yield a path to write, which then replaces the file at once: other processes may read it."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=file.parent) as folder:
+        yield Path(folder, file.name)
+        Path(folder, file.name).replace(file)
 
 
 def _load(file: Path) -> Firmware:
@@ -71,14 +138,10 @@ def _load(file: Path) -> Firmware:
 
 
 def _save(file: Path, made: Firmware) -> None:
-    file.parent.mkdir(parents=True, exist_ok=True)
     index = {"files": list(made.files), "loaded": made.loaded, **made.symbols.to_json()}
-    with tempfile.TemporaryDirectory(dir=file.parent) as folder:  # another process may read it
-        new = Path(folder, file.name)
-        with zipfile.ZipFile(new, "w", zipfile.ZIP_DEFLATED) as archive:
-            for path, data in {INDEX: json.dumps(index).encode(), **made.files}.items():
-                archive.writestr(path, data)
-        new.replace(file)
+    with _replacing(file) as new, zipfile.ZipFile(new, "w", zipfile.ZIP_DEFLATED) as archive:
+        for path, data in {INDEX: json.dumps(index).encode(), **made.files}.items():
+            archive.writestr(path, data)
     entries = sorted(file.parent.glob("*.zip"), key=lambda entry: entry.stat().st_mtime)
     for old in entries[:-MAX_ENTRIES]:
         old.unlink()

@@ -231,9 +231,9 @@ def _built_in(source: str) -> str:
 
 
 def build(features: Features | None, board: Collection[str]) -> Firmware:
-    """All but the machine code. See `heads` for the arguments. Raises BuildError."""
+    """The linked files alone. See `heads` for the arguments. Raises BuildError."""
     board = deciding(board)
-    files, functions = {MAIN: (FIRMWARE / MAIN).read_bytes()}, {}
+    files, functions = {}, {}
     try:
         linked = link(features, board)
     except linker.LinkError as e:
@@ -257,10 +257,11 @@ def deciding(board: Collection[str]) -> list[str]:
     return sorted(key for key in board if key in DECIDING or key.startswith(HEAP_KEY))
 
 
-def with_native(made: Firmware, board: Collection[str]) -> Firmware:
-    """The same with the machine code for that board's chip, if it has any. Raises BuildError."""
+def completed(made: Firmware, board: Collection[str]) -> Firmware:
+    """Add the files that aren't linked: main.py, and the chip's machine code. Raises BuildError."""
     codes = set(board) & set(MACHINE_CODES.values())
-    return replace(made, files={**made.files, **{_file(NATIVE): native(code) for code in codes}})
+    files = {MAIN: (FIRMWARE / MAIN).read_bytes(), **made.files}
+    return replace(made, files=files | {_file(NATIVE): native(code) for code in codes})
 
 
 def told_apart(
