@@ -9,6 +9,7 @@ from host_tools.folders import FIRMWARE
 sys.path.insert(0, str(FIRMWARE))
 
 from raft import interpreter, kv, limits, loader, members, requests, shared, verdict, version
+from raft.capacity import table as capacity
 from raft.consensus.core import ROLES
 from raft.daytime import clock, spelling, timetable
 from raft.fsm import expiry, machines, sessions
@@ -18,7 +19,7 @@ from raft.locks import hold_format, locking
 from raft.locks import holds as hold_review
 from raft.refusals import StoreError
 from raft.schedules import control, history, interval, leads, ledger
-from raft.server import admin, capacity, watchers
+from raft.server import admin, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish

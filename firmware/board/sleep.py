@@ -11,7 +11,7 @@ import machine
 
 from board.record import RECORD_BYTES
 from board.supervision.safe_mode import RTC
-from raft.interpreter import sleep_ms, ticks_ms
+from raft.interpreter import sleep_ms
 
 # In place of the record of Lives: MAGIC, whether `raftctl logs` has read, the length of what the
 # connection has saved, and that. The record ends with a CRC-32, because a flipped bit in the number
@@ -38,7 +38,7 @@ def follow_again(node, tasks) -> None:
         from board.logs import follow
 
         follow(tasks)
-        node.asked_at = ticks_ms()
+        node.stay_awake()
 
 
 async def deep_sleep(node, tasks, ms: int) -> None:

@@ -145,8 +145,7 @@ class Client:
                 raise NotCommitted(requests.STOPPED)
             if not is_asked and node.core.leader:
                 is_asked = True
-                client = (answers, id(answers), None)  # see Service
-                node.do(node.service.read, client, bytes((messages.ANY,)) + payload)
+                node.do(node.service.read_for_node, answers, payload)
             await sleep_ms(LISTEN_MS)
             wait = wait and not node.is_stopped()
             if answers:

@@ -18,7 +18,7 @@ sum; LOCK u32 fencing number or 0, u32 seconds until it is free (counters.py). A
 command, or one that the value at its key isn't made for, changes nothing and results in u8 255.
 
 A snapshot's chunk is one key: u8 key length, key, value. The empty key holds the cluster's table
-(capacity.py). Locks come last, between the empty key without a value and the table itself. Earlier
+(table.py). Locks come last, between the empty key without a value and the table itself. Earlier
 versions overwrite the first with the second, so they only lose which keys are locks.
 
 Queries, and their answers:
@@ -87,7 +87,7 @@ class KeyValue:
     applied on every node, whatever its own limit. on_change(head, record): called with what a
     command changes; record: None if the key was removed. expiry: None, or the deadlines of its
     keys (expiry.py). version: the lowest version of the state among the members. outdated: 0, or
-    a member that has it, if that is below this node's (capacity.py).
+    a member that has it, if that is below this node's (table.py).
     locks: the heads that a LOCK or UNLOCK has used since they were last written otherwise, each
     with the cluster time until which it is held (counters.py).
     """

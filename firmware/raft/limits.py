@@ -2,7 +2,7 @@
 
 host_tools/toolchain/memory/ computes a node's reserve from these, the linker puts them into the
 code as constants, and a test compares manual/limits.md with them. A leader with a large heap
-applies the bounds named SMALL_ while any member has a small one (server/admission.py).
+applies the bounds named SMALL_ while any member has a small one (capacity/admission.py).
 """
 
 from raft.interpreter import SMALL_HEAP
@@ -56,7 +56,7 @@ SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a status, or a watch
 KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
-REVIEW_BYTES = 9000  # for server/capacity.py with publisher.py, or board/radio/roaming.py
+REVIEW_BYTES = 9000  # for capacity/review.py with publisher.py, or board/radio/roaming.py
 HEAL_BYTES = 7000  # for board/radio/heal.py
 SPARE_BYTES = 7000  # that channels beyond MIN_CHANNELS never take
 CHANNEL_BYTES = 144  # for each of those

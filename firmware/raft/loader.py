@@ -1,4 +1,4 @@
-"""Decides how long each module stays in a small heap. No other module unloads code.
+"""Decides how long each module stays in a small heap.
 
 Firmware loads code with a plain import inside a function. The tables below say what follows:
 
@@ -53,6 +53,7 @@ ON_DEMAND = (
     "board.storage.replay "
     "board.supervision.blocked board.supervision.halt board.supervision.self_restart "
     "raft.api.opening raft.api.session raft.api.unapplied "
+    "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.checksum raft.fsm.contract raft.fsm.expiry "
@@ -66,8 +67,8 @@ ON_DEMAND = (
     "raft.remote.agent raft.report.app_fields raft.report.pages "
     "raft.report.incidents raft.report.io_fields raft.report.job_fields "
     "raft.report.machine_fields raft.report.status raft.report.store_fields "
-    "raft.report.task_fields raft.server.admin raft.server.capacity raft.server.handover "
-    "raft.server.overfull raft.server.publisher raft.server.reaper raft.server.stuck "
+    "raft.report.task_fields raft.server.admin raft.server.handover "
+    "raft.server.reaper raft.server.stuck "
     "raft.server.texts raft.server.vetoes raft.server.watchers "
     "raft.settings.form raft.settings.publish raft.settings.reading_form "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
@@ -105,8 +106,8 @@ NODE_START_CODE = (
     "raft.consensus.core:Core.__init__ raft.consensus.core:Ready.__init__ "
     "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
     "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
-    "raft.kv:KeyValue.__init__ "
-    "raft.report.reporter:Teller.__init__ raft.server.service:Service.__init__ "
+    "raft.capacity.capacities:Capacities.__init__ raft.kv:KeyValue.__init__ "
+    "raft.report.reporter:Reporter.__init__ raft.server.service:Service.__init__ "
     "raft.storage.compaction:Compaction.__init__ "
     "raft.storage.log:Log.__init__ raft.storage.log:Log.configurations "
     "raft.storage.ring:Snapshot.copy "

@@ -179,22 +179,22 @@ class Node(Lifecycle):
             if ready.after:
                 self._send(ready.after)
             if ready.reads:
-                self.service.confirmed(ready.reads)
+                self.service.on_confirmed(ready.reads)
             if not core.advance():
                 break
-        self._teller.look()
+        self._reporter.on_core_stepped()
         if self.applied < core.commit:
             self._apply()
-        if self.service.held:
+        if self.service.pending:
             self.service.settle()
-        if self.service.reads_wait:
+        if self.service.confirmed_reads:
             self.service.answer_reads()
         if self.service.watching:
             self.service.watching.look()
         if has_written:
             self.compaction.keep_pace(self.applied)
-            self._teller.look_at_flash()
-        if core.log.durable < core.log.last:  # commands that were held have been proposed
+            self._reporter.on_flash_written()
+        if core.log.durable < core.log.last:  # commands that were pending have been proposed
             self._drive()
 
     def _send(self, letters):
@@ -246,9 +246,10 @@ class Node(Lifecycle):
             self.own_kv.restore(data)  # the leader's table (publisher.py)
             is_news = True
         self.applied = index
-        self.service.applied(index, term, result)
-        if is_news or self.counted() > self.review_above:
-            self.review(data)
+        self.service.on_applied(index, term, result)
+        above = self.capacities.review_above
+        if is_news or self.own_kv.used > above and self.counted() > above:  # `used` is quicker.
+            self.capacities.on_entry_applied(data)
             return SMALL_HEAP
         return False
 
@@ -264,5 +265,5 @@ class Node(Lifecycle):
             if self.changes:
                 self.changes.reset(index)
             self.events("restored", index=index)
-        if index or self.counted() > self.review_above:
-            self.review(b"")
+        if index or self.counted() > self.capacities.review_above:
+            self.capacities.on_node_changed()

@@ -138,9 +138,13 @@ class Node(Driver):
         """Declare the key `settings/NAME` (manual/settings.md). Raises ValueError."""
         if self.runner or self.is_served:
             raise RuntimeError("node.setting() must come before node.run()")
-        from raft.settings.declared import declare
+        from raft.settings.declared import Declared
+        from raft.settings.form import added, row_of
+        from raft.settings.setting import Setting
 
-        return declare(self, name, default, min, max, unit, options)
+        setting = Setting(self, row_of(name, default, min, max, unit, options))
+        self.declared = self.declared or Declared(self)
+        return added(self.declared.all, setting)
 
     def reading(
         self, name, *, unit=None, min=None, max=None, max_age_s=120, measure=None, tolerance=None
@@ -150,7 +154,7 @@ class Node(Driver):
             raise RuntimeError("node.reading() must come before node.run()")
         from raft.settings.reading import declare_reading
 
-        self.readings = getattr(self, "readings", ())
+        self.readings: list = getattr(self, "readings", [])
         return declare_reading(self, measure, tolerance, name, unit, min, max, max_age_s)
 
     def counter(self, name):

@@ -78,7 +78,7 @@ def text_of(entry):
     part = data[_PAYLOAD:]
     if not session:
         return "a client begins", 0
-    if not part:  # firmware/raft/server/capacity.py
+    if not part:  # firmware/raft/capacity/table.py
         return "room of node %d" % data[8], 0
     life = []
     if part.startswith(EXPIRING):  # firmware/raft/fsm/expiry.py

@@ -77,7 +77,8 @@ class Life:
         self._step, self.core.step = self.core.step, self._watched_step
         self._stand, self.core._stand = self.core._stand, self._watched_stand
         self._read, self.core.read = self.core.read, self._watched_read
-        self._confirmed, node.service.confirmed = node.service.confirmed, self._watched_confirmed
+        self._confirmed = node.service.on_confirmed
+        node.service.on_confirmed = self._watched_confirmed
         watch.lives.append(self)
 
     def _forget_unwritten(self, term: int) -> None:
@@ -131,13 +132,13 @@ class Life:
 
     def _watched_read(self, token: object) -> None:
         self._read(token)
-        self.reads[_hashable(token)] = (len(self.watch.committed), self.watch.tick())
+        self.reads[token] = (len(self.watch.committed), self.watch.tick())
 
     def _watched_confirmed(self, reads: list[tuple[object, int]]) -> None:
         # Stricter than what clients can see, who may not have asked in just that moment.
         core = self.core
         for token, index in reads:
-            committed, begun = self.reads[_hashable(token)]
+            committed, begun = self.reads[token]
             if index < committed:
                 raise Violation("node %d confirms a read of a past state" % core.node)
             if core.role == LEADER:
@@ -417,10 +418,3 @@ class Life:
 def configurations(log: list[tuple[int, int, bytes]]) -> list[tuple[int, bytes]]:
     """(index, data) of each configuration in a log that begins with entry 1."""
     return [(i + 1, entry[2]) for i, entry in enumerate(log) if entry[1] == CONFIG]
-
-
-def _hashable(token: object) -> object:
-    """The token of a node's own read has a list for the answer."""
-    if isinstance(token, tuple):
-        return tuple([_hashable(part) for part in token])
-    return id(token) if isinstance(token, list) else token

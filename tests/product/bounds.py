@@ -32,11 +32,15 @@ def _deletions(node):
 
 
 def _reads(node):
-    return [read[-1] for read in node.service._reads + node.service.reads_wait]
+    if hasattr(node.service, "held"):  # Up to 0.5.0, requests were tuples.
+        return [read[-1] for read in node.service._reads + node.service.reads_wait]
+    return [read.payload for read in node.service._reads + node.service.confirmed_reads]
 
 
 def _held(node):
-    return [command or b"" for _, command in node.service.held]
+    if hasattr(node.service, "held"):
+        return [command or b"" for _, command in node.service.held]
+    return [request.payload for request in node.service.pending]
 
 
 def _changes_kb(node):

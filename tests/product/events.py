@@ -9,7 +9,7 @@ from dataclasses import replace
 from host_tools.client import ClusterError, NotCommitted
 from host_tools.config import export_file
 from host_tools.ops.restore import Import, exported
-from host_tools.raftlib import capacity, kv
+from host_tools.raftlib import capacity
 from tests.product.plan import SPARE
 from tests.product.replicas import runner_of, values_of
 
@@ -128,7 +128,7 @@ def outage(run):
 
 
 def _rooms(board):
-    return capacity.announced(board.node.own_kv.get(kv.TABLE))
+    return capacity.announced(capacity.table_of(board.node.own_kv))
 
 
 def shrink(run):

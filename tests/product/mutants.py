@@ -60,19 +60,19 @@ MUTANTS = {
     "sessions-without-epoch": Mutant(
         "acknowledged, and lost",
         (
-            ("raft.server.service", "result[i] ^= self.node.epoch[i]", "pass"),
-            ("raft.server.service", "elif head[:4] == node.epoch:", "elif False:"),
+            ("raft.server.service", "result[i] ^= self.node.capacities.epoch[i]", "pass"),
+            ("raft.server.service", "elif head[:4] == epoch:", "elif False:"),
         ),
         needs="restore",
     ),
     "watches-without-epoch": Mutant(
         " Gone",
-        (("raft.server.watchers", "if is_ahead or any(epoch) and", "if False and"),),
+        (("raft.server.watchers", "if is_ahead or any(poll.epoch) and", "if False and"),),
         needs="restore",
     ),
     "announces-on-trial": Mutant(
         "announces on trial",
-        (("raft.server.capacity", 'if "trial" not in node.about:', "if True:"),),
+        (("raft.capacity.review", 'if "trial" not in node.about:', "if True:"),),
         needs="update",
     ),
     "overfull-node-preferred": Mutant(
@@ -107,7 +107,7 @@ MUTANTS = {
     ),
     "time-is-not-logged": Mutant(
         "is taken again after a restart",
-        (("raft.runtime.housekeeping", "            self._log_time()\n", ""),),
+        (("raft.runtime.housekeeping", "self._log_time()", "pass"),),
     ),
     "cache-skips-expiring-writes": Mutant(
         "lacks the board's own write",
@@ -241,8 +241,8 @@ MUTANTS = {
         (
             (
                 "raft.server.service",
-                "self.reads_wait[0][0] <= applied:",
-                "self.reads_wait[0][0] <= applied + 1:",
+                "self.confirmed_reads[0].read_index <= applied:",
+                "self.confirmed_reads[0].read_index <= applied + 1:",
             ),
         ),
     ),
@@ -251,8 +251,8 @@ MUTANTS = {
         (
             (
                 "raft.server.service",
-                "self.reply(client, messages.LOST)\n            elif",
-                "self.reply(client, messages.NOT_LEADER)\n            elif",
+                "self.reply(request, messages.LOST)\n            elif",
+                "self.reply(request, messages.NOT_LEADER)\n            elif",
             ),
         ),
     ),

@@ -5,6 +5,7 @@ from bisect import bisect_right
 from collections import deque
 
 from host_tools.raftlib import kv, messages
+from raft.server.request import IN_DOUBT
 from tests.product import model, runs
 
 GROWTH_BYTES = 64  # of a lock or a counter, which a full store still takes
@@ -102,13 +103,15 @@ class Replicas:
     def watch_reads(self, node):
         """A linearizable read sees all that any node had applied when it was asked for."""
         read, answer, asked = node.core.read, node.service._answer, {}
+        has_tuples = hasattr(node.service, "held")  # for requests, up to 0.5.0
 
         def noting_read(token):
-            asked.setdefault(token[0][1], (self.logs[-1], self.logs[-1].last, token))
+            number = token[0][1] if has_tuples else token.number
+            asked.setdefault(number, (self.logs[-1], self.logs[-1].last, token))
             read(token)
 
         def checked_answer(client, *more):
-            log, last, _ = asked.pop(client[1], (None, 0, None))
+            log, last, _ = asked.pop(client[1] if has_tuples else client.number, (None, 0, None))
             if log is self.logs[-1] and node.applied < last:
                 self._fail(f"node {node.id} answers a read at index {node.applied}, after {last}")
             answer(client, *more)
@@ -120,10 +123,10 @@ class Replicas:
         service, in_doubt = node.service, []
         hold, settle, reply = service.hold, service.settle, service.reply
 
-        def noting_hold(client, command):
-            if command is None:
+        def noting_hold(client, reason, *command):
+            if reason in (IN_DOUBT, None):  # Up to 0.5.0 it was None.
                 in_doubt.append(client)
-            hold(client, command)
+            hold(client, reason, *command)
 
         def noting_reply(client, status, *more):
             if status == messages.LOST and client in in_doubt:
@@ -132,7 +135,7 @@ class Replicas:
 
         def checked_settle():
             settle()
-            if in_doubt and not service.held:
+            if in_doubt and not (service.held if hasattr(service, "held") else service.pending):
                 self._fail(f"node {node.id} doesn't tell a client that its command is in doubt")
 
         service.hold, service.settle, service.reply = noting_hold, checked_settle, noting_reply

@@ -105,9 +105,10 @@ def offline(node: Node) -> Wire:
 
 def found(node):
     """Let the first leader of a cluster of one log its table, as it does at its next tick."""
-    node.review(None)
+    node.capacities.review_in = 1
+    node.capacities.on_tick()
     node._drive()
-    assert node.epoch
+    assert node.capacities.epoch
 
 
 class Solo:

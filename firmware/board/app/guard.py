@@ -81,6 +81,7 @@ class Guard:
 
     NAME = "watchdog"
     EVERY = 1  # step: while a long log is applied, steps are far apart
+    _seen_ticks = 0  # the node's `tick_count` at the last step
 
     def __init__(self, tasks, deployed: str, watchdog_ms: int) -> None:
         self.tasks = tasks
@@ -113,11 +114,11 @@ class Guard:
         """Feed the watchdog if the node's clock runs."""
         node = self.node
         allowed_ms = self._timeout_ms if node else START_MS
-        if not node or node.has_ticked or allowed_ms != self._allowed_ms:
+        if not node or node.tick_count != self._seen_ticks or allowed_ms != self._allowed_ms:
             self._fed = ticks_ms()
             self._allowed_ms = allowed_ms
         if node:
-            node.has_ticked = False
+            self._seen_ticks = node.tick_count
         if node and self._tick is None:
             # Only once: on MicroPython 1.26 to 1.28 the 255th call stops the clock.
             self._tick = self._fed

@@ -131,8 +131,7 @@ class Trial:
             except OSError:
                 pass  # A full file system had no room for it.
         if not IS_CLIENT:
-            self.node.review_in = 1  # now it may announce all that this version can do
-            self.node.published = 0
+            self.node.capacities.on_trial_ended()
             self.node.seal.begin()
             self.node.greeter.look()
         self._lives.trial = None

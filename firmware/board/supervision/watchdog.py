@@ -18,6 +18,7 @@ class Watchdog:
 
     def __init__(self, timeout_ms):
         self.node = None
+        self._seen_ticks = 0
         self._timeout_ms = timeout_ms
         self._dog = machine.WDT(timeout=START_MS)
 
@@ -28,6 +29,6 @@ class Watchdog:
         elif self._timeout_ms:
             self._dog = machine.WDT(timeout=self._timeout_ms)
             self._timeout_ms = 0
-        elif self.node.has_ticked:
-            self.node.has_ticked = False
+        elif self.node.tick_count != self._seen_ticks:
+            self._seen_ticks = self.node.tick_count
             self._dog.feed()

@@ -74,7 +74,7 @@ async def _request(client: "Client", began: "Ticks") -> None:
         return  # that port is out of reach, so the caller submits the request again
     gc.collect()
     # Among nodes of this version the next attempt will do, so the code may only load with ease.
-    if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if node.is_mixed else 2):
+    if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if node.capacities.is_mixed else 2):
         return await sleep_ms(MAX_RESEND_MS)
     from raft.api.opening import open_session
 

@@ -45,7 +45,7 @@ OPENED_BYTES = 9  # of the result of opening a session
 CLOCK_BYTES = 8  # of the chunk behind the sessions of a snapshot: shorter than any of them
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES  # where the machine's part of an entry begins
-ANNOUNCEMENT_BYTES = _PAYLOAD  # of an entry that has none: see capacity.py
+ANNOUNCEMENT_BYTES = _PAYLOAD  # of an entry that has none: see capacity/table.py
 _KNOWN_BYTES = 14  # of what is known of a session, without the result
 
 # First byte of every result
@@ -69,7 +69,7 @@ NO_EFFECT = b"\xff"
 # A new leader goes on from the last time in the log. So while a key or a lock has a deadline, a
 # leader logs the time at least this often.
 CHECKPOINT_S = 60
-IS_LEGACY = 0x40  # in an epoch's last byte: untranslated ids stay valid (server/publisher.py)
+IS_LEGACY = 0x40  # in an epoch's last byte: untranslated ids stay valid (capacity/publisher.py)
 
 
 def entry(stamp, command, session_s=SESSION_S, credential=0):

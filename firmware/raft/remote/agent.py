@@ -28,7 +28,7 @@ class Agent:
         kind, number, payload, guest = request
         # Who follows the log keeps asking, and must not keep the board from its sleep.
         if kind != messages.ADMIN or len(payload) <= 5 or payload[5] < FIRST_LOG_ORDER:
-            node.asked_at = ticks_ms()
+            node.stay_awake()
         status, result = messages.BAD, b""
         if kind == UNKNOWN:
             status, result = messages.STALE, gate.challenge

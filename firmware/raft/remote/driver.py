@@ -45,7 +45,8 @@ class Driver:
     """
 
     core = cache = asked_at = on_update = on_sleep = known_jobs = _agent = None
-    is_offline = has_ticked = _is_stopped = False
+    is_offline = _is_stopped = False
+    tick_count = 0
 
     def __init__(self, config, machine=None, events=None) -> None:
         self.id = config["id"]
@@ -73,15 +74,13 @@ class Driver:
         """Run until `stop` is called; raises what it has failed with."""
         connection = self.connection
         listener = asyncio.create_task(self._listen())
-        ticks = 0
         try:
             while not self._is_stopped:
                 await sleep_ms(TICK_MS)
-                self.has_ticked = True
+                self.tick_count = (self.tick_count + 1) & 0xFFFFFF
                 self.core.leader = connection.leader
                 unload_idle()
-                ticks += 1
-                if ticks % REPORT_TICKS == 0:
+                if self.tick_count % REPORT_TICKS == 0:
                     self._report()
                     if self._agent and not self.is_wanted(AGENT_MS):
                         self._agent = None
@@ -177,7 +176,7 @@ class Driver:
         raise ClusterError("its cache is incomplete: raise cache_kb")
 
     async def ask_epoch(self) -> bytes:
-        """The cluster's epoch (server/publisher.py), as soon as a node replies; it may be zeros."""
+        """The cluster's epoch (publisher.py), as soon as a node replies; it may be zeros."""
         request = requests.watch(None, b"", requests.ANY_EPOCH)
         while True:
             try:
@@ -188,6 +187,10 @@ class Driver:
     def new_session(self):
         """A board that sleeps has only the one that it keeps through its sleep."""
         return self.connection.session if self.sleeps else Session(self.connection)
+
+    def stay_awake(self) -> None:
+        """raftctl has spoken to this board, or is about to."""
+        self.asked_at = ticks_ms()
 
     def is_wanted(self, ms: int) -> bool:
         """Whether raftctl has spoken to this board within that time."""

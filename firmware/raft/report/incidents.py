@@ -12,7 +12,7 @@ def tell(node, core, are_members_new, is_out_new):
         )  # fmt: skip
     if is_out_new and core.is_out:
         node.events("out", index=core.members_index)
-        node.service.drop_reads()
+        node.service.on_removed()
     if core.alarm:
         peer, claims = core.alarm
         core.alarm = None

@@ -1,37 +1,40 @@
-"""What a node tells of itself by events: what has changed, and how it stands now and then."""
+"""Notices what has changed in the core and the flash log, and reports it by events."""
 
 from raft import interpreter
 from raft.consensus.state import LEADER, ROLES
 from raft.interpreter import HAS_PSRAM
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.consensus.core import Core
+    from raft.runtime.wiring import Wiring
 
-class Teller:
-    """Keeps in mind what it has told of `node` last."""
 
-    def __init__(self, node):
+class Reporter:
+    """Owns what was last reported of a node. It also passes each change on to the other owners."""
+
+    def __init__(self, node: "Wiring") -> None:
         self._node = node
-        self._role = self._term = self._leader = None
-        self._members = None
+        self._role = self._term = self._leader = -1
+        self._members: object = None
         self._is_out = False
         self._faults = 0
         self._doubt = node.core.doubt
 
-    def look(self):
-        """Tell what has changed."""
+    def on_core_stepped(self) -> None:
         node = self._node
         core = node.core
         if core.role != self._role or core.term != self._term or core.leader != self._leader:
-            self._tell_role(node, core)
+            self._report_role(node, core)
         if core.members is not self._members or core.is_out != self._is_out or core.alarm:
             from raft.report.incidents import tell
 
             tell(node, core, core.members is not self._members, core.is_out != self._is_out)
             self._members = core.members
             self._is_out = core.is_out
-            node.review(b"")
+            node.capacities.on_node_changed()
 
-    def look_at_flash(self):
-        """Tell what has become of it by a write."""
+    def on_flash_written(self) -> None:
         store, doubt = self._node.store, self._node.core.doubt
         if store.faults != self._faults or doubt != self._doubt:
             from raft.report.incidents import tell_flash
@@ -40,28 +43,27 @@ class Teller:
             self._faults = store.faults
             self._doubt = doubt
 
-    def report(self):
-        """Tell how it stands."""
+    def on_report_due(self) -> None:
         node = self._node
         core = node.core
         more = {}
-        for facts in node.facts:
-            more.update(facts)
+        for fields in node.facts:
+            more.update(fields)
         node.events(
             "stat", role=core.role_name(), term=core.term, leader=core.leader,
             commit=core.commit, applied=node.applied, last=core.log.last,
             heap=interpreter.free_heap() or 0, **more,
         )  # fmt: skip
 
-    def _tell_role(self, node, core):
-        if self._role == LEADER:  # no longer, or in a new term
-            node.service.lost_leadership()
+    def _report_role(self, node: "Wiring", core: "Core") -> None:
+        if self._role == LEADER:  # It leads no longer, or in a new term.
+            node.service.on_deposed()
         if HAS_PSRAM:
-            node.review(b"")  # a new leader's peers get their bounds
+            node.capacities.on_node_changed()  # A new leader's peers get their bounds.
         self._role = core.role
         self._term = core.term
         self._leader = core.leader
-        facts = {"term": core.term, "last": core.log.last}
+        fields = {"term": core.term, "last": core.log.last}
         if core.role != LEADER and core.leader:
-            facts["leader"] = core.leader
-        node.events(ROLES[core.role], **facts)
+            fields["leader"] = core.leader
+        node.events(ROLES[core.role], **fields)

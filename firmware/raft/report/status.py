@@ -100,7 +100,7 @@ def _state(node) -> dict:
         found["state"] = [machine.used, machine.max_bytes]
     if machine is node.own_kv:
         found["room"] = node.own_max_bytes
-        found["smallest"] = node.smallest
+        found["smallest"] = node.capacities.smallest
         found["state_version"] = [STATE_VERSION, machine.version, machine.outdated]
     return found
 

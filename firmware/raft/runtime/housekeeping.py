@@ -5,7 +5,6 @@ from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
 from raft.interpreter import SMALL_HEAP, ticks_diff, ticks_ms
 from raft.loader import unload_idle
 from raft.runtime.pacing import Pacing
-from raft.server.on_demand import review_capacity
 from raft.wire import messages
 from raft.wire.seal import version_in
 
@@ -13,7 +12,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable
 
-PUBLISH_TICKS = 3  # after an election: clients are served before a board loads the code for that
 STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
 HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
 
@@ -27,12 +25,7 @@ class Housekeeping(Pacing):
         """Propose the node's own entries: the time, its capacity and the cluster's table."""
         if self.core.leading:
             self._log_time()
-            if self.published != self.core.term:
-                self.review_in = min(self.review_in or PUBLISH_TICKS, PUBLISH_TICKS)
-        if self.review_in and self.core.leader:
-            self.review_in -= 1
-            if not self.review_in:
-                self.review(None)
+        self.capacities.on_tick()
 
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
@@ -45,25 +38,19 @@ class Housekeeping(Pacing):
                 except Refused:
                     return  # again at the next tick
 
-    def review(self, data):
-        """The cluster's capacity may have changed, or the state outgrown it: see capacity.py."""
-        review_capacity(self, data)
-
     def _keep_house(self) -> None:
         """The end of a tick, after its messages are sent."""
         self._check_progress()
         self.greet()
-        self.has_ticked = True
-        self.service.pace -= self.service.pace > 0
-        if self.service.watching:
-            self.service.watching.tick()
+        self.tick_count = (self.tick_count + 1) & 0xFFFFFF
+        self.service.on_tick_ended()
         if self.core.due_ms() >= self._heartbeat_ms // 2:
             self._use_quiet()
         if ticks_diff(self.now, self._reported) >= self._report_ms:
             self._reported = self.now
             if self.seal.renew():
                 self.greeter.look()
-            self._teller.report()
+            self._reporter.on_report_due()
             if SMALL_HEAP:
                 self.gate.forget_idle(self.now)  # type: ignore[arg-type, unused-ignore]
         unload_idle()
@@ -134,8 +121,5 @@ class Housekeeping(Pacing):
         return admit_claim(self, peer, claim)
 
     def met(self, peer: int, incarnation: bytes) -> None:
-        """A peer has started: perhaps with another version, and with gaps in its table."""
-        self.published = 0
-        if version_in(incarnation) < self.own_kv.version:  # until the review
-            self.own_kv.version, self.own_kv.outdated = version_in(incarnation), peer
-            self.review_in = 1
+        """The handshake has found that a peer has started."""
+        self.capacities.on_peer_started(peer, version_in(incarnation))

@@ -69,7 +69,7 @@ class Lifecycle(Housekeeping):
         Takes as long as an election timeout at most.
         """
         left_ms = self.core.election_high if self._begins_to_hand_over() else 0
-        while left_ms > 0 and (self.core.leading or self.service.held):
+        while left_ms > 0 and (self.core.leading or self.service.pending):
             await sleep_ms(LEAVE_STEP_MS)
             left_ms -= LEAVE_STEP_MS
         self.stop()

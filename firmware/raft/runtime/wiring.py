@@ -1,6 +1,7 @@
 """Builds a node's parts from its configuration, and connects them."""
 
 from raft import interpreter, version
+from raft.capacity.capacities import Capacities
 from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
@@ -9,7 +10,7 @@ from raft.kv import KeyValue
 from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
 from raft.report.events import Events
-from raft.report.reporter import Teller
+from raft.report.reporter import Reporter
 from raft.server.memory import make_room
 from raft.server.service import Service
 from raft.storage.compaction import Compaction, sectors_needed
@@ -27,12 +28,11 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Any
 
-FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (capacity.py)
+FLASH_STEP_BYTES = 8192  # the unit in which room for long values is announced (table.py)
 MAX_FLASH_KB = 120
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
 LEAST_VOTERS = 3  # that are left when the dead are removed
-NO_EPOCH = b"\0\0\0\0"  # of a node with another machine in the store's place, and so no table
 
 
 class Wiring:
@@ -40,22 +40,16 @@ class Wiring:
 
     config: as in `raft-node.json` (manual/configuration.md). machine: the state machine; by
     default a key-value store. events: where its event lines go; by default to stdout.
-    now: when the clock was last looked at, in ticks. has_ticked: set whenever it has run
+    now: when the clock was last looked at, in ticks. tick_count: changes with each tick
     (board/supervision/watchdog.py). facts: dicts of what `stat` events and the status tell beside
     the node's own; about: what only the status does. on_update: None, or answers orders of the
     cluster's owner that bring another version (board/ota/update.py). idle: None, or an iterator
     that takes a step whenever the node has nothing to do (board/memory/heap.py). evict: None, or
     frees heap that the board can do without (server/memory.py). Raises ConfigError.
 
-    own_max_bytes: its room in RAM for keys and values; `own_kv.max_bytes` is that of member
-    `smallest`. own_flash_bytes: its room for long values besides.
-    `review` is due in `review_in` ticks (0: never), and when `counted` exceeds `review_above`.
+    own_max_bytes: its capacity in RAM for keys and values; `own_kv.max_bytes` is the cluster's.
+    own_flash_bytes: its capacity for long values besides.
     stuck: for how many periods in a row its log was full, or its commit index has stood still.
-    relief: None, or what it keeps while a member is overfull (overfull.py).
-
-    epoch: of the cluster (4 bytes); empty while it isn't known. is_mixed: whether a leader of an
-    earlier version may follow. published: the term in which this node has logged the cluster's
-    table, 0 if a peer has restarted since. See publisher.py.
     """
 
     VERSION = version.VERSION
@@ -76,14 +70,9 @@ class Wiring:
         self.own_max_bytes = config.get("state_kb", state_kb) * 1024
         self.own_kv = KeyValue(self.own_max_bytes)
         self.sessions = Sessions(Machines(machine or self.own_kv))
-        self.smallest = self.id
-        self.review_in = self.review_above = self.published = 0
-        self.epoch = NO_EPOCH if machine else b""
+        self.capacities = Capacities(self, not machine)
         # No attribute may be added once it runs: a fragmented heap has no piece for a larger dict.
-        self.is_mixed = False
         self.app_watches = False  # then `changes` stay, however short the heap is
-        self.recovered_in = 0  # the term in which `raftctl recover` has made it the leader
-        self.relief = None
         self._stale_ms = messages.MAX_NUMBER  # at the last tick: see `stale_ms`
         self.applied = self.stuck = self._checked_commit = 0
         self.changes = None  # the latest, once they are wanted
@@ -92,7 +81,7 @@ class Wiring:
             self.keep_changes(False)
         self.dropped = 0  # datagrams that were no messages
         self.appended = 0  # entries made durable since start
-        self.has_ticked = False
+        self.tick_count = 0
         self.facts = []
         self.about = {}
         self.on_update = self.idle = self.evict = None
@@ -152,10 +141,10 @@ class Wiring:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]
             self._use_blobs(partition, min(config.get("flash_kb", 0), MAX_FLASH_KB) * 1024)
         if HAS_PSRAM:
-            from raft.server.admission import Admission
+            from raft.capacity.admission import Admission
 
             self.admission = Admission(self)
-        self._teller = Teller(self)
+        self._reporter = Reporter(self)
         self.now = self._reported = self._greeted = self._checked_at = ticks_ms()
         places = {
             peer: (entry["host"], entry["port"], entry["client_port"])
@@ -168,7 +157,7 @@ class Wiring:
         heads = messages.heads_of(self.id, keys)
         self.endpoint = Endpoint(port, self.codec.buf, heads, listen)
         self._clients = Endpoint(client_port, self.codec.buf if SMALL_HEAP else b"", (), listen)
-        self.service = Service(self, self._clients, config.get("session_s", SESSION_S))
+        self.service = Service(self, self._clients, config.get("session_s", SESSION_S))  # type: ignore[arg-type]
         self.core.admit = self.service.admit  # type: ignore[assignment]
         # Of other nodes, those that were members too; None: not known yet
         self.addresses = {peer: None for peer in places if peer != self.id}
@@ -189,7 +178,7 @@ class Wiring:
         """Give the node's dict its final size: in `open`, a full heap may lack a block for that."""
         unset: Any = None
         self.draw = self.store = self.seal = self.codec = self.gate = self.core = unset
-        self.compaction = self._teller = self.endpoint = self._clients = self.service = unset
+        self.compaction = self._reporter = self.endpoint = self._clients = self.service = unset
         self.addresses = self.clients = self.greeter = unset
         self.now = self._reported = self._greeted = self._checked_at = self.own_flash_bytes = 0  # type: ignore[assignment, unused-ignore]
 
@@ -218,9 +207,22 @@ class Wiring:
             self.changes = Changes(self._watch_kb * 1024, self.applied, self.own_kv.blobs)
             self.sessions.machine.default.on_change = self.changes.add
 
-    def make_room(self, size: int = SNAPSHOT_BYTES) -> None:
+    def drop_changes(self) -> None:
+        """Free the latest changes, unless the app watches them."""
+        if not self.app_watches:
+            self.changes = self.sessions.machine.default.on_change = None
+
+    def drop_state(self) -> None:
+        """Empty the state, and apply nothing until a snapshot arrives (capacity/overfull.py)."""
+        self.sessions.reset()
+        self.core.overfull_sectors = self.store.snapshot_sectors
+        self.core.delay_ms = self.core.election_high  # The other voters campaign first.
+        self.compaction.restored = False
+        self.applied = self.own_kv.max_bytes = self.own_kv.flash_bytes = 0
+
+    def make_room(self, size: int = SNAPSHOT_BYTES) -> bool:
         """See server/memory.py."""
-        make_room(self, size)
+        return make_room(self, size)
 
     def counted(self) -> int:
         """What the store's contents take of `own_max_bytes`."""

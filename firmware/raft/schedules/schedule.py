@@ -185,7 +185,7 @@ class Schedule:
         """Complete the view and the settings."""
         job, view = self.job, self.view
         if not IS_CLIENT:
-            view.epoch = int.from_bytes(job.node.epoch, "little")
+            view.epoch = int.from_bytes(job.node.capacities.epoch, "little")
         elif view.is_new_holder or not view.epoch:
             view.epoch = int.from_bytes(await job.node.ask_epoch(), "little")
         if MAY_USE_CLOCK and self.timing.IS_DAILY:

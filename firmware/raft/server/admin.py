@@ -9,13 +9,14 @@ An order, behind the header of a client's ADMIN frame:
     TRANSFER  u8 4, u8 id of the next leader, 0: whoever is fit
     RECOVER   u8 5, u8 id, ...: to a node without a leader: go on with these members alone
     UPDATE    u8 6, ...: to a board, of the cluster's owner: see board/ota/update.py
-    RESERVE   u8 7, an announcement (capacity.py) for a node that is about to be added
+    RESERVE   u8 7, an announcement (table.py) for a node that is about to be added
     COMPACT   u8 8: to any node: write a snapshot, so that a start replays no earlier state
 """
 
 from raft.consensus.core import HandingOver, NotLeader, Refused
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
 from raft.members import DEAD, LEARNER, RECORD_BYTES, STANDBY, VOTER, Members, is_valid
+from raft.server.request import TRANSFERRING
 from raft.wire.messages import BAD, BUSY, COMMAND, OK
 from raft.wire.udp import AUTO
 
@@ -33,53 +34,51 @@ class Senseless(Exception):
     """These bytes are no order."""
 
 
-def serve(service, core, client, order):
+def serve(service, core, request, order):
     """Do what a client's `order` says, and answer, or let `service` do so when that is due."""
     if order == bytes((COMPACT,)):
         service.node.compaction.wanted = service.node.applied
-        return service.reply(client, OK)
+        return service.reply(request, OK)
     if _repeats_recovery(service.node, order):  # The first one is answered when it is applied.
-        return core.members_index <= service.node.applied and service.reply(client, OK)
+        return core.members_index <= service.node.applied and service.reply(request, OK)
     members = core.members.ids
     try:
         index = execute(core, order)
     except Senseless:
-        return service.reply(client, BAD)
+        return service.reply(request, BAD)
     except HandingOver:
-        return service.reply(client, BUSY)
+        return service.reply(request, BUSY)
     except Refused as e:
-        return service.refuse(client, e)
+        return service.refuse(request, e)
     if order[0] == RECOVER:
         _found_again(service.node, members != core.members.ids)
     if order[0] == ADD:
-        service.node.published = 0  # the table lacks the new member's version
+        service.node.capacities.on_member_added()
     if core.leading and core.leading.successor:
-        service.hold(client, False)
+        service.hold(request, TRANSFERRING)
     elif index <= service.node.applied:
-        service.reply(client, OK)
+        service.reply(request, OK)
     elif index in service.writes:
-        service.reply(client, BUSY)  # somebody else waits for the same
+        service.reply(request, BUSY)  # somebody else waits for the same
     else:
-        service.wait_for(index, client)
+        service.wait_for(index, request)
 
 
 def _repeats_recovery(node, order: bytes) -> bool:
     """Whether the order is a copy of the RECOVER by which this node leads."""
     core = node.core
     is_same = order[:1] == bytes((RECOVER,)) and tuple(sorted(order[1:])) == core.members.ids
-    return is_same and bool(core.leading) and node.recovered_in == core.term
+    return is_same and bool(core.leading) and node.capacities.recovered_term == core.term
 
 
 def _found_again(node, has_left_out: bool) -> None:
     from raft.founding.adoption import refound
 
-    node.recovered_in = node.core.term
     if has_left_out:  # Else it repeats a recovery, whose id the survivors may not have yet.
         refound(node)
-    if node.sessions.machine.default is node.own_kv:
-        from raft.server.publisher import renew_epoch
+    from raft.capacity.publisher import on_recovered
 
-        renew_epoch(node)
+    on_recovered(node)
 
 
 def execute(core, order):

@@ -39,6 +39,5 @@ def _evict_code(node) -> None:
         node.evict()
     node.service.watching = None
     keep_status_code(False)
-    if not node.app_watches:
-        node.changes = node.sessions.machine.default.on_change = None
+    node.drop_changes()
     unload_idle()

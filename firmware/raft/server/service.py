@@ -1,4 +1,4 @@
-"""What a node does for clients: their commands, reads and questions after its state."""
+"""Serves clients: their writes, reads, watches, and requests for the status."""
 
 import struct
 
@@ -19,15 +19,23 @@ from raft.limits import (
 )
 from raft.refusals import Full
 from raft.server.memory import has_room_for_status, make_room
+from raft.server.request import IN_DOUBT, TRANSFERRING, UNPROPOSED, Request
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Address, Buffer
+    from raft.node import Node
+    from raft.server.watchers import Watching
+    from raft.wire.udp import Endpoint
 
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
-UPDATE = b"\6"  # how an order begins that isn't for admin.py
+UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
 # Of the request by which a node opens a session for its app (opening.py). Other clients start at a
 # random number.
@@ -37,6 +45,7 @@ NODES_REQUEST = 1
 MAX_MEMORY_ERRORS = 200
 
 _GET = bytes((0, GET))  # how a query for a key's value begins
+_MAX_GET = 2 + MAX_KEY
 _IN_EXPIRING = 9  # where the store's command begins in one for fsm/expiry.py
 _STATUS = {
     NotLeader: messages.NOT_LEADER,
@@ -48,40 +57,38 @@ _STATUS = {
 
 
 class Service:
-    """Serves the clients of `node`, and answers through its gate and `endpoint`.
+    """Owns the requests that wait at a node, and replies through its gate and `endpoint`.
 
     pace: how long its clients are to pause between requests (messages.py).
     """
 
-    def __init__(self, node, endpoint, session_s=SESSION_S):
+    def __init__(self, node: "Node", endpoint: "Endpoint", session_s: int = SESSION_S) -> None:
         self.node = node
         self._core = node.core
         self.session_s = session_s  # that sessions live unused, unless there are many
         self._sessions = node.sessions
         self._gate = node.gate
         self.endpoint = endpoint
-        self.writes = {}  # index -> (term, client): commands in the log that wait
-        self._clients = {}  # client -> index: so that a copy isn't proposed again
-        self._reads = []  # (client, query): asked for, not yet confirmed
-        self.reads_wait = []  # (index, client, query): confirmed, until that index is applied
-        # (client, command; None if it is in the log; False if it is the wish for another leader):
-        # until it is known who leads next
-        self.held = []
+        self.writes: "dict[int, Request]" = {}  # by the index of the entry that each waits for
+        self._write_keys: "dict[tuple, int]" = {}  # those indexes by `copy_key`
+        self._reads: "list[Request]" = []  # These wait for the leader's confirmation.
+        self.confirmed_reads: "list[Request]" = []  # These wait until their index is applied.
+        self.pending: "list[Request]" = []  # These wait until the next leader is known.
         self.dropped = self.pace = 0
         self._backlog = 0  # datagrams that were read since the socket was last empty
         self._memory_errors = 0  # in a row
         self._has_begun = False  # to change anything for the present request
-        self.sleepers = []  # the app's commands, which are woken when an entry is applied
-        self.watching = None  # nobody has asked yet
+        self.sleepers: list = []  # The app's commands are woken when an entry is applied.
+        self.watching: "Watching | None" = None  # It is loaded for the first watch.
         # When the latest status left (ticks), then the numbers of the requests answered last
-        self.told: tuple[int, ...] = (0,)
+        self.told: tuple = (0,)
 
-    def receive(self, most):
-        """Take in up to `most` waiting requests, or as many as BURST_MS are enough for."""
+    def receive(self, count: int) -> None:
+        """Take in up to `count` waiting requests, or as many as BURST_MS are enough for."""
         node = self.node
         node.pass_time()
         began = node.now
-        for _ in range(most):
+        for _ in range(count):
             if ticks_diff(node.now, began) >= BURST_MS:
                 return
             self._has_begun = False
@@ -90,7 +97,7 @@ class Service:
                 self._memory_errors = 0
                 if not may_go_on:
                     return
-            except MemoryError:  # many have come at once: who is dropped asks again
+            except MemoryError:  # Many have come at once. The client will send it again.
                 self._memory_errors += 1
                 if self._has_begun or self._memory_errors == MAX_MEMORY_ERRORS:
                     raise
@@ -118,62 +125,61 @@ class Service:
         # A long command stays in the buffer until it is written, and the next would overwrite it.
         return type(data) is not memoryview
 
-    def _hear(self, data, sender):
-        request = self._gate.hear(data, self.node.now)
-        if request is None:
+    def _hear(self, data: bytes, sender: "Address") -> None:
+        fields = self._gate.hear(data, self.node.now)
+        if fields is None:
             self.dropped += 1
         else:
             self.node.pass_time()
             if self._gate.has_missed and self._backlog >= CROWD:
                 self._slow_down()
-            kind, number, payload, guest = request
-            self._take(sender, kind, number, payload, guest)
+            kind, number, payload, guest = fields
+            self._take(Request(sender, number, guest), kind, payload)
 
     def _slow_down(self) -> None:
         if SMALL_HEAP or WAKES_LATE:  # on a board
             self.pace = min(self.pace + PACE_STEP, messages.MAX_PACE)
 
-    def _take(self, sender, kind, number, payload, guest):
-        client = (sender, number, guest)
+    def _take(self, request: Request, kind: int, payload: bytes) -> None:
         if kind == UNKNOWN:
-            self.reply(client, messages.STALE, self._gate.challenge)
+            self.reply(request, messages.STALE, self._gate.challenge)
         elif kind == TOO_OFTEN:
-            self.reply(client, messages.BUSY)
-        elif guest[0].role < role_for(kind):
-            roles = ROLES[guest[0].role], ROLES[role_for(kind)]
+            self.reply(request, messages.BUSY)
+        elif request.sent_with().role < role_for(kind):
+            roles = ROLES[request.sent_with().role], ROLES[role_for(kind)]
             why = Refused("the credential's role is %s, and this needs %s" % roles)
-            self.refuse(client, why)
+            self.refuse(request, why)
         elif kind == messages.WRITE:
-            self._write(client, payload)
+            self._write(request, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
-            self._tell(client, kind, payload)
+            self._tell(request, kind, payload)
         elif (
             kind != messages.ADMIN
             and not self._core.leader
             and any(self.node.greeter.foreign.values())
         ):
-            self.reply(client, messages.NOT_LEADER)  # Another founding has taken over.
+            self.reply(request, messages.NOT_LEADER)  # Another founding has taken over.
         elif kind == messages.READ:
-            self.read(client, bytes(payload))
+            self.read(request, bytes(payload))
         elif kind == messages.WATCH:
-            self._watch(client, bytes(payload))
+            self._watch(request, bytes(payload))
         else:
             self._has_begun = True
-            self._order(client, payload)
+            self._order(request, payload)
 
-    def _tell(self, client, kind, payload):
+    def _tell(self, request: Request, kind: int, payload: bytes) -> None:
         # Both sockets fill up while a status is computed, also with copies of its request.
         node, told = self.node, self.told
         recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
-        if client[1] in recent:
+        if request.number in recent:
             return
         if not has_room_for_status(node):
-            return self.reply(client, messages.BUSY, self._short_status())
+            return self.reply(request, messages.BUSY, self._short_status())
         from raft.report import status
 
-        self.reply(client, messages.OK, status.result_for(node, kind, payload))
+        self.reply(request, messages.OK, status.result_for(node, kind, payload))
         node.pass_time()
-        self.told = (node.now, client[1]) + recent
+        self.told = (node.now, request.number) + recent
 
     def _short_status(self) -> bytes:
         node, core = self.node, self._core
@@ -182,33 +188,39 @@ class Service:
             core.doubt, node.own_kv.used, node.own_kv.outside,
         ) + bytes(core.members.voters)  # fmt: skip
 
-    def applied(self, index, term, result):
+    def on_tick_ended(self) -> None:
+        self.pace -= self.pace > 0
+        if self.watching:
+            self.watching.tick()
+
+    def on_applied(self, index: int, term: int, result: bytes) -> None:
         """The entry at `index` is applied: answer whoever waits for it."""
         core = self._core
         if core.leading and core.term == term:
             core.leading.set_time(self._sessions.time)
         if index in self.writes:
             self._answer_write(index, term, result)
-        wake_all(self.sleepers)
+        if self.sleepers:
+            wake_all(self.sleepers)
 
-    def _answer_write(self, index, term, result):
-        proposed_in, client = self.writes.pop(index)
-        del self._clients[client]
-        if proposed_in != term:
-            self.reply(client, messages.LOST)
+    def _answer_write(self, index: int, term: int, result: bytes) -> None:
+        request = self.writes.pop(index)
+        del self._write_keys[request.copy_key]
+        if request.proposed_term != term:
+            self.reply(request, messages.LOST)
         elif self._sessions.is_alive(index):  # this entry has opened a session
-            channel = self._gate.channel(client[2])
+            channel = self._gate.channel(request.guest)
             if channel:
-                channel.asked, channel.opened = client[1], index
-            self._reply_opened(client, index)
+                channel.asked, channel.opened = request.number, index
+            self._reply_opened(request, index)
         else:
-            self.reply(client, messages.OK, result)
+            self.reply(request, messages.OK, result)
 
-    def _reply_opened(self, client, session: int) -> None:
+    def _reply_opened(self, request: Request, session: int) -> None:
         result = self._sessions.opened(session)
-        if client[1] != NODES_REQUEST and not self.node.is_mixed:
+        if request.number != NODES_REQUEST and not self.node.capacities.is_mixed:
             result = result[:1] + self._translated(result[1:])
-        self.reply(client, messages.OK, result)
+        self.reply(request, messages.OK, result)
 
     def _translated(self, data: bytes) -> bytes:
         """XOR the session id with which `data` begins with the epoch, in either direction.
@@ -218,120 +230,117 @@ class Service:
         """
         result = bytearray(data)
         for i in range(4):
-            result[i] ^= self.node.epoch[i]
+            result[i] ^= self.node.capacities.epoch[i]
         return bytes(result)
 
-    def confirmed(self, reads):
-        """These (token, index) may be answered once `index` is applied."""
-        for token, index in reads:
-            self._reads.remove(token)
-            self.reads_wait.append((index, token[0], token[1]))
+    def on_confirmed(self, reads: "list[tuple[Request, int]]") -> None:
+        """Each of these reads may be answered once its index is applied."""
+        for request, index in reads:
+            self._reads.remove(request)
+            request.read_index = index
+            self.confirmed_reads.append(request)
 
-    def has_reads(self):
-        """Whether any waits for its answer."""
-        return self._reads or self.reads_wait
+    def has_reads(self) -> bool:
+        return bool(self._reads or self.confirmed_reads)
 
-    def answer_reads(self):
+    def answer_reads(self) -> None:
         """Answer the confirmed reads whose index is applied."""
         if not self.node.compaction.restored:
-            return  # a snapshot is being read back: the machine's state is none that ever was
+            return  # A snapshot is being read back, so the state is incomplete.
         applied = self.node.applied
-        while self.reads_wait and self.reads_wait[0][0] <= applied:
-            _, client, query = self.reads_wait.pop(0)
-            self._answer(client, query)
+        while self.confirmed_reads and self.confirmed_reads[0].read_index <= applied:
+            request = self.confirmed_reads.pop(0)
+            self._answer(request, request.payload)
 
-    def drop_reads(self):
-        """This node is out: no leader will answer it, nor bring it what it would have to apply."""
+    def on_removed(self) -> None:
+        """The node is no member any more, so no leader will confirm its reads or send entries."""
         self._core.drop_reads()
-        for client, _ in self._reads:
-            self.reply(client, messages.NOT_LEADER)
-        for _, client, _ in self.reads_wait:
-            self.reply(client, messages.NOT_LEADER)
+        for request in self._reads + self.confirmed_reads:
+            self.reply(request, messages.NOT_LEADER)
         self._reads.clear()
-        self.reads_wait.clear()
+        self.confirmed_reads.clear()
 
-    def lost_leadership(self):
-        """What waits for a commit has an open outcome: told when there is another leader.
-
-        Reads wait for that one, too.
-        """
-        for index in sorted(self.writes):  # a dictionary's order is the interpreter's
-            self.hold(self.writes[index][1], None)
+    def on_deposed(self) -> None:
+        """The writes' outcome is unknown. Their clients learn that with the next leader."""
+        for index in sorted(self.writes):  # MicroPython's dicts have no order.
+            self.hold(self.writes[index], IN_DOUBT)
         self.writes.clear()
-        self._clients.clear()
+        self._write_keys.clear()
 
-    def hold(self, client, command):
+    def hold(self, request: Request, reason: int, command: "Buffer" = b"") -> None:
+        """Keep the request until `settle`, if there is room. reason: see request.py."""
         # A long command lies in the buffer for datagrams, and can't wait there.
-        if type(command) is not memoryview and not _is_full([c for _, c in self.held], command):
-            self.held.append((client, command))
-        else:
-            self.reply(client, messages.LOST if command is None else messages.BUSY)
+        if type(command) is memoryview or _is_full(self.pending, command):
+            return self.reply(request, messages.LOST if reason == IN_DOUBT else messages.BUSY)
+        request.pending_as, request.payload = reason, bytes(command)
+        self.pending.append(request)
 
-    def settle(self):
-        """Leadership may have moved, or stayed: answer who has waited for that."""
+    def settle(self) -> None:
+        """Serve the pending requests, if it is known by now which node leads."""
         core = self._core
         leading = core.leading
         if leading and leading.successor or not (leading or core.leader or self._is_leaving()):
             return
-        held, self.held = self.held, []
-        for client, command in held:
-            if command is None:
-                self.reply(client, messages.LOST)
-            elif command is False and leading:
-                self.refuse(client, Refused("it wasn't elected in time: try again"))
-            elif command is False:
-                self.reply(client, messages.OK)
+        pending, self.pending = self.pending, []
+        for request in pending:
+            if request.pending_as == IN_DOUBT:
+                self.reply(request, messages.LOST)
+            elif request.pending_as == UNPROPOSED:
+                # A new request, so that the command doesn't stay in the heap beside its entry.
+                self._write(Request(request.sender, request.number, request.guest), request.payload)
             elif leading:
-                self._write(client, command)
+                self.refuse(request, Refused("it wasn't elected in time: try again"))
             else:
-                self.reply(client, messages.NOT_LEADER)
+                self.reply(request, messages.OK)
 
-    def _is_leaving(self):
-        # Nobody will tell a node that has led, and is no member any more, who leads next.
-        return self._core.successor and self._core.node not in self._core.members.ids
+    def _is_leaving(self) -> bool:
+        """A former leader that is no member any more never learns of the next one."""
+        return self._core.successor != 0 and self._core.node not in self._core.members.ids
 
-    def _write(self, client, data):
-        if client in self._clients:
-            return  # a copy of one that waits
-        if self._core.role != LEADER:  # before all else: another node may see it differently
-            return self.reply(client, messages.NOT_LEADER)
+    def _write(self, request: Request, data: bytes) -> None:
+        if request.copy_key in self._write_keys:
+            return
+        leading = self._core.leading
+        if not leading:  # This comes first, because another node may judge the command differently.
+            return self.reply(request, messages.NOT_LEADER)
         if not self._sessions.is_valid(data):
-            return self.reply(client, messages.BAD)
+            return self.reply(request, messages.BAD)
         node, head = self.node, bytes(data[:HEADER_BYTES])
+        epoch = node.capacities.epoch
         # Epoch and free room are known once all earlier terms are applied.
-        is_behind = node.applied < self._core.leading.own_term_from
-        if not node.epoch or is_behind and self._sessions.machine.default is node.own_kv:
-            return self.hold(client, data)
+        is_behind = node.applied < leading.own_term_from
+        if not epoch or is_behind and self._sessions.machine.default is node.own_kv:
+            return self.hold(request, UNPROPOSED, data)
         if data == OPEN:
-            channel = self._gate.channel(client[2])
+            channel = self._gate.channel(request.guest)
             # Or else a client that has to wait, and so asks again, would open one with each copy.
-            if channel and channel.asked == client[1]:
-                return self._reply_opened(client, channel.opened)
-        elif head[:4] == node.epoch:
-            return self.reply(client, messages.BAD)  # it would become the session 0
-        elif head[3] & 0x80 or not node.epoch[3] & IS_LEGACY:
+            if channel and channel.asked == request.number:
+                return self._reply_opened(request, channel.opened)
+        elif head[:4] == epoch:
+            return self.reply(request, messages.BAD)  # it would become the session 0
+        elif head[3] & 0x80 or not epoch[3] & IS_LEGACY:
             head = self._translated(head)
-        number = client[2][0].number  # of the credential
+        number = request.sent_with().number  # of the credential
         if self._sessions.opened_by(head) not in (None, number):
-            return self.refuse(client, Refused("another client has opened this session"))
+            return self.refuse(request, Refused("another client has opened this session"))
         result = self._sessions.known_result(head)
         if result is not None:
-            return self.reply(client, messages.OK, result)
+            return self.reply(request, messages.OK, result)
         try:
-            now = self._core.leading.stamp()
+            now = leading.stamp()
             life = self._sessions.life(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
-                return self.reply(client, messages.BUSY)
+                return self.reply(request, messages.BUSY)
             stamped = self._joined(entry(now, head, life, number), data)
             self._has_begun = True
             index = self._core.propose(messages.COMMAND, stamped)
         except HandingOver:
-            return self.hold(client, data)
+            return self.hold(request, UNPROPOSED, data)
         except Refused as e:
-            return self.refuse(client, e)
-        self.wait_for(index, client)
+            return self.refuse(request, e)
+        self.wait_for(index, request)
 
-    def _joined(self, head: bytes, command):
+    def _joined(self, head: bytes, command: "Buffer") -> "Buffer":
         """The data of an entry. Those of a long command are put together in its buffer."""
         rest = memoryview(command)[HEADER_BYTES:]
         if type(command) is not memoryview:
@@ -349,7 +358,7 @@ class Service:
         if HAS_PSRAM:
             self.node.admission.check(data)
 
-    def check(self, payload) -> None:
+    def check(self, payload: "Buffer") -> None:
         """Raises Refused at the log's last index, and for a write that would break a lock."""
         is_suspect, locks, at = self._core.log.last >= LAST_INDEX, self.node.own_kv.locks, 0
         if locks and payload:
@@ -361,7 +370,7 @@ class Service:
 
             check(self.node, payload, at)
 
-    def refuse(self, client, error):
+    def refuse(self, request: Request, error: Refused) -> None:
         status, why = _STATUS[type(error)], b""
         if status == messages.BUSY:
             self._slow_down()  # to refuse a long command takes nearly as long as to log it
@@ -369,85 +378,99 @@ class Service:
             from raft.server.texts import text
 
             why = text(error).encode()
-        self.reply(client, status, why)
+        self.reply(request, status, why)
 
-    def wait_for(self, index, client):
+    def wait_for(self, index: int, request: Request) -> None:
         """Answer when the entry at `index` is applied."""
-        self.writes[index] = (self._core.term, client)
-        self._clients[client] = index
+        request.proposed_term = self._core.term
+        self.writes[index] = request
+        self._write_keys[request.copy_key] = index
 
-    def _order(self, client, order):
-        if client in self._clients or (client, False) in self.held:
-            return  # a copy of one that waits
-        if order[:1] == UPDATE and client[2][0].number == OWNER and self.node.on_update:
-            answer = self.node.on_update(order)
-            return answer and self.reply(client, messages.OK, answer)
+    def _order(self, request: Request, payload: bytes) -> None:
+        if request.copy_key in self._write_keys:
+            return
+        for waiting in self.pending:
+            if waiting.pending_as == TRANSFERRING and waiting.copy_key == request.copy_key:
+                return
+        if payload[:1] == UPDATE and request.sent_with().number == OWNER and self.node.on_update:
+            answer = self.node.on_update(payload)
+            if answer:
+                self.reply(request, messages.OK, answer)
+            return
         from raft.server import admin
 
-        admin.serve(self, self._core, client, bytes(order))
+        admin.serve(self, self._core, request, bytes(payload))
 
-    def read(self, client, payload):
+    def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
         if how > messages.LOCAL:
-            return self.reply(client, messages.BAD)
+            return self.reply(request, messages.BAD)
         if how == messages.LOCAL:
-            return self._read_here(client, query)
+            return self._read_here(request, query)
         # On a node that applies nothing, reads would pile up and make it BUSY for good.
         is_sick = self._core.overfull_sectors or self.node.stuck
         if (how == messages.LEADER or is_sick) and self._core.role != LEADER:
-            return self.reply(client, messages.NOT_LEADER)
-        token = (client, query)
-        if token in self._reads:
-            return  # a copy of one that waits
-        waiting = [read[1] for read in self._reads] + [read[2] for read in self.reads_wait]
-        if _is_full(waiting, query):
-            return self.reply(client, messages.BUSY)
+            return self.reply(request, messages.NOT_LEADER)
+        for waiting in self._reads:
+            if waiting.copy_key == request.copy_key:
+                return
+        if _is_full(self._reads + self.confirmed_reads, query):
+            return self.reply(request, messages.BUSY)
+        request.payload = query
         self._has_begun = True
         try:
-            self._core.read(token)
+            self._core.read(request)
         except NotLeader:
-            return self.reply(client, messages.NOT_LEADER)
-        self._reads.append(token)
+            return self.reply(request, messages.NOT_LEADER)
+        self._reads.append(request)
 
-    def _watch(self, client, question):
+    def read_for_node(self, replies: list, query: bytes) -> None:
+        """Make a linearizable read for the app or a watch. `replies` gets its (status, result)."""
+        request = Request(b"", id(replies), ())
+        request.is_local, request.replies = True, replies
+        self.read(request, bytes((messages.ANY,)) + query)
+
+    def _watch(self, request: Request, payload: bytes) -> None:
         if self.watching is None:
             if SMALL_HEAP and not make_room(self.node, CLIENT_CODE_BYTES):
-                return self.reply(client, messages.BUSY)
+                return self.reply(request, messages.BUSY)
             from raft.server.watchers import Watching
 
             self.watching = Watching(self.node, self.reply)
         self._has_begun = True
-        self.watching.ask(client, question)
+        self.watching.ask(request, payload)
 
-    def _read_here(self, client, query):
+    def _read_here(self, request: Request, query: bytes) -> None:
         if not self.node.compaction.restored:
-            return self.reply(client, messages.BUSY)  # its copy isn't whole yet
+            return self.reply(request, messages.BUSY)  # its copy isn't whole yet
         age = struct.pack("<I", self.node.age_ms())
-        self._answer(client, query, age)
+        self._answer(request, query, age)
 
-    def _answer(self, client, query, before=b""):
-        if SMALL_HEAP and client[2] and query[:2] == _GET and 2 < len(query) <= 2 + MAX_KEY:
+    def _answer(self, request: Request, query: bytes, before: bytes = b"") -> None:
+        if SMALL_HEAP and not request.is_local and query[:2] == _GET and 2 < len(query) <= _MAX_GET:
             kv = self.node.own_kv
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
             if type(record) is bytearray:  # from the flash into the reply, past the heap
-                return self.reply(client, messages.OK, kv.blobs.see(record, before + b"\1"))
+                return self.reply(request, messages.OK, kv.blobs.see(record, before + b"\1"))
         answer = self._sessions.machine.query(query)
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:
-            self.reply(client, messages.BAD)
+            self.reply(request, messages.BAD)
         else:
-            self.reply(client, messages.OK, before + answer)
+            self.reply(request, messages.OK, before + answer)
 
-    def reply(self, client, status, result=b""):
-        sender, number, guest = client
-        if guest is None:  # a program of this very node (client.py)
-            return sender.append((status, result))
+    def reply(self, request: Request, status: int, result: "Buffer" = b"") -> None:
+        if request.is_local:
+            return request.replies.append((status, result))
+        number = request.number
         leader = self._core.leader or self._core.successor
         pace = 0 if number == NODES_REQUEST else self.pace  # a node finds replies by their length
-        n = self._gate.reply(guest, number, status, leader, result, pace)
-        self.endpoint.send(self._gate.frame(n), sender)
+        n = self._gate.reply(request.guest, number, status, leader, result, pace)
+        self.endpoint.send(self._gate.frame(n), request.sender)
 
 
-def _is_full(waiting, new):
-    """Whether one more is too much to wait. Of each its bytes, or what has none."""
-    total = sum([len(data) for data in waiting + [new] if data])
+def _is_full(waiting: "list[Request]", payload: "Buffer") -> bool:
+    """Whether the queue has no room for one more request with that payload."""
+    total = len(payload)
+    for request in waiting:
+        total += len(request.payload)
     return len(waiting) >= MAX_WAITING or total > MAX_WAITING_BYTES

@@ -30,6 +30,14 @@ from raft.values.records import NO_NAME
 from raft.wire import messages
 from raft.wire.access import OWNER
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
+    from raft.fsm.changes import Changes
+    from raft.node import Node
+    from raft.server.request import Request
+
 WATCH_MS = 1000
 MAX_OWN_WATCHERS = MAX_WATCHERS // 2  # of a credential but the owner's, whose own makes room then
 DEAF_MS = 2000  # without a word of a leader's: then others know more
@@ -39,111 +47,125 @@ PUT = 1
 REMOVED = 2
 EPOCH_BYTES = INDEX_BYTES = 4
 CHANGE_BYTES = 8  # in a reply, beside key and value
-_ANY_READ = bytes((messages.ANY, NO_NAME, GET, 0))
+_ANY_QUERY = bytes((NO_NAME, GET, 0))
+
+
+class Poll:
+    """A request that waits for changes. The module's docstring describes the payload's fields."""
+
+    def __init__(self, request: "Request", payload: bytes, node: "Node") -> None:
+        end = 5 + payload[4]
+        self.request = request
+        self.after: int = struct.unpack_from("<I", payload)[0]
+        self.prefix, self.epoch = payload[5:end], payload[end:]
+        self.arrived_at = node.now
+        self.replies: list = []  # to the read that checks whether the cluster has reached `after`
 
 
 class Watching:
-    """Answers who watches at `node`, by `reply(client, status, result)`."""
+    """Owns the polls that wait at `node`, and answers them by `reply(request, status, result)`."""
 
-    def __init__(self, node, reply):
+    def __init__(self, node: "Node", reply: "Callable") -> None:
         node.keep_changes(False)
         self._node = node
         self._reply = reply
-        # [client, after, prefix, since when, epoch, replies to a read], the oldest first
-        self._polls = []
+        self._polls: "list[Poll]" = []  # the oldest first
         self._looked = 0  # the index of the last entry that was looked at
 
-    def ask(self, client, question):
-        """A client asks."""
-        if len(question) < 5 or len(question) - 5 - question[4] not in (0, EPOCH_BYTES):
-            return self._reply(client, messages.BAD)
-        node, end = self._node, 5 + question[4]
-        after = struct.unpack_from("<I", question)[0]
-        asked = [client, after, question[5:end], node.now, question[end:], []]
-        if after == messages.MAX_NUMBER:
-            return self._tell(asked, messages.OK, node.applied)
+    def ask(self, request: "Request", payload: bytes) -> None:
+        if len(payload) < 5 or len(payload) - 5 - payload[4] not in (0, EPOCH_BYTES):
+            return self._reply(request, messages.BAD)
+        node = self._node
+        new = Poll(request, payload, node)
+        if new.after == messages.MAX_NUMBER:
+            return self._tell(new, messages.OK, node.applied)
         for poll in self._polls:
-            if poll[0] == client:
-                return  # a copy
-            if poll[0][0] == client[0]:
-                self._polls.remove(poll)  # it has given that one up
+            if poll.request.sender == request.sender:
+                if poll.request.copy_key == request.copy_key:
+                    return
+                self._polls.remove(poll)  # The client has given that one up.
                 break
-        if not self._answer(asked):
-            self._make_room(_credential(asked))
-            self._polls.append(asked)
-            if after > node.core.log.last and node.compaction.restored:
-                # This node lags, or the cluster never had that index: a linearizable read tells.
-                node.service.read((asked[5], id(asked[5]), None), _ANY_READ)
+        if not self._answer(new):
+            self._add(new)
 
-    def _tell(self, poll, status: int, index: int, end: int = INDEX_BYTES) -> None:
+    def _add(self, poll: Poll) -> None:
+        node = self._node
+        self._make_room(poll.request.sent_with().number)
+        self._polls.append(poll)
+        if poll.after > node.core.log.last and node.compaction.restored:
+            # This node lags, or the cluster never had that index: a linearizable read tells.
+            node.service.read_for_node(poll.replies, _ANY_QUERY)
+
+    def _tell(self, poll: Poll, status: int, index: int, end: int = INDEX_BYTES) -> None:
         """end: of the changes that are in the result already."""
-        result, epoch = self._result(), poll[4] and self._node.epoch or poll[4]
+        result, epoch = self._result(), poll.epoch and self._node.capacities.epoch or poll.epoch
         struct.pack_into("<I", result, 0, index)
         result[end : end + len(epoch)] = epoch
-        self._reply(poll[0], status, result[: end + len(epoch)])
+        self._reply(poll.request, status, result[: end + len(epoch)])
 
     def _result(self) -> memoryview:
         """Where it lies in the reply."""
         start = messages.REPLY_BYTES
         return self._node.gate.frame(start + MAX_ANSWER + EPOCH_BYTES)[start:]
 
-    def _make_room(self, credential):
+    def _make_room(self, credential: int) -> None:
         """One more of that credential is to wait."""
-        polls = [poll for poll in self._polls if _credential(poll) == credential]
+        polls = [poll for poll in self._polls if poll.request.sent_with().number == credential]
         most = MAX_OWN_WATCHERS
         if credential == OWNER or len(polls) < most:
             polls, most = self._polls, MAX_WATCHERS
         if len(polls) >= most:
             longest = polls[0]
             self._polls.remove(longest)
-            self._reply(longest[0], messages.BUSY)
+            self._reply(longest.request, messages.BUSY)
 
-    def look(self):
+    def look(self) -> None:
         """Entries may have been applied: answer whom that concerns."""
         applied = self._node.applied
         if applied != self._looked:
             self._looked = applied
             self._polls = [poll for poll in self._polls if not self._answer(poll)]
 
-    def tick(self):
+    def tick(self) -> None:
         """Time has gone by: answer who has waited long enough."""
         now = self._node.now
         for poll in self._polls:
-            if poll[5] and self._answer(poll):
+            if poll.replies and self._answer(poll):
                 self._polls.remove(poll)
-        while self._polls and ticks_diff(now, self._polls[0][3]) >= WATCH_MS:
+        while self._polls and ticks_diff(now, self._polls[0].arrived_at) >= WATCH_MS:
             poll = self._polls.pop(0)
             if self._is_deaf() or not self._node.compaction.restored:
-                self._reply(poll[0], messages.NOT_LEADER)
+                self._reply(poll.request, messages.NOT_LEADER)
             elif not self._answer(poll):
-                self._tell(poll, messages.OK, poll[1])
+                self._tell(poll, messages.OK, poll.after)
 
     def _is_deaf(self) -> bool:
         """The age of a node that hears its leader includes two election timeouts."""
         core = self._node.core
         return self._node.age_ms() >= max(DEAF_MS, 3 * (core.election_high + core.heartbeat_ms))
 
-    def _answer(self, poll):
+    def _answer(self, poll: Poll) -> bool:
         """Whether there is something to tell, and it was told."""
         node = self._node
-        _, after, prefix, _, epoch, replies = poll
+        after, replies, epoch = poll.after, poll.replies, node.capacities.epoch
         if not node.compaction.restored:
             return False
         is_ahead = replies and replies[0][0] == messages.OK and after > node.applied
-        if is_ahead or any(epoch) and node.epoch and epoch != node.epoch:
+        if is_ahead or any(poll.epoch) and epoch and poll.epoch != epoch:
             self._tell(poll, messages.GONE, node.applied)
             return True
-        changes = node.changes.since(after, prefix)
-        if any([node.changes.is_lost(change) for change in changes]) or after < node.changes.floor:
-            self._tell(poll, messages.GONE, node.changes.floor)
+        history: "Changes" = node.changes  # type: ignore[assignment] # `__init__` has made it.
+        changes = history.since(after, poll.prefix)
+        if any([history.is_lost(change) for change in changes]) or after < history.floor:
+            self._tell(poll, messages.GONE, history.floor)
         elif changes:
             self._tell_changes(poll, changes)
         else:
-            poll[1] = max(after, node.applied)
+            poll.after = max(after, node.applied)
             return False
         return True
 
-    def _tell_changes(self, poll, changes: list) -> None:
+    def _tell_changes(self, poll: Poll, changes: list) -> None:
         """As many as fit."""
         end, last = INDEX_BYTES, 0
         for index, record in changes:
@@ -157,7 +179,7 @@ class Watching:
             last = self._node.applied
         self._tell(poll, messages.OK, last, end)
 
-    def _put(self, view: memoryview, index: int, record) -> None:
+    def _put(self, view: memoryview, index: int, record: "bytes | bytearray") -> None:
         # A record begins with the length of its key, which the fields then overwrite.
         if type(record) is bytearray:
             self._node.store.blobs.copy(record, view[CHANGE_BYTES - 1 :])
@@ -165,8 +187,3 @@ class Watching:
             view[CHANGE_BYTES - 1 :] = record
         kind, value_bytes = REMOVED if index < 0 else PUT, len(view) - CHANGE_BYTES - record[0]
         struct.pack_into("<IBBH", view, 0, abs(index), kind, record[0], value_bytes)
-
-
-def _credential(poll):
-    """The number of the credential by which it was asked."""
-    return poll[0][2][0].number

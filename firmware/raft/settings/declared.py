@@ -4,22 +4,12 @@ from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.requests import ClusterError
 from raft.settings.entry import entered, stored
 from raft.settings.rules import PREFIX
-from raft.settings.setting import Setting
 from raft.wire.messages import MAX_NUMBER
 
 START_MS = 100  # between two checks whether the node has caught up
 RETRY_MS = 5000
 REVIEW_MS = 60000  # the records may have been deleted since
 MAX_MISFITS = 3  # that a status names
-
-
-def declare(node, *arguments) -> Setting:
-    """arguments: see `form.row_of`. Raises ValueError."""
-    from raft.settings.form import added, row_of
-
-    setting = Setting(node, row_of(*arguments))
-    node.declared = node.declared or Declared(node)
-    return added(node.declared.all, setting)
 
 
 class Declared:

@@ -57,7 +57,7 @@ def declare_reading(
             node.beside("readings", _follow, node)
             node.beside("readings", _keep_published, node)
         reading = Reading(node, row, usual_tolerance(row))
-        node.readings += (reading,)
+        node.readings.append(reading)
         node.beside("readings", reading.share)
     if tolerance is not None:
         reading.allowed_difference = tolerance

@@ -35,7 +35,7 @@ TAG_BYTES = 16
 SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
 # The last byte of an incarnation is VERSIONED plus the node's version of the state, plus ON_TRIAL
 # while it may be rolled back. Before state 4 the byte was random: from 0xC0 on with epochs, and
-# else below 0x40. So it also reveals a member that was downgraded (server/publisher.py).
+# else below 0x40. So it also reveals a member that was downgraded (capacity/publisher.py).
 VERSIONED, ON_TRIAL, EPOCH_MARK = 0x80, 0x20, 0xC0
 # In the fourth byte of an incarnation: its node reads claims (handshake.py). Versions before 0.5.0
 # leave this bit 0.

@@ -7,6 +7,7 @@ calls that had no effect.
 
 from binascii import crc32
 
+from raft.capacity.causes import TICK
 from raft.members import Members
 from raft.storage.ring import Compacted
 from raft.wire.messages import APPEND, CONFIG, SNAPSHOT, Message
@@ -73,9 +74,12 @@ class Tracer:
         self._core.hears_again = lambda m: False
         for name in CALLS:
             setattr(self._core, name, self._listened(name, getattr(self._core, name)))
-        # At a tick, `review(None)` may announce the node: a proposal past the calls above.
-        review, announcing = node.review, self._listened("propose", node.review)
-        node.review = lambda data: (announcing if data is None else review)(data)
+        # At a tick, a review may announce the node: a proposal past the calls above.
+        review = node.capacities._review
+        announcing = self._listened("propose", review)
+        node.capacities._review = lambda cause, *data: (
+            announcing(cause) if cause == TICK else review(cause, *data)
+        )
         log = self._core.log
         self._append, log.append = log.append, self._appends
         self._truncate, log.truncate = log.truncate, self._truncates

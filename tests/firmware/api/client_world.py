@@ -123,7 +123,7 @@ class World:
     def core(self):
         return self
 
-    seal = service = compaction = core
+    seal = service = capacities = compaction = core
 
     @property
     def codec(self):
@@ -145,13 +145,11 @@ class World:
         for ms in self.fate(data):
             self.after(ms, self.propose, data)
 
-    def read(self, client, payload):
-        answers, _, guest = client
-        assert guest is None
+    def read_for_node(self, answers, query):
         if self.leader != self.leads:
             answers.append((messages.NOT_LEADER, b""))
         else:
-            self.after(2 * TRAVEL_MS, self.reply, (answers, payload[1:], len(self.log) - 1))
+            self.after(2 * TRAVEL_MS, self.reply, (answers, query, len(self.log) - 1))
 
     def reply(self, question):
         answers, query, index = question

@@ -266,7 +266,7 @@ class Dog:
 
 
 class Node:
-    has_ticked = False
+    tick_count = 0
 
     def __init__(self) -> None:
         self.about = {}
@@ -291,7 +291,7 @@ def test_the_watchdog_is_fed_only_while_the_nodes_clock_runs() -> None:
         dog.step()
         assert Dog.fed == 3
         for fed in (4, 5, 6):
-            node.has_ticked = True
+            node.tick_count += 1
             dog.step()
             dog.step()
             assert Dog.fed == fed

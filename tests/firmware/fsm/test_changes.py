@@ -9,6 +9,7 @@ from raft.fsm.machines import Machines
 from raft.interpreter import sleep_ms
 from raft.kv import KeyValue
 from raft.requests import Gone
+from raft.server.request import Request
 from raft.server.watchers import (
     DEAF_MS,
     MAX_ANSWER,
@@ -44,7 +45,7 @@ class Machine:
         self.restored = True
         self.age = 0
         self.epoch = b"\1\2\3\x84"
-        self.core = self.log = self.service = self.gate = self
+        self.core = self.log = self.service = self.gate = self.capacities = self
         self._buffer = memoryview(bytearray(messages.MAX_DATAGRAM))
         self.reads = []  # lists for their replies
         self.replies: list[tuple[object, int, bytes]] = []
@@ -58,8 +59,8 @@ class Machine:
     def last(self):
         return self.applied
 
-    def read(self, client, payload):
-        self.reads.append(client[0])
+    def read_for_node(self, replies, query):
+        self.reads.append(replies)
 
     def frame(self, size):
         return self._buffer[:size]
@@ -72,8 +73,8 @@ class Machine:
     def age_ms(self) -> int:
         return self.age
 
-    def reply(self, client: object, status: int, result: bytes = b"") -> None:
-        self.replies.append((client, status, bytes(result)))
+    def reply(self, request: Request, status: int, result: bytes = b"") -> None:
+        self.replies.append((request.copy_key, status, bytes(result)))
 
     def apply(self, *commands: bytes) -> None:
         for command in commands:
@@ -85,7 +86,9 @@ class Machine:
     def ask(  # type: ignore[no-untyped-def]
         self, who: str, after: int | None, prefix: bytes = b"", number: int = 0, guest=OWNERS
     ) -> None:
-        self.watching.ask((who, number or self.applied, guest), requests.watch(after, prefix))
+        self.watching.ask(
+            Request(who, number or self.applied, guest), requests.watch(after, prefix)
+        )
 
     def answers(self) -> list[tuple[object, int, object]]:
         """Who was told what: (client, status, what the answer says) of each."""
@@ -354,7 +357,7 @@ def test_who_watches_by_many_questions_has_only_his_own_forgotten() -> None:
 def test_a_senseless_question_is_bad() -> None:
     machine = Machine()
     for question in (b"", b"\0\0\0\0", b"\0\0\0\0\1", b"\0\0\0\0\0x", b"\0\0\0\0\2x"):
-        machine.watching.ask(("one", 1, OWNERS), question)
+        machine.watching.ask(Request("one", 1, OWNERS), question)
         assert machine.answers() == [("one", BAD, b"")]
     assert machine.watching._polls == []
 
@@ -408,7 +411,7 @@ def test_a_program_that_was_too_slow_is_told_and_goes_on_from_there() -> None:
 
 def reply_to(machine, after, epoch):
     """(status, index, the reply's epoch); None if the watch waits."""
-    machine.watching.ask(("one", after or 0, OWNERS), requests.watch(after, b"", epoch))
+    machine.watching.ask(Request("one", after or 0, OWNERS), requests.watch(after, b"", epoch))
     if not machine.replies:
         return None
     _, status, result = machine.replies.pop()

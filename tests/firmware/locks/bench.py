@@ -69,7 +69,7 @@ class Node:
     faults: by key, what the next commands meet: an error, a delay in seconds, or a rival's value.
     """
 
-    id, epoch = 1, b"\7"
+    id, capacities = 1, SimpleNamespace(epoch=b"\7")
     known_jobs = runner = cache = None
     has_stopped = False
     age_ms = 0
@@ -121,7 +121,7 @@ class Node:
         for name, module in list(sys.modules.items()):
             if name.startswith(("raft.locks.", "raft.schedules.")) and "IS_CLIENT" in vars(module):
                 self._patch(module, "IS_CLIENT", True)
-        self.local = self.sessions = self.compaction = self.epoch = None
+        self.local = self.sessions = self.compaction = self.capacities = None
 
     # For the firmware
 

@@ -1,5 +1,6 @@
 """Orders of clients: changes of members and leader."""
 
+from raft.capacity.table import announcement
 from raft.consensus.core import HEARTBEAT_MS, LEADER, Busy, NotLeader, Refused
 from raft.consensus.state import OTHERS_BEATS
 from raft.members import LEARNER, MAX_MEMBERS, STANDBY, VOTER, founders, record
@@ -14,7 +15,6 @@ from raft.server.admin import (
     Senseless,
     execute,
 )
-from raft.server.capacity import announcement
 from raft.wire.messages import APPEND_REPLY, COMMAND
 from tests.firmware.consensus.group import HIGH_MS, LOW_MS, Group, Member, settled_leader
 from tests.support.asserts import raises

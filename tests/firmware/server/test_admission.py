@@ -2,12 +2,13 @@
 
 import pytest
 
+from raft.capacity import table as capacity
 from raft.consensus.core import Busy
 from raft.fsm import sessions
 from raft.fsm.sessions import MAX_SESSIONS, RETRIES_S, SESSION_S, SMALL_SESSIONS
 from raft.kv import TABLE
 from raft.members import LEARNER, record
-from raft.server import admin, capacity
+from raft.server import admin
 from raft.wire.messages import COMMAND, ENTRIES_BYTES, ENTRY_HEADER_BYTES
 from tests.support.solo import Chip, Solo, found, put
 
@@ -65,13 +66,13 @@ def test_few_entries_wait_for_commit_and_few_go_into_a_datagram() -> None:
 def test_the_table_of_announcements_is_bounded_and_keeps_the_latest() -> None:
     solo = Solo(Chip())
     found(solo.node)
-    epoch = solo.node.epoch
+    epoch = solo.node.capacities.epoch
 
     for member in range(2, 200):
         order(solo, admin.RESERVE, capacity.announcement(member, 0, member, member * 1024))
 
     rooms = capacity.announced(solo.node.own_kv.get(TABLE))
-    assert solo.node.epoch == epoch
+    assert solo.node.capacities.epoch == epoch
     assert rooms == {
         member: (0, member * 1024) for member in range(200 - capacity.MAX_RECORDS, 200)
     }

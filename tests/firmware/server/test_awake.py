@@ -71,7 +71,7 @@ def test_it_goes_to_sleep_when_nobody_has_asked_for_a_while(node, slept, monkeyp
 
     assert awake > 0 and slept[:awake] == [0] * awake
     assert node._awake == 0 and set(slept[awake:]) == {pacing.LATE_MS}
-    assert node.has_ticked
+    assert node.tick_count
 
 
 def test_it_goes_to_sleep_in_time_however_long_a_turn_takes(node, slept, monkeypatch) -> None:
@@ -132,7 +132,7 @@ def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, mo
     if waits == "write":
         node.core.propose(messages.COMMAND, put(1, 1))
     elif waits == "read":
-        node.service.read(([], 1, None), bytes((messages.ANY,)))
+        node.service.read_for_node([], b"")
     node._drive()
     node.idle = itertools.count()
 

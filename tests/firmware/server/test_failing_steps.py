@@ -124,7 +124,7 @@ def test_after_a_step_that_fails_behind_the_flash_nothing_is_written_or_sent() -
 
     assert node.store.programs == programs
     assert not sent
-    assert not node.has_ticked
+    assert not node.tick_count
     close(node)
 
 
@@ -138,7 +138,7 @@ def test_a_failure_of_any_task_ends_the_node_and_is_told() -> None:
     for name, spoil in (
         ("tick", lambda node, fail: setattr(node.core, "tick", fail)),
         ("tick", lambda node, fail: setattr(node.store, "idle", fail)),
-        ("tick", lambda node, fail: setattr(node._teller, "report", fail)),
+        ("tick", lambda node, fail: setattr(node._reporter, "on_report_due", fail)),
         ("peers", lambda node, fail: setattr(node.endpoint, "receive", fail)),
         ("clients", lambda node, fail: setattr(node.service, "receive", fail)),
     ):
@@ -219,8 +219,8 @@ def test_lines_that_can_not_be_written_are_counted_and_stop_nobody() -> None:
     node = node_that_leads(Told())
     node.events = Events(1, raising(OSError(28)))
 
-    node._teller.report()
-    node._teller.report()
+    node._reporter.on_report_due()
+    node._reporter.on_report_due()
 
     assert node.events.lost == 2
     close(node)

@@ -85,8 +85,7 @@ def test_a_programs_read_is_answered_as_a_clients_is() -> None:
     node = node_that_leads(Told())
     answers: list[tuple[int, bytes]] = []
     for query in (requests.get_query(b"k"), b"\0what"):
-        payload = bytes((messages.ANY,)) + query
-        node.do(node.service.read, (answers, id(answers), None), payload)
+        node.do(node.service.read_for_node, answers, query)
 
     close(node)
     assert answers == [(messages.OK, b"\0"), (messages.BAD, b"")]

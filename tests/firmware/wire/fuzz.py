@@ -244,7 +244,7 @@ class Victim:
                 [(n, c._last, c._seen) for n, c in node.gate.channels.items()], key=str
             ),
             "challenge": node.gate.challenge,
-            "waiting": (len(node.service.writes), len(node.service._reads), node.service.held),
+            "waiting": (len(node.service.writes), len(node.service._reads), node.service.pending),
             "places": sorted(greeter._places.items(), key=lambda item: item[0]),
         }
 

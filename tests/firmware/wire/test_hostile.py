@@ -318,9 +318,9 @@ def test_a_sound_request_with_a_senseless_payload_is_answered_and_changes_nothin
         target.take([request], target.clients, target.node._hear_clients)
 
         service = target.node.service
-        service.lost_leadership()
+        service.on_deposed()
         for token in list(service._reads):  # they wait for the others
-            service.confirmed([(token, target.node.applied)])
+            service.on_confirmed([(token, target.node.applied)])
         service.answer_reads()
         (answer,) = target.replies()
         assert answer is not None and answer[1] == 7 and answer[2] != 0

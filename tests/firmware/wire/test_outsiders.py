@@ -70,7 +70,7 @@ def changed_by(role: int, leads: bool) -> "set[str]":
     victim = Victim(LEADER if leads else FOLLOWER)
     if leads:  # it takes commands once it has applied its first entry, and knows the epoch
         victim.hear(0, victim.peers[3].frame(messages.APPEND_REPLY, 1, fuzz.TERM + 1, 7, ctx=1))
-        victim.node.epoch = b"\1\2\3\x84"
+        victim.node.capacities.epoch = b"\1\2\3\x84"
     guest = Guest(victim, role)
     dice = Dice(role)
     before = victim.state()

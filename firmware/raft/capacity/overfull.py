@@ -4,12 +4,19 @@ Such a node drops its copy of the state, and applies nothing more. Its log stays
 acknowledges entries, so the cluster can still commit the commands that delete keys. When the state
 fits again, the leader writes a snapshot and sends it, and the node goes on from there.
 
-Loaded only while there is such a node; capacity.py finds that out.
+Loaded only while there is such a node; review.py finds that out.
 """
 
 from raft.interpreter import SMALL_HEAP
 from raft.refusals import Refused
 from raft.wire.messages import MAX_PIECE, SNAPSHOT
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
+    from raft.consensus.leader import Leading
+    from raft.runtime.wiring import Wiring
 
 OFFER_TICKS = 30
 
@@ -27,7 +34,7 @@ class Relief:
         self.index = index
         self._offset = 0
 
-    def send(self, node, needy: list) -> None:
+    def send(self, node: "Wiring", needy: list) -> None:
         core, snapshot = node.core, node.store.snapshot
         if self._offset >= snapshot.size:
             self._offset = 0
@@ -49,33 +56,33 @@ class Relief:
         self._offset += len(data)
 
 
-def wait(node, announce) -> int:
+def wait(node: "Wiring", announce: "Callable[[], None]") -> int:
     """One tick of an overfull node. Returns the ticks until the next call.
 
     announce(): tells the leader that the node is overfull. It can't compact its log, so it must add
     little to it: the pause between its announcements doubles without end.
 
-    Its state is a plain tuple, so that a follower can unload this module and capacity.py during a
-    pause. It needs their heap for the snapshot that brings it back.
+    The counters are in the resident object, so that a follower can unload this code during
+    a pause. It needs that heap for the snapshot that brings it back.
     """
-    ticks, announce_at, led, offers = node.relief or (0, 2, 0, 0)
-    ticks += 1
-    if ticks >= announce_at:
-        announce_at *= 2
+    capacities = node.capacities
+    capacities.overfull_ticks += 1
+    if capacities.overfull_ticks >= capacities.announce_at:
+        capacities.announce_at *= 2
         announce()
     leading, pause = node.core.leading, 1
     if not leading:
-        led = 0
-        if SMALL_HEAP:
-            pause = announce_at - ticks  # a new leader is reviewed at once (housekeeping.py)
+        capacities.led_ticks = 0
+        if SMALL_HEAP:  # If it becomes the leader meanwhile, `on_tick` shortens the pause.
+            pause = capacities.announce_at - capacities.overfull_ticks
     elif not leading.successor:
-        led += 1
-        offers += _offer(leading, led, offers)
-    node.relief = ticks + pause - 1, announce_at, led, offers
+        capacities.led_ticks += 1
+        capacities.offers += _offer(leading, capacities.led_ticks, capacities.offers)
+    capacities.overfull_ticks += pause - 1
     return pause
 
 
-def _offer(leading, led: int, offers: int) -> bool:
+def _offer(leading: "Leading", led: int, offers: int) -> bool:
     """Offer leadership to the next voter in turn, if that is due; whether it was.
 
     Voters that are overfull too ignore that, which costs no entry. led: ticks without a successor.
@@ -91,10 +98,10 @@ def _offer(leading, led: int, offers: int) -> bool:
     return True
 
 
-def relieve(node, fits: dict, is_tick: bool, is_news: bool) -> bool:
+def relieve(node: "Wiring", fits: dict, is_tick: bool, is_announcement: bool) -> bool:
     """Send the state to overfull members, if this node leads and they have room; whether it does.
 
-    fits: whether each overfull member can hold it, by id. is_news: an announcement was just
+    fits: whether each overfull member can hold it, by id. is_announcement: one was just
     applied, so the snapshot that is being sent may be too old.
     """
     needy = []
@@ -102,12 +109,11 @@ def relieve(node, fits: dict, is_tick: bool, is_news: bool) -> bool:
         if fits.get(peer.node) and not peer.silent:
             needy.append(peer.node)
     if not needy:
-        node.relief = None
+        node.capacities.relief = None
         return False
-    if not isinstance(node.relief, Relief):
-        node.relief = Relief(node.applied)
-    if is_news:
-        node.relief.index = node.applied
+    relief = node.capacities.relief = node.capacities.relief or Relief(node.applied)
+    if is_announcement:
+        relief.index = node.applied
     if is_tick:
-        node.relief.send(node, sorted(needy))
+        relief.send(node, sorted(needy))
     return True

@@ -3,6 +3,7 @@
 A node with a small heap does without this module: its own bounds are the lowest there are.
 """
 
+from raft.capacity.table import OVERFULL, SMALL, can_hold, flash_in
 from raft.consensus.rpc import COMMAND, MAX_DATA
 from raft.fsm.expiry import growth
 from raft.fsm.machines import EXPIRING
@@ -17,7 +18,6 @@ from raft.limits import (
     WINDOW_BYTES,
 )
 from raft.refusals import Busy
-from raft.server.capacity import OVERFULL, SMALL, can_hold, flash_in
 from raft.values.records import NO_NAME
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES
@@ -38,7 +38,7 @@ class Admission:
     def adapt(self, rooms: dict) -> bool:
         """Take the bounds of the members. Returns whether a snapshot is too large for one of them.
 
-        rooms: see `capacity.announced`.
+        rooms: see `table.announced`.
         """
         node = self._node
         core = node.core

@@ -1,4 +1,4 @@
-"""A leader logs the cluster's table (capacity.py), so that all members have the same one.
+"""A leader logs the cluster's table (table.py), so that all members have the same one.
 
 Nodes of earlier versions skip entries that change the table, and their snapshots keep the gaps. So
 each leader logs its own table as the data of a no-op, early in its term and whenever a peer has
@@ -10,11 +10,7 @@ highest bit is always set, so that no translated session id is a log index. The 
 the cluster may have had leaders of earlier versions, whose untranslated ids stay valid.
 """
 
-from raft.consensus.rpc import COMMAND, NOOP
-from raft.fsm.sessions import IS_LEGACY
-from raft.kv import TABLE
-from raft.refusals import Refused
-from raft.server.capacity import (
+from raft.capacity.table import (
     EPOCH_ID,
     KNOWS_EPOCH,
     RECORD_BYTES,
@@ -27,13 +23,22 @@ from raft.server.capacity import (
     logged_version,
     record_in,
     shown_version,
+    table_of,
     with_record,
 )
+from raft.consensus.rpc import COMMAND, NOOP
+from raft.fsm.sessions import IS_LEGACY
+from raft.kv import TABLE
+from raft.refusals import Refused
 from raft.version import WITH_EPOCH
 from raft.wire.seal import ON_TRIAL
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.runtime.wiring import Wiring
 
-def publish(node) -> bool:
+
+def publish(node: "Wiring") -> bool:
     """Whether the table was logged. The node leads, and has applied all earlier terms."""
     leading, table = node.core.leading, _latest(node)
     earlier = [id for id in node.core.members.ids if shown_version(node, id) < WITH_EPOCH]
@@ -45,20 +50,21 @@ def publish(node) -> bool:
         leading.propose(NOOP, TABLE + _with_versions(node, table))
     except Refused:
         return False
-    node.published = node.core.term
+    node.capacities.published_term = node.core.term
     return True
 
 
-def renew_epoch(node) -> None:
-    """Call it right after `Core.recover`: both entries then reach the flash together."""
-    node.epoch = b""
-    table = _with_epoch(node, node.own_kv.get(TABLE), False)
-    node.core.leading.append(NOOP, TABLE + table)
+def on_recovered(node: "Wiring") -> None:
+    """Start a new epoch. Call it right after `Core.recover`, so that both share one write."""
+    node.capacities.recovered_term = node.core.term
+    if node.sessions.machine.default is node.own_kv:
+        node.capacities.epoch = b""
+        node.core.leading.append(NOOP, TABLE + _with_epoch(node, table_of(node.own_kv), False))
 
 
-def _latest(node):
-    """The table as it will be when the whole log is applied; None if there is none."""
-    log, table = node.core.log, node.own_kv.get(TABLE)
+def _latest(node: "Wiring") -> bytes:
+    """The table as it will be when the whole log is applied."""
+    log, table = node.core.log, table_of(node.own_kv)
     for index in range(node.applied + 1, log.last + 1):
         _, kind, data = log.entry(index)
         if kind == NOOP and data:
@@ -68,7 +74,7 @@ def _latest(node):
     return table
 
 
-def _correct(node, table, member: int):
+def _correct(node: "Wiring", table: bytes, member: int) -> bytes:
     """Announce for a member of an earlier version whose record is missing, or is from before a
     downgrade. If it can announce, it sees that this record isn't its own, and replaces it."""
     flags, room = announced(table).get(member, (KNOWS_EPOCH, UNKNOWN_ROOM))
@@ -79,7 +85,7 @@ def _correct(node, table, member: int):
     return with_record(table, record_in(data))
 
 
-def _with_versions(node, table: bytes) -> bytes:
+def _with_versions(node: "Wiring", table: bytes) -> bytes:
     """A member that wasn't met keeps its version, and one on trial doesn't raise it."""
     records = b""
     for member in node.core.members.ids:
@@ -95,7 +101,7 @@ def _with_versions(node, table: bytes) -> bytes:
     return records
 
 
-def _with_epoch(node, table, is_legacy: bool) -> bytes:
+def _with_epoch(node: "Wiring", table: bytes, is_legacy: bool) -> bytes:
     draw = node.draw
     last = 0x80 | IS_LEGACY * is_legacy | draw(0, 63)
     return with_record(table, bytes((draw(0, 255), EPOCH_ID, draw(0, 255), draw(0, 255), last)))

@@ -1,0 +1,1 @@
+"""What the members agree on besides the state: their capacities, their versions and the epoch."""

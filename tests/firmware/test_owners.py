@@ -1,0 +1,36 @@
+"""A node's state belongs to its own classes and to its parts (manual/architecture.md)."""
+
+import ast
+
+from host_tools.folders import FIRMWARE
+
+# The modules that may assign to a node from outside, and what they assign. It may only shrink.
+WRITERS = {
+    "board/stages.py": {"endpoint", "events", "idle", "is_offline", "on_sleep", "on_update"},
+    "raft/api/standalone.py": {"do", "events", "has_ended", "is_served", "log_device"},
+    "board/logs.py": {"evict"},
+    "raft/daytime/clock.py": {"time_of_day"},
+    "raft/locks/job.py": {"known_jobs"},
+}
+
+
+def assignments_to(owner):
+    """By file, the attributes that it assigns to objects whose names end with `owner`."""
+    found = {}
+    for file in [*FIRMWARE.glob("raft*/**/*.py"), *FIRMWARE.glob("board/**/*.py")]:
+        for part in ast.walk(ast.parse(file.read_bytes())):
+            match part:
+                case ast.Attribute(target, name, ast.Store() | ast.Del()) | ast.Call(
+                    ast.Name("setattr"), [target, name, _]
+                ) if ast.unparse(target).endswith(owner):
+                    found.setdefault(file.relative_to(FIRMWARE).as_posix(), set()).add(name)
+    return found
+
+
+def test_only_the_listed_modules_assign_to_a_node():
+    assert assignments_to("node") == WRITERS
+
+
+def test_only_their_own_packages_assign_to_the_owners():
+    for owner, package in ("capacities", "raft/capacity/"), ("service", "raft/server/"):
+        assert [file for file in assignments_to(owner) if not file.startswith(package)] == []
