@@ -29,8 +29,8 @@ from raft.report import status
 from tests.support.largest import largest
 from tests.support.release import checked_out
 
-# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0), f0dcf43c (0.3.0)
-# and dbdb890e (0.4.0)
+# Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0), f0dcf43c (0.3.0),
+# dbdb890e (0.4.0) and 591acdcb (0.5.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -65,9 +65,10 @@ COMMANDS = {
     "node": "--app --cluster --hardware --id --interpreter --state",
     "promote": "--cluster --timeout",
     "put": "--cluster --timeout --ttl",
+    "readings": "--cluster --json --timeout",
     "recover": "--cluster --timeout --yes",
     "remove": "--cluster --keep --timeout",
-    "repl": "",
+    "repl": "--port",
     "replace": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter",
     "salvage": "--output --port --unverified -o",
     "selftest": "--by-hand --cluster --port --rounds --yes",
@@ -76,11 +77,11 @@ COMMANDS = {
     "status": "--check --cluster --flash --json --timeout",
     "time": "--cluster --json --set --timeout",
     "transfer": "--cluster --timeout",
-    "up": "--at-once --backup --baud --cluster --firmware --force --json --port --yes",
+    "up": "--at-once --backup --baud --cluster --firmware --force --json --no-app --port --yes",
     "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
-TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof repl screenshots selftest setup soak test test-all test-home-assistant test-oldest test-power test-sample test-windows up view"
+TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof raftctl repl screenshots selftest setup soak status test test-all test-app test-core test-home-assistant test-oldest test-power test-sample test-windows up view"
 CLIENT = {
     "Client": "add add_member advice busy_nodes cas close cluster delete get job_history jobs keys leader local lock members pause_job promote put recover remove_member run_job short_statuses statuses stop_job timeout transfer ttls unlock unpause_job watch",
     "Watch": "advice after busy_nodes close cluster leader short_statuses timeout",
@@ -104,7 +105,7 @@ FOR_APPS = {
     "raft.watch": "Watch",
 }
 METHODS_FOR_APPS = {
-    "raft.program.Node": "client counter deep_sleep dict exclusive from_addresses from_config health in_thread is_stopped job_control leader_only local local_time lock machine members on_role output run schedule serve set_time setting status stop task utc",
+    "raft.program.Node": "client counter deep_sleep dict exclusive from_addresses from_config health in_thread is_stopped job_control leader_only local local_age_s local_time lock machine members on_role output reading run schedule serve set_time setting status stop task utc",
     "raft.lock.Lock": "disarm left_ms",
     "raft.shared.Dict": "cas changes delete get items keys local on_change set update values",
     "raft.shared.Counter": "add get value",
@@ -122,9 +123,9 @@ PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost members moved no_loan out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
 STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
-JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc missed name next_in_s next_utc paused_s problem reason result runs"
+JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc lock_paused_s missed name next_in_s next_utc paused_s problem reason result runs"
 DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
 
 
@@ -178,6 +179,8 @@ def test_the_classes_for_apps_have_their_released_methods(path):
     assert [word for word in METHODS_FOR_APPS[path].split() if not hasattr(found, word)] == []
 
 
+# No page has offered these modules to apps.
+INTERNAL = {"catalog", "guarded", "loader"}
 # Through these globals and methods the parts of 0.3.0 found each other.
 PLUMBING = {
     "hosts", "takings", "make_taking", "MAY_RESUME",
@@ -195,10 +198,12 @@ def public_names(body):
                 yield name, node
 
 
-@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e"])
+@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb"])
 def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path, commit):
     lost = []
     for file in (checked_out(tmp_path, commit) / "firmware" / "raft").glob("[a-z]*.py"):
+        if file.stem in INTERNAL:
+            continue
         module = importlib.import_module(f"raft.{file.stem}")
         for name, node in public_names(ast.parse(file.read_bytes()).body):
             if not hasattr(module, name):
@@ -267,7 +272,7 @@ def test_a_simulation_is_reported_with_its_released_keys(starter):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e"])
+@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e", "591acdcb"])
 def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path, commit):
     release, project = checked_out(tmp_path / "release", commit), tmp_path / "project"
     project.mkdir()
