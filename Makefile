@@ -253,11 +253,13 @@ $(VENV)/firmware: $(VENV)/runtime
 	@$(PIP) install --editable '.[firmware]' || { $(no_install); }
 	@touch $@
 
+# Without cached bytecode, every process that a test starts would compile its modules again.
 define run_tests
 @$(BIN)/python -m host_tools.micropython || echo "Going on with CPython alone." >&2
 @$(BIN)/python -m tests.support.interpreter.claimed
 @$(BIN)/python -m tests.boards.apps.umqtt
-@$(BIN)/python -m pytest -n auto --tier $(TIER) --record=build/durations/$@.tsv $(ARGS)
+@PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest -n auto --tier $(TIER) \
+    --record=build/durations/$@.tsv $(ARGS)
 endef
 
 no_install = echo "pip could not install it (see above): is the network there, and a package index?" >&2; exit 1

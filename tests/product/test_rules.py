@@ -12,6 +12,7 @@ from tests.product.generated.garden import Garden
 from tests.product.scenes import SIX, STEADY, running, said, until
 from tests.product.test_schedules import blackout, call, lengths_s, periods, record, watering
 from tests.support.release import checked_out
+from tests.support.tiers import LAST_RELEASE
 
 QUEUE = """
     async def water(run):
@@ -250,9 +251,9 @@ def test_a_client_board_has_the_settings_before_its_job_starts(tmp_path):
         until(pump, lambda: said(pump, "target 5"))
 
 
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    return checked_out(tmp_path_factory.mktemp("released"), "dbdb890e") / "firmware"
+@pytest.fixture(scope="module", params=["dbdb890e", LAST_RELEASE])
+def released(tmp_path_factory, request):
+    return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
 
 
 @pytest.mark.slow
@@ -271,7 +272,7 @@ def test_a_change_of_version_starts_nothing_twice_and_ends_no_pause(
         garden.run(5)
         if is_paused:
             garden.command("p1", orders.pause)
-        if is_paused and not is_rollback:
+        if is_paused and not (before / "raft" / "locks" / "holds.py").exists():
             with garden.computer.client() as client:
                 assert client.delete("_hold/p1")  # The release's tools write only the record.
         garden.deploy_in_turn(app, after)

@@ -21,10 +21,11 @@ print(json.dumps({path: data.hex() for path, data in built.files.items()}))
 
 
 def checked_out(folder, commit=RELEASE):
-    """Fill `folder` with that commit, or skip the test. Returns the folder."""
+    """Fill `folder` with that commit, and return it. Without the commit, only CI fails."""
     archive = subprocess.run(["git", "archive", commit], cwd=PROJECT, capture_output=True)
     if archive.returncode:
-        pytest.skip(f"this checkout has no commit {commit}")
+        missing = pytest.fail if os.environ.get("CI") else pytest.skip
+        missing(f"this checkout has no commit {commit}: run `git fetch --unshallow`")
     folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
     return folder

@@ -18,6 +18,7 @@ from tests.support.interpreter.portable import LINKED, PortableFile
 
 QUICK, SLOW, ALL = "quick", "slow", "all"
 
+LAST_RELEASE = "591acdcb"  # The sample has every case with this commit in its ID.
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
@@ -41,6 +42,8 @@ def tier_of(item: pytest.Item, others: tuple[str, ...]) -> str:
 
 def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
     file, _, test = item.nodeid.partition("::")
+    if LAST_RELEASE in test:
+        return True
     if file in KEPT and is_marked_slow(item):
         return test in KEPT[file] or test.partition("[")[0] in KEPT[file]
     if isinstance(item.parent, PortableFile) and not file.startswith(ALWAYS):

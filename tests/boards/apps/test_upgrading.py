@@ -1,4 +1,4 @@
-"""Boards with the files of the last release get an app's folder over the network."""
+"""Boards with the files of an early release get an app's folder over the network."""
 
 import json
 from pathlib import Path

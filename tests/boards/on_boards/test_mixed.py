@@ -28,7 +28,7 @@ def mixed(tmp_path):
 
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
-    """A checkout of the last release, whose leaders know no limit but their own."""
+    """A checkout of an early release, whose leaders know no limit but their own."""
     return checked_out(tmp_path / "release")
 
 
