@@ -20,6 +20,7 @@ from tests.support.interpreter import portable
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
 HOW_TO_GET = "run `make setup`"
+LONGEST_FILE = "tests/product/test_product.py"  # It goes first, or one worker would end alone.
 IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
 # Each of these has downloads, and a target in the Makefile.
@@ -35,6 +36,20 @@ def interpreter_of(nodeid: str) -> str:
 def nothing_is_left_behind(pytestconfig: pytest.Config) -> Iterator[None]:
     with isolation.no_leaks(pytestconfig.stash[IMPORTED]):
         yield
+
+
+@pytest.fixture
+def unlinked(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Builds get an empty firmware. For tests that neither run it nor depend on its size."""
+    from host_tools.toolchain import building  # `make test-core` doesn't install the toolchain.
+    from host_tools.toolchain.firmware import cache
+    from host_tools.toolchain.firmware.linked_firmware import Firmware
+    from host_tools.toolchain.symbols import Symbols
+
+    monkeypatch.setattr(cache, "_linked", lambda *form: Firmware({}, (), Symbols({}, ())))
+    building.forget()
+    yield
+    building.forget()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -54,6 +69,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(tiers.SLOW)
     all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
     tiers.select(config, items, all_but_first)
+    items.sort(key=lambda item: not item.nodeid.startswith(LONGEST_FILE))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

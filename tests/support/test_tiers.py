@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-from tests.support.tiers import KEPT
+from tests.support.tiers import KEPT, QUICK, is_named
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
@@ -18,7 +18,7 @@ NOT_IMPORTED = {
     "board.storage": "tests/firmware/board/test_identity_memory.py",
     "examples": "tests/firmware/consensus/test_alone.py",
     "examples.greenhouse.apps": "tests/host_tools/testing/test_greenhouse.py",
-    "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_passes",
+    "host_tools.starter": "tests/host_tools/testing/test_simulate.py::test_the_starter_keeps",
     "host_tools.ui.web": "tests/host_tools/web/test_guards.py",
     "host_tools.virtual.library": "tests/host_tools/virtual/test_library.py",
     "host_tools.virtual.stubs": "tests/firmware/api/test_apps.py",
@@ -57,8 +57,14 @@ def imported_packages(file, packages):
                 yield name
 
 
-def test_every_source_package_has_a_quick_test():
-    quick, packages = collected("--tier", "quick"), source_packages()
+def test_every_source_package_has_a_quick_test(request):
+    config, packages = request.config, source_packages()
+    if config.getoption("tier") == QUICK and not (
+        is_named(config) or config.getoption("lf", False)
+    ):
+        quick = {item.nodeid for item in request.session.items}
+    else:
+        quick = collected("--tier", "quick")
 
     tested = {name for file in files_of(quick) for name in imported_packages(file, packages)}
     for name, start in NOT_IMPORTED.items():

@@ -53,11 +53,15 @@ def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
     return True
 
 
+def is_named(config: pytest.Config) -> bool:
+    """Whether the command line names tests, by a path or by `-k`."""
+    return config.args_source == pytest.Config.ArgsSource.ARGS or bool(config.getoption("keyword"))
+
+
 def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, ...]) -> None:
     """Remove the unwanted tests from `items`. `others` names all MicroPythons but the first."""
     tier = config.getoption("tier")
-    is_named = config.args_source == pytest.Config.ArgsSource.ARGS or config.getoption("keyword")
-    if tier == QUICK and is_named:
+    if tier == QUICK and is_named(config):
         tier = ALL
     kept, left_out = [], []
     for item in items:

@@ -192,6 +192,7 @@ def test_tls_is_a_warning_without_psram(tmp_path, program, sign):
 
 
 @pytest.mark.parametrize("kind, warns", [("esp32_generic", True), ("esp32_psram", False)])
+@pytest.mark.usefixtures("unlinked")
 def test_deploy_warns_of_https_in_the_settings_unless_there_is_psram(tmp_path, capsys, kind, warns):
     running.write(tmp_path, "", before=NODE, after="node.run()\n")
     app = {"name": "mine", "urls": ["https://example.org"]}
@@ -231,6 +232,7 @@ def test_a_client_that_is_too_large_fits_once_it_does_without_tls(tmp_path):
     assert checked(tables).exit_code == 0
 
 
+@pytest.mark.usefixtures("unlinked")
 def test_check_looks_at_the_own_app_of_a_node_that_has_no_board_yet(tmp_path):
     running.write(tmp_path, "", before=NODE, after="node.run()\n")
     (tmp_path / "apps" / "boiler.py").write_text("this is not Python at all")
@@ -243,6 +245,7 @@ def test_check_looks_at_the_own_app_of_a_node_that_has_no_board_yet(tmp_path):
 
 
 @pytest.mark.parametrize("room_kb", [3, 5])
+@pytest.mark.usefixtures("unlinked")
 def test_check_warns_if_keys_that_expire_have_no_room(tmp_path, room_kb):
     app = '@node.task\nasync def go():\n    await node.dict("a").set("b", 1, ttl_s=5)\n'
     running.write(tmp_path, app, before=NODE, after="node.run()\n")

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from host_tools.local.launcher import CPYTHON, MICROPYTHON
+from host_tools.toolchain import building
 from tests.boards.apps import running
 from tests.boards.apps.corpus import API, LANGUAGE
 from tests.boards.apps.running import NODE
@@ -65,7 +66,9 @@ FAILING = """
 
 @pytest.mark.quick
 def test_a_traceback_has_the_apps_files_lines_and_names(tmp_path):
-    with running.board(running.write(tmp_path, FAILING)) as board:
+    # These lines are never reached. They give the app the link that most tests have.
+    usual = building.main_file("shared_settings").read_text("utf-8")
+    with running.board(running.write(tmp_path, FAILING, after=usual)) as board:
         said = running.until_printed(board, " leader ")
 
     assert re.findall(r'File "(apps/.+)", line (\d+), in (.+)', said) == [

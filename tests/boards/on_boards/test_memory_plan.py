@@ -142,6 +142,7 @@ def with_a_reading(folder, jobs):
     return deployed.cluster(folder, 3, {"name": "mine"})
 
 
+@pytest.mark.usefixtures("unlinked")
 def test_an_app_whose_keys_have_no_room_is_refused_in_its_own_terms(tmp_path):
     described = replace(with_a_reading(tmp_path, 11), room_kb=2)
 
@@ -151,6 +152,7 @@ def test_an_app_whose_keys_have_no_room_is_refused_in_its_own_terms(tmp_path):
     assert "ttl_s" not in refusal
 
 
+@pytest.mark.usefixtures("unlinked")
 def test_readings_need_no_room_to_expire_and_leave_room_for_the_other_keys(tmp_path, capsys):
     described = with_a_reading(tmp_path, 5)
     planned = board_plan.fresh(described, described.nodes[1], deployed.build(described, 1))

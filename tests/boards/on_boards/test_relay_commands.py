@@ -21,6 +21,7 @@ import asyncio
 from raft import Node
 
 node = Node.from_config()
+node.dict("orders")  # With this, it shares the link of test_outputs.py.
 relay = node.output({PIN}, lock="pump", safe=0)
 
 @node.exclusive("pump")

@@ -36,13 +36,16 @@ def desk(tmp_path: Path) -> Iterator[OneBoard]:
 
 
 def deploy_release(desk: OneBoard, release: str) -> None:
-    source, file = checked_out(desk.folder / release, release), desk.folder / "cluster.toml"
+    source = checked_out(desk.folder.with_name(release), release)  # Tests share its bytecode.
+    file = desk.folder / "cluster.toml"
+    # A release would evict this version's links from a shared cache.
+    own = {"PYTHONPATH": str(source), "XDG_CACHE_HOME": f"{os.environ['XDG_CACHE_HOME']}/{release}"}
     if release == FIRST:  # it refuses this key, and doesn't broadcast for a host that is named
         text, file = file.read_text(), file.with_name("first.toml")
         file.write_text(re.sub(r"broadcast = .*\n", "", text))
     done = subprocess.run(
         [sys.executable, "-m", "host_tools.cli", "deploy", "--cluster", file, "--port", desk.port],
-        cwd=source, env=os.environ | {"PYTHONPATH": str(source)}, capture_output=True, text=True,
+        cwd=source, env=os.environ | own, capture_output=True, text=True,
     )  # fmt: skip
     assert done.returncode == 0, done.stdout + done.stderr + desk.board.text[-3000:]
 

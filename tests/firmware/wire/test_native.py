@@ -46,13 +46,11 @@ def test_compiled_it_tells_right_from_wrong(interpreter, tmp_path) -> None:
     assert (done.stdout, done.stderr) == ("well\n", "")
 
 
-@pytest.mark.slow
+@pytest.mark.usefixtures("unlinked")
 def test_each_kind_of_board_gets_that_of_its_chip() -> None:
     made = {}
     for name in boards.names():
         kind = boards.load(name)
-        if kind.by_name:  # its generic kind has the same chip, and linking takes time
-            continue
         files = building.build("", frozenset(kind.config())).files
         made[kind.chip] = files["raft/native.mpy"]
 

@@ -90,6 +90,7 @@ def test_a_mistake_gets_its_line_and_a_remedy(file, text, advice):
     assert "hunter22" not in str(raised.value)
 
 
+@pytest.mark.usefixtures("unlinked")
 def test_boards_get_none_of_it(file):
     def config():
         described = cluster.load(file)

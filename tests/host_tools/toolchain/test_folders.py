@@ -23,7 +23,7 @@ def work(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
+@pytest.mark.usefixtures("unlinked")
 def test_own_apps_go_before_the_shipped_ones(work: Path) -> None:
     shipped = building.build("lock", BOARD, work).files
     (work / "apps" / "lock.py").write_text(APP)
