@@ -36,7 +36,7 @@ SMALL_FLASH_WRITES = 180  # more than it has room for: some were erased
     [
         (CPYTHON, 50, {}),
         (CPYTHON, 20, {**SMALL_FLASH, "habits": ("flash",)}),
-        pytest.param("micropython", 15, SMALL_FLASH, marks=pytest.mark.quick),
+        ("micropython", 15, SMALL_FLASH),
     ],
     ids=["cpython", "cpython-compacts-slow-flash", "micropython-compacts"],
 )

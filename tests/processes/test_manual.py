@@ -73,6 +73,7 @@ def change_a_lamp(file: Path, is_over: threading.Event) -> None:
             client.put("lamp/2", b"on")
 
 
+@pytest.mark.slow
 def test_the_programs_of_the_clients_page_do_what_is_said_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

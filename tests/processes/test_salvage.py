@@ -1,5 +1,6 @@
 """The documented ways out of a damaged flash, with local nodes."""
 
+import pytest
 from click.testing import CliRunner
 
 from host_tools.cli import main
@@ -50,6 +51,7 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
         assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
 
 
+@pytest.mark.slow
 def test_a_damaged_majority_is_recovered_from_the_intact_node(tmp_path):
     with cluster_of(3, folder=tmp_path, sources=tmp_path) as nodes:
         nodes.run(1, 2, 3)

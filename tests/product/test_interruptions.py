@@ -40,6 +40,7 @@ def has_overrun(project):
     return any("max_on_s" in line for board in project.boards.values() for line in board.lines)
 
 
+@pytest.mark.slow
 def test_a_restarted_board_shows_no_earlier_value_with_or_without_a_leader(tmp_path):
     with project_of(tmp_path, WATCHING) as project:
         project.set("settings/steady", 5)

@@ -20,7 +20,9 @@ REPLAY = "python -m tests.product --seed %d --trace"
 result_of = cache(simulate)  # All tests of a file run in one process.
 
 
-@pytest.mark.parametrize("seed", SEEDS[:6])
+@pytest.mark.parametrize(
+    "seed", [1, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in SEEDS[2:6])]
+)
 def test_a_few_seeds_pass(seed):
     result = result_of(seed)
 

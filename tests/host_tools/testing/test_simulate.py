@@ -30,6 +30,7 @@ def raftctl(*words, status=0):
     return result.output
 
 
+@pytest.mark.slow
 def test_the_starter_passes_and_a_pump_without_a_lock_is_caught_and_replays(tmp_path):
     raftctl("init", "--desk", "--starter")
     said = raftctl("simulate", "--seeds", "2", "--minutes", "2")
