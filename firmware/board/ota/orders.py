@@ -11,6 +11,7 @@ import sys
 import machine
 
 from board.supervision.safe_mode import END, UPDATING
+from raft.interpreter import IS_CLIENT
 from raft.loader import keep
 from raft.wire.board_requests import (
     BEGIN,
@@ -45,11 +46,21 @@ def answer(tasks, order) -> "bytes | None":
         return DONE
     # On trial, an update would overwrite the version that the board may still need.
     if what == BEGIN or tasks.open_update or what == BEGIN_SMALL and not trial:
-        return _hand_over(tasks, order, what == BEGIN and not tasks.lives.is_updating)
+        must_restart = what == BEGIN and not tasks.lives.is_updating
+        if (must_restart or not IS_CLIENT and tasks.node.core.leading) and _is_handing_over(
+            tasks, must_restart
+        ):
+            return None
+        keep(__name__)
+        if not tasks.open_update:
+            from board.ota.update import Update
+
+            Update(tasks)
+        return tasks.open_update.take(order)
     return OUT_OF_TURN  # It is a late copy, such as of the one that has started this trial.
 
 
-def _hand_over(tasks, order, must_restart: bool) -> "bytes | None":
+def _is_handing_over(tasks, must_restart: bool) -> bool:
     try:
         from board.supervision.halt import restart, transfers_leadership
     except MemoryError:
@@ -57,19 +68,12 @@ def _hand_over(tasks, order, must_restart: bool) -> "bytes | None":
             tasks.lives.record[END] = UPDATING
             tasks.lives.note_running(b"")
             machine.reset()
-        return None
+        return True
     if transfers_leadership(tasks.node):
-        return None
+        return True
     if must_restart:
         restart(tasks, machine.reset, UPDATING)
-        return None
-    keep(__name__)
-    if not tasks.open_update:
-        keep("board.supervision.halt")
-        from board.ota.update import Update
-
-        Update(tasks)
-    return tasks.open_update.take(order)
+    return must_restart
 
 
 def _failure() -> bytes:

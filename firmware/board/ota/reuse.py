@@ -172,3 +172,19 @@ def _prune(folder: str, wanted):
             os.remove(path)
             yield
     return left
+
+
+def cleared(folder):
+    """Remove one file that lies there, or an empty folder; whether there was one."""
+    try:
+        entries = os.ilistdir(folder[:-1])  # type: ignore[attr-defined, unused-ignore]
+        for name, kind, *_ in entries:
+            if kind != FOLDER_TYPE:
+                os.remove(folder + name)
+            else:
+                cleared(folder + name + "/")
+            return True
+        os.rmdir(folder[:-1])
+    except OSError:
+        return False
+    return True

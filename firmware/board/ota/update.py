@@ -1,19 +1,15 @@
-"""Receives a new version while the node goes on. raft/wire/board_requests.py has the protocol."""
+"""Receives a new version while the node goes on. raft/wire/board_requests.py has the protocol.
 
-import asyncio
+A small update runs beside the app, so this module holds no other code between two requests.
+"""
+
 import io  # for `open`: the built-in one may be an app's (board/app/app_files.py)
-import os
 import struct
 from hashlib import sha256
 
 import machine
 
-from board import versions
-from board.ota.facts import as_json
-from board.ota.reuse import FOLDER_TYPE, create, fill, seal
-from board.supervision.halt import restart, transfers_leadership
-from raft.interpreter import IS_CLIENT, sleep_ms, ticks_diff, ticks_ms
-from raft.loader import keep
+from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
 from raft.wire.board_requests import (
     BEGIN,
     BEGIN_SMALL,
@@ -31,8 +27,8 @@ from raft.wire.board_requests import (
     SWITCH,
 )
 
+BURST_MS = 40  # of work for each REUSE
 PIECE_BYTES = 512  # that are read at a time
-BURST_MS = 20  # of REUSE, before the node has its turn
 QUIET_MS = 1000  # without an order; each of those transfers leadership too (orders.py)
 IDLE_MS = 60000  # without an order: nobody goes on with it
 MANY = 1 << 12  # orders: a BEGIN whose number is so little behind the latest comes late
@@ -47,12 +43,6 @@ def start_update(tasks, node, has_app: bool) -> None:
             # The state lacks the app's machines in this life, so it must not reach the flash.
             node.sessions.machine.stand_in = AbsentMachine()
             node.compaction.is_allowed = False
-
-
-def _keep_shared_code() -> None:
-    """orders.py imports these too, and would otherwise load a second copy of each."""
-    for name in "board.ota.facts", "board.supervision.halt", "board.versions":
-        keep(name)
 
 
 class AbsentMachine:
@@ -72,10 +62,12 @@ class Update:
     EVERY = 2  # steps: a quarter of a second
 
     def __init__(self, tasks):
+        from board import versions
+
         self._tasks = tasks
         self._heard = ticks_ms()  # the latest order
-        self._reusing = None  # the task of REUSE
-        self._reused = b"."  # its answer, or the error that it has ended with
+        self._filling = None  # the generator of REUSE, while that has work left
+        self._missing = bytearray()  # its result
         self._is_small = not tasks.lives.is_updating  # Then the app is still running.
         self._is_over = self._has_switched = False
         self._number = -1  # of the latest order
@@ -86,24 +78,27 @@ class Update:
         self._piece = bytearray(PIECE_BYTES)
         here = versions.now()[0]
         self._folders = here, versions.FOLDERS[here == versions.FOLDERS[0]]
+        self._root = versions.ROOT
         self._here = versions.ROOT + here
         self._there = versions.ROOT + self._folders[1]
         tasks.parts.append(self)
         tasks.open_update = self
-        _keep_shared_code()
 
     def step(self):
         """End the update when it is over, or when the host has gone away."""
-        _keep_shared_code()
         idle_ms = ticks_diff(ticks_ms(), self._heard)
         if self._is_over or idle_ms > IDLE_MS:
             if self._has_switched or not self._is_small:
+                from board.supervision.halt import restart
+
                 return restart(self._tasks, machine.reset)
             self._tasks.open_update = None
             self._tasks.parts.remove(self)
             self._stop_reusing()
             self._close()
         elif idle_ms > QUIET_MS and not self._is_small:
+            from board.supervision.halt import transfers_leadership
+
             transfers_leadership(self._tasks.node)  # without its app it can't do a leader's work
 
     def take(self, order):
@@ -135,45 +130,51 @@ class Update:
             self._close()
             return self._sum(self._there + self._path)
         elif what == CLEAR:
+            from board.ota.reuse import cleared
+
             return b"+" if cleared(self._there) else b""
         elif what == SWITCH:
             if data:
-                if self._reusing:
-                    seal(self._there)
-                versions.note(self._folders[1], versions.NEW, self._folders[0], str(data, "utf-8"))
-                self._has_switched = True
+                self._switch(str(data, "utf-8"))
             self._is_over = True
         elif what == REUSE:
-            self._reusing = self._reusing or asyncio.create_task(self._reuse())
-            if isinstance(self._reused, Exception):
-                raise self._reused
-            return self._reused
+            return self._reuse()
         else:
+            from board.ota.facts import as_json
+
             self._stop_reusing()
             self._is_over = False
             return as_json(self._tasks, what)
         return b""
 
-    async def _reuse(self):
-        missing = bytearray()
-        sources = () if self._is_small else (self._here, versions.ROOT)
-        work = fill(self._there, sources, versions.ROOT, self._piece, missing)
+    def _switch(self, mark: str) -> None:
+        if self._missing:
+            from board.ota.reuse import seal
+
+            seal(self._there)
+        from board import versions
+
+        versions.note(self._folders[1], versions.NEW, self._folders[0], mark)
+        self._has_switched = True
+
+    def _reuse(self) -> bytes:
+        if not self._filling:
+            from board.ota.reuse import fill
+
+            sources = () if self._is_small else (self._here, self._root)
+            self._missing = bytearray()
+            self._filling = fill(self._there, sources, self._root, self._piece, self._missing)
         began = ticks_ms()
-        try:
-            for _ in work:
-                if ticks_diff(ticks_ms(), began) >= BURST_MS:
-                    await sleep_ms(0)
-                    began = ticks_ms()
-            self._reused = b"=" + bytes(missing)
-        except (OSError, MemoryError) as e:
-            self._reused = e  # type: ignore[assignment]
-        finally:
-            work.close()
+        for _ in self._filling:
+            if ticks_diff(ticks_ms(), began) >= BURST_MS:
+                return b"."
+        self._filling = None
+        return b"=" + bytes(self._missing)
 
     def _stop_reusing(self):
-        if self._reusing:
-            self._reusing.cancel()
-        self._reusing, self._reused = None, b"."
+        if self._filling:
+            self._filling.close()
+        self._filling, self._missing = None, bytearray()
 
     def _running(self, path: str) -> str:
         return path if path[:1] == "/" else self._here + path
@@ -189,6 +190,8 @@ class Update:
         return b""
 
     def _open(self, path):
+        from board.ota.reuse import create
+
         self._close()
         self._path = path
         self._file = create(self._there + path)
@@ -212,19 +215,3 @@ class Update:
             size = file.readinto(self._piece)
         file.close()
         return found.digest()
-
-
-def cleared(folder):
-    """Remove one file that lies there, or an empty folder; whether there was one."""
-    try:
-        entries = os.ilistdir(folder[:-1])  # type: ignore[attr-defined, unused-ignore]
-        for name, kind, *_ in entries:
-            if kind != FOLDER_TYPE:
-                os.remove(folder + name)
-            else:
-                cleared(folder + name + "/")
-            return True
-        os.rmdir(folder[:-1])
-    except OSError:
-        return False
-    return True

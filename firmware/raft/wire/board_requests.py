@@ -22,7 +22,7 @@ COPY = 5  # path, or none for the same: append the next chunk of the running ver
 CHECK = 6  # Close the file, and reply with the SHA-256 of what the flash holds.
 SWITCH = 7  # mark: restart with the new version. Without a mark, abandon the update.
 # Keep or copy the files that the new version's list names (board/ota/reuse.py). The reply is "."
-# meanwhile, and then "=" and a byte for each file, which is 1 if it has to be sent.
+# while work is left, and then "=" and a byte for each file, which is 1 if it has to be sent.
 REUSE = 9
 
 # These need no update, and may have any sequence number.

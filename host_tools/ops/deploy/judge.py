@@ -6,10 +6,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from threading import RLock
 
-from host_tools.client import Client, ClusterError
+from host_tools.client import Client
 from host_tools.client.status import Status, parsed
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster
+from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import quorum, remote_logs
@@ -94,9 +95,10 @@ class Judge:
         """Whether the deployment of the version that the board runs has failed."""
         return not symbols.has_run(self._cluster.folder, job.member.id, job.old_mark)
 
-    def rank(self, job: Job) -> tuple[bool, bool]:
+    def rank(self, job: Job) -> tuple[bool, ...]:
         """A board that needs a correction goes first, and then those that can show every fault."""
-        return not self.is_suspect(job), bool(self._board(job).before)
+        board = self._board(job)
+        return not self.is_suspect(job), bool(board.before), "trial" in (board.old or ())
 
     def excused(self, job: Job) -> list[str]:
         with self._lock:
@@ -207,7 +209,7 @@ class Judge:
             except DeployError as e:
                 board.job.problem, board.job.was_up = str(e), False
                 self.culprit = self.culprit or board.job
-        with suppress(OSError, ClusterError), Client(self._cluster.path, quorum.ASK_S) as client:
+        with suppress(OSError, FileError), Client(self._cluster.path, quorum.ASK_S) as client:
             for app, tracker in self._trackers.items():
                 own = {
                     i: status for i, status in statuses.items() if self._boards[i].job.app == app
@@ -288,7 +290,7 @@ class Judge:
         self._busy = set()
         for place in [place for i, place in enumerate(places) if place not in places[:i]]:
             if nodes := [node for node in left.keys() - statuses.keys() if place in left[node]]:
-                with suppress(OSError), Updater(place, quorum.ASK_S) as asks:
+                with suppress(OSError, FileError), Updater(place, quorum.ASK_S) as asks:
                     statuses |= parsed(asks.statuses(nodes))
                     self._busy |= {*asks.busy_nodes, *statuses}
         return {node: status for node, status in statuses.items() if "more" not in status}

@@ -35,7 +35,7 @@ SILENT = (
     "it has the new version, and isn't heard since: check its power, and see what it says on its "
     "serial line with `raftctl monitor`"
 )
-SMALL_UPDATE_HEAP_BYTES = 16_000  # Its code and buffers take about 10,000.
+SMALL_UPDATE_HEAP_BYTES = 14_000  # Its code and a status then still have room together.
 EXCUSED = "raft-excused.txt"  # See firmware/board/ota/trial.py.
 
 
@@ -101,6 +101,8 @@ def await_trial(
 def await_earlier_trial(reached: Reached, node: int, report: Report) -> Reached:
     """A further update would end that trial as a failure. Returns the board as it is then."""
     status = reached.status
+    if "trial" not in status:
+        return reached
     with Updater(reached.described, LOOK_S) as asks:
         end = asks.now() + TRIAL_S
         while "trial" in status and asks.now() < end:

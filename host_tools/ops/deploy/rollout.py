@@ -302,8 +302,9 @@ class Rollout:
         node = job.member.id
         self._check_update(job)
         self._judge.note_before([job])
-        majority.release(node, self._reporter(job))
-        if not job.reached or job.reached.is_busy:  # Any other may get its files before its turn.
+        if job.reached and not job.reached.is_busy:  # It may get its files before its turn.
+            majority.release(node, self._reporter(job))
+        else:
             self._await_turn(job, majority, self._reporter(job))
         if not job.reached:  # over the network it goes on if the deployment fails
             majority.down.add(node)
@@ -324,11 +325,13 @@ class Rollout:
         self, job: Job, majority: order.Majority | None, report: flashing.Report
     ) -> None:
         """Return when the version has shown no fault, and the board is needed for nothing."""
-        if self._at_once:
-            return
+        if not self._at_once:
+            self._release(job, majority, report)
+            if self._await_gap(job, report):  # The cluster may have changed meanwhile.
+                self._release(job, majority, report)
+
+    def _release(self, job: Job, majority: order.Majority | None, report: flashing.Report) -> None:
         self._judge.check(report)
-        if not self._judge.culprit and self._await_gap(job, report):
-            self._judge.check(report)
         self._stop_if_doubted()
         if majority:
             majority.release(job.member.id, report)

@@ -21,7 +21,6 @@ ROOMY_HEAP_BYTES = 20_000
 SMALL_FILES, SMALL_BYTES = 4, 16_384  # that a board may receive while its app runs
 BLOCK_BYTES = 4096  # of a board's file system, of which files have some less
 RESTART_PAUSE_S = 0.5
-REUSE_PAUSE_S = 0.1
 REUSE_S = 300.0  # for a board to copy the largest version
 
 
@@ -119,7 +118,6 @@ class Transfer:
         while not (answer := self._order(wire.REUSE)).startswith(b"="):
             if self._asks.now() > end:
                 raise UpdateError(f"node {self._node} doesn't finish copying files: deploy again")
-            self._asks.pause(REUSE_PAUSE_S)
         return [path for path, is_missing in zip(paths, answer[1:], strict=True) if is_missing]
 
     def _copy(self, path: str, data: bytes) -> bool:

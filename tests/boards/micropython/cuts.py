@@ -7,7 +7,6 @@ writes that takes, how often a start after a cut took the old version, and the n
 blocks that were erased for one order.
 """
 
-import asyncio
 import os
 import struct
 import sys
@@ -24,6 +23,7 @@ sys.modules["machine"] = machine
 sys.modules["esp32"] = esp32
 
 import board.levels  # noqa: E402
+import board.ota.facts  # noqa: E402
 from board import versions  # noqa: E402
 from board.ota import reuse, update  # noqa: E402
 from raft.wire import board_requests as wire  # noqa: E402
@@ -135,15 +135,15 @@ class Host:
         paths = sorted(files)
         digests = [sha256(files[path]).digest().hex()[: reuse.HASH_DIGITS] for path in paths]
         self.send(reuse.LIST, "".join(["%s\t%s\n" % line for line in zip(digests, paths)]).encode())
-        for path, is_missing in zip(paths, asyncio.run(self.missing())):
+        for path, is_missing in zip(paths, self.missing()):
             if is_missing:
                 assert path != SAME
                 self.send(path, files[path])
         self.order(wire.SWITCH, b"marked")
 
-    async def missing(self):
+    def missing(self):
         while (answer := self.order(wire.REUSE)) == b".":
-            await asyncio.sleep(0)
+            pass
         return answer[1:]
 
     def send(self, path, data):

@@ -3,7 +3,9 @@
 import pytest
 
 from host_tools.client import Client
+from host_tools.ops.deploy import network
 from host_tools.ops.deploy.transfer import Transfer
+from host_tools.ops.ota import Updater
 from host_tools.toolchain import building
 from tests.boards import fixed_paths
 from tests.boards.board import RELEASED_HEAP
@@ -152,13 +154,21 @@ def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):
     assert not any("app" in job.problem for job in jobs)
 
 
-def test_an_abandoned_small_update_restarts_no_board(house, monkeypatch):
+def test_an_abandoned_small_update_restarts_no_board_and_frees_its_heap(house, monkeypatch):
+    def measure():
+        with Updater(house.described) as asks:
+            heaps.append([network._facts(asks, node)["heap"] for node in (1, 2, 3)])
+
     def interrupt(*arguments):
         raise KeyboardInterrupt
 
+    heaps = []
+    house.do(measure)
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
         patch.setattr(Transfer, "_send", interrupt)
         deploy(house, run=GOOD)
     pass_time(house, 5)
+    house.do(measure)
 
     assert restarts(house) == [0, 0, 0]
+    assert max(before - after for before, after in zip(*heaps, strict=True)) < 2000, heaps

@@ -48,7 +48,7 @@ def test_up_names_each_fault_once_and_succeeds(tmp_path, monkeypatch):
     monkeypatch.setattr(up.check, "warn", lambda config, is_flashing: None)
     monkeypatch.setattr(up.detect, "ask_all", lambda names, may_reset: [])
     monkeypatch.setattr(up, "precheck", lambda *arguments: jobs)
-    monkeypatch.setattr(up.Rollout, "run", lambda self, nodes, boards: jobs)
+    monkeypatch.setattr(up.Rollout, "run", lambda *arguments: jobs)
 
     done = CliRunner().invoke(main, ["up", "--port", "any", "--json"])
 

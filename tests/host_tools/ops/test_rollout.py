@@ -93,7 +93,6 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
         monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
-        monkeypatch.setattr(ota.Updater, "statuses", lambda asks, nodes: {})
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
