@@ -28,7 +28,6 @@ from host_tools.raftlib import (
     ledger,
     locking,
     padded,
-    version,
 )
 
 if TYPE_CHECKING:
@@ -245,7 +244,7 @@ def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
         for board, report in reports.items()
         # A board that has the output but not the schedule sends a short report too.
         if not report.takes_commands
-        and (report.state == "running" or seen[board].get("version") != version.VERSION)
+        and (report.state == "running" or "version" not in seen[board] or lacks_holds(seen[board]))
     )
     if old:
         subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"

@@ -199,6 +199,8 @@ def test_a_command_that_an_old_holder_would_ignore_is_refused(plain):
     with pytest.raises(Refused, match="on board 2,"):
         reports = {1: ["running", 0, "", 5, 0], 2: ["waiting", 0, "", 5]}
         require_new(plain, "new", {n: {"jobs": {"new": reports[n]}} for n in reports}, "a stop")
+    only_the_output = {"version": "0.5.0", "jobs": {"new": ["waiting", 0, ""]}}
+    require_new(plain, "new", {1: {"jobs": {"new": reports[1]}}, 2: only_the_output}, "a stop")
 
 
 def test_a_bad_setting_is_shown(garden):
