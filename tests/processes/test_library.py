@@ -56,11 +56,11 @@ def output_of(folder, program, interpreter=None):
 class Nodes:
     """The guide's three processes. lines: of all of them."""
 
-    def __init__(self, folder, command):
+    def __init__(self, folder, command, script=SCRIPT):
         self.lines = []
         self.running = {}
         self._folder, self._command = folder, command
-        (folder / "three_nodes.py").write_text(SCRIPT.replace("127.0.0.1", HOST), "utf-8")
+        (folder / "three_nodes.py").write_text(script.replace("127.0.0.1", HOST), "utf-8")
         (folder / "raft.key").write_text(SECRET + "\n", encoding="utf-8")
         described = re.search(r"```toml\n(.*?)```", GUIDE, re.S)[1]
         first = described[described.index("[[node]]") :]
@@ -123,6 +123,20 @@ def test_the_guides_nodes_elect_run_their_jobs_and_lose_nothing(tmp_path, interp
     for pattern in GATEWAY, REPORT:
         assert nodes.numbers(pattern) == sorted(set(nodes.numbers(pattern)))
     assert not [line for line in nodes.lines if "Traceback" in line]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interpreter", [None, *MICROPYTHONS], ids=str)
+def test_the_manuals_state_machine_runs_as_printed(tmp_path, interpreter):
+    page = (MANUAL_FOLDER / "state-machines.md").read_text(encoding="utf-8")
+    script = re.search(r"```python\n(.*?)```", page, re.S)[1]
+    nodes = Nodes(tmp_path, command_in(tmp_path, interpreter), script)
+    try:
+        nodes.start(1, 2, 3)
+        until(lambda: 3 in nodes.numbers(r"^tomatoes: (\d+)"))
+    finally:
+        nodes.kill(*nodes.running)
+    assert "machine_fault" not in str(nodes.lines)
 
 
 @pytest.mark.slow

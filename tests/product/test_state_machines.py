@@ -10,7 +10,8 @@ from host_tools.ops import verdict
 from tests.product.scenes import running, said, until
 
 PAGE = (MANUAL_FOLDER / "state-machines.md").read_text(encoding="utf-8")
-APP = re.findall(r"```python\n(.*?)node.run\(\)", PAGE, re.S)[0]
+SCRIPT = re.findall(r"```python\n(.*?)node.run\(\)", PAGE, re.S)[0]
+APP = re.sub(r"ADDRESSES = .*\n.*\n.*", "node = Node.from_config()", SCRIPT)  # as the page says
 
 
 @contextmanager
