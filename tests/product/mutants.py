@@ -60,7 +60,7 @@ MUTANTS = {
     "sessions-without-epoch": Mutant(
         "acknowledged, and lost",
         (
-            ("raft.server.service", "result[i] ^= self.node.capacities.epoch[i]", "pass"),
+            ("raft.server.service", "result[i] ^= epoch[i]", "pass"),
             ("raft.server.service", "elif head[:4] == epoch:", "elif False:"),
         ),
         needs="restore",

@@ -228,9 +228,9 @@ class Service:
         In the state a session's id is a log index, which the next cluster will use again. An id
         from another epoch becomes that of no session, so its client is told that it has expired.
         """
-        result = bytearray(data)
+        result, epoch = bytearray(data), self.node.capacities.epoch
         for i in range(4):
-            result[i] ^= self.node.capacities.epoch[i]
+            result[i] ^= epoch[i]
         return bytes(result)
 
     def on_confirmed(self, reads: "list[tuple[Request, int]]") -> None:
@@ -321,7 +321,8 @@ class Service:
         elif head[3] & 0x80 or not epoch[3] & IS_LEGACY:
             head = self._translated(head)
         number = request.sent_with().number  # of the credential
-        if self._sessions.opened_by(head) not in (None, number):
+        opener = self._sessions.opened_by(head)
+        if opener is not None and opener != number:
             return self.refuse(request, Refused("another client has opened this session"))
         result = self._sessions.known_result(head)
         if result is not None:
@@ -352,8 +353,9 @@ class Service:
 
     def admit(self, data: bytes) -> None:
         """Check a command that is about to enter the log, from whatever sender. Raises Refused."""
-        self.check(memoryview(data)[STAMP_BYTES + HEADER_BYTES :])
-        if not self._sessions.room_for(memoryview(data)[STAMP_BYTES:]):
+        command = memoryview(data)[STAMP_BYTES:]
+        self.check(command[HEADER_BYTES:])
+        if not self._sessions.room_for(command):
             raise Full
         if HAS_PSRAM:
             self.node.admission.check(data)
