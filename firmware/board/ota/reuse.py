@@ -19,21 +19,22 @@ HASH_DIGITS = 32
 ARCHIVE = "board/modules.bin"
 CONFIG = "raft-node.json"  # It begins with the hash of the archive that came with it.
 FOLDER_TYPE = 0x4000  # of `os.ilistdir`
+BLOCK_BYTES, SMALL_BLOCKS = 4096, 4  # A small update copies at most so many blocks.
 SMALL = (1 << 30) - 1  # such numbers take no heap
 
 
-def fill(there: str, sources: tuple, root: str, piece, missing: bytearray):
+def fill(there: str, here: str, root: str, piece, missing: bytearray, is_small: bool):
     """Make the folder `there` hold what its list names, and nothing else.
 
-    sources: the folders of whole versions to copy from. piece: a buffer. missing: gets a byte for
-    each line of the list, 1 if that file has to be sent.
+    here: the folder of the version that runs. piece: a buffer. missing: gets a byte for each line
+    of the list, 1 if that file has to be sent. is_small: copy only a few short files.
     """
     # The root comes later in sys.path. If the firmware that came by cable is the same, it serves.
     is_shared = True
     for digest, path in _listed(there + LIST):
         if is_shared and _is_firmware(path):
             is_shared = yield from _version_has(root, path, digest, piece)
-    was_whole = _exists(there + WHOLE_LIST)
+    was_whole, blocks = _exists(there + WHOLE_LIST), 0
     kept, is_tidy = _compared(there, is_shared)
     for name in WHOLE_LIST, FAILURE:
         if _exists(there + name):
@@ -46,10 +47,13 @@ def fill(there: str, sources: tuple, root: str, piece, missing: bytearray):
         yield from _prune(there, wanted)
     for digest, path in _listed(there + LIST):
         is_there = kept[len(missing)] or is_shared and _is_firmware(path)
-        if not is_there and (path != ARCHIVE or sources and not was_whole):
+        if not is_there and (path != ARCHIVE or not (is_small or was_whole)):
             is_there = yield from _has(there + path, digest, piece)
-        for source in sources:
+        for source in (here, root) if here != root else (here,):
             if not is_there and (yield from _version_has(source, path, digest, piece)):
+                blocks += os.stat(source + path)[6] // BLOCK_BYTES + 1
+                if is_small and blocks > SMALL_BLOCKS:
+                    break
                 yield from _copy(source + path, there + path, piece)
                 is_there = yield from _has(there + path, digest, piece)
         missing.append(0 if is_there else 1)

@@ -161,9 +161,10 @@ class Update:
         if not self._filling:
             from board.ota.reuse import fill
 
-            sources = () if self._is_small else (self._here, self._root)
             self._missing = bytearray()
-            self._filling = fill(self._there, sources, self._root, self._piece, self._missing)
+            self._filling = fill(
+                self._there, self._here, self._root, self._piece, self._missing, self._is_small
+            )
         began = ticks_ms()
         for _ in self._filling:
             if ticks_diff(ticks_ms(), began) >= BURST_MS:

@@ -13,6 +13,8 @@ from host_tools.toolchain.memory import costs
 
 HEAP = boards.USUAL_HEAP_BYTES
 GAIN = 28_672  # The heap gets this much of the 39,200 bytes that Bluetooth gives up.
+SPARE_GAIN = 10_240  # The radio gets the rest, and can lend it without any risk.
+UPDATE_KB = 5  # The heap borrows this much of that, so that a small update can run beside the app.
 MAX_LOAN = 13_312  # from the radio (firmware/board/memory/heap_loan.py)
 SAFE_LOAN = 11_264  # An ESP32's radio can spare this much under every MicroPython.
 STACK = 6_200  # A thread's stack comes from the radio's memory too.
@@ -66,7 +68,8 @@ class Plan:
     @property
     def loan(self) -> int:
         lacking_kb = self.room_kb + (RESERVE - self.free) // 1024
-        return min(max(0, 1024 * lacking_kb), self.max_loan)
+        for_update = min(1024 * (lacking_kb + UPDATE_KB), SPARE_GAIN, self.gain, self.safe_loan)
+        return min(max(0, 1024 * lacking_kb, for_update), self.max_loan)
 
     @property
     def reserve(self) -> int:

@@ -447,15 +447,15 @@ def test_a_new_key_and_new_ports_reach_boards_by_the_network(built: Built) -> No
     assert house.status()["keys"] != old and len(house.status()["keys"]) == 1
 
 
-@pytest.mark.parametrize("way", ["long", "small"])
-def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole(way) -> None:
+@pytest.mark.parametrize("way, min_writes", [("long", 100), ("small", 50)])
+def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole(way, min_writes) -> None:
     command = [*launcher.interpreter_command(launcher.MICROPYTHON), "-X", "heapsize=4m", str(CUTS)]
 
     done = subprocess.run([*command, way], capture_output=True, text=True)
 
     assert done.returncode == 0, done.stdout + done.stderr
     writes, olds, news, _ = map(int, done.stdout.split())
-    assert writes > 100 and olds > news > 0 and olds + news == 3 * writes
+    assert writes > min_writes and olds > news > 0 and olds + news == 3 * writes
 
 
 def test_a_rollback_is_a_failure_even_if_its_reason_was_not_written(built, broken):

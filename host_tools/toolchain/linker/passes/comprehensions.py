@@ -23,7 +23,7 @@ def unroll(program: Program) -> None:
     """Of all functions of the program."""
     new = new_names(program)
     for module in program.modules.values():
-        if module.nodes(ast.ListComp) or module.nodes(ast.GeneratorExp):
+        if len(module.nodes(ast.ListComp)) + len(module.nodes(ast.GeneratorExp)):
             for function in module.functions():
                 _go_through(function, function.body, new)
             module.changed()
