@@ -176,7 +176,9 @@ def wipe(run, but=None):
     run.runs.forget()
     run.job.forget()
     run.history.reset({}, began, run.simulation.now / 1000)
-    for id in run.plan.founders:
+    # Once its members have changed, a cluster starts afresh only with all listed voters.
+    listed = run.simulation.cluster
+    for id in run.plan.founders if listed.founders else listed.voters:
         if run.simulation.boards[id] is not but:
             run.install(run.simulation.boards[id])
     run.count("clusters wiped")
