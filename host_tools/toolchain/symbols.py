@@ -114,15 +114,18 @@ def note_run(folder: Path, node: int) -> None:
         _write(folder, node, content | {"has_run": True})
 
 
-def note_failure(folder: Path, node: int, earlier: Sequence[Sequence[str]]) -> None:
-    """What was deployed last has failed. earlier: the problems that the board had before."""
+def note_before(folder: Path, node: int, before: Mapping[str, Any], has_failed: bool) -> None:
+    """Keep how the board was before its last deployment, and whether that has failed."""
     if content := _read(folder, node):
-        _write(folder, node, content | {"has_run": False, "earlier": earlier})
+        _write(
+            folder, node, content | {"before": before} | ({"has_run": False} if has_failed else {})
+        )
 
 
-def earlier_problems(folder: Path, node: int) -> list[list[str]] | None:
-    """As given to `note_failure`; None if it wasn't called for the last deployment."""
-    return _read(folder, node).get("earlier")
+def before(folder: Path, node: int, deployed: str) -> dict[str, Any]:
+    """As given to `note_before` for that deployment; empty if it wasn't."""
+    content = _read(folder, node)
+    return dict(content.get("before", {})) if content.get("deployed") == deployed else {}
 
 
 def was_deployed(folder: Path, node: int) -> bool:

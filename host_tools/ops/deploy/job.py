@@ -14,6 +14,7 @@ from host_tools.ops.ota import Reached
 # (firmware/board/versions.py and ota/trial.py)
 REMEDIES = {
     "the board was reset, or lost its power": "check its supply, and deploy again",
+    "it has recorded no reason": "check its supply, and its memory with `raftctl deploy --check`",
     "it doesn't join its network": "check the router, and [wifi] in secrets.toml",
     "its node hears of no leader": "check the other nodes, and your changes of keys and addresses",
 }
@@ -89,7 +90,7 @@ class Job:
         self.failure, self.has_rolled_back, self.is_on_trial = reason, True, False
         for start, remedy in REMEDIES.items():
             if reason.startswith(start):
-                return VersionInDoubt(f"it has rolled back, because {reason}: {remedy}")
+                return VersionInDoubt(f"it has rolled back: {reason}; {remedy}")
         return self.fail(reason)
 
     def fail(self, failure: str) -> ProgramError:

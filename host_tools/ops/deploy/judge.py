@@ -1,7 +1,7 @@
 """Watches the boards that run a new version, and applies the rule of regressions.py to them."""
 
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from threading import RLock
@@ -14,7 +14,7 @@ from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import quorum, remote_logs
-from host_tools.ops.deploy import network, plan, regressions
+from host_tools.ops.deploy import network, plan, regressions, sensors
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.job_check import LEADING, RUN_S, JobTracker
 from host_tools.ops.deploy.outcome import DeployError
@@ -26,7 +26,6 @@ from host_tools.toolchain.analysis.jobs import Jobs
 POLL_S = 0.4
 SILENT_S = 60.0  # A board that was reset by its watchdog is back by then.
 START_S = 20.0  # for a transfer of leadership, or for the lock of a restarted board to expire
-SAMPLE_S = 600.0  # for a sensor's first sample, unless its `max_age_s` ends earlier
 # A board doesn't announce these on trial, and the owner's next command may depend on them.
 ANNOUNCED = "keys", "room", "version"
 KEPT = (
@@ -40,6 +39,7 @@ class _Board:
     job: Job
     places: tuple[Cluster, ...]
     before: set[Problem] = field(default_factory=set)
+    measured: set[str] = field(default_factory=set)  # the readings that it had samples of
     old: Status | None = None  # its last status on the version before
     first: Status | None = None  # on the new version, like the next
     latest: Status | None = None  # None if it hasn't sent a whole status at the last poll
@@ -75,21 +75,24 @@ class Judge:
                 board.old = statuses.get(job.member.id, board.old)
                 if job.reached and not (board.old or job.reached.is_busy):
                     board.old = Status.parse(job.reached.status)
-                board.before |= self._earlier_problems(board)
+                self._recall(board)
                 if job.was_up:
                     self.watch(job)
 
-    def _earlier_problems(self, board: _Board) -> set[Problem]:
-        """Those of a version that has failed don't count, or each repeat would spread it."""
-        job, folder = board.job, self._cluster.folder
-        if self.is_suspect(job) and not self._force:
-            stored = symbols.earlier_problems(folder, job.member.id)
-            others = [one.job for one in self._boards.values() if not self.is_suspect(one.job)]
-            if stored is not None or not any(one.old_mark == job.old_mark for one in others):
-                return {Problem(*problem) for problem in stored or ()}
-        if board.old:
-            return set(regressions.problems(board.old))
-        return {Problem("failing", task) for task in job.asked.failing} if job.asked else set()
+    def _recall(self, board: _Board) -> None:
+        """The problems of a failed or half-deployed version don't count, or they would spread."""
+        job, jobs = board.job, [one.job for one in self._boards.values()]
+        stored = symbols.before(self._cluster.folder, job.member.id, job.old_mark)
+        is_proven = any(one.old_mark == job.old_mark and not self.is_suspect(one) for one in jobs)
+        is_ahead = job.was_up and any(one.was_running and not one.is_done for one in jobs)
+        if not self._force and (not is_proven or stored and (is_ahead or self.is_suspect(job))):
+            board.before |= {Problem(*problem) for problem in stored.get("problems", ())}
+            board.measured |= {*stored.get("measured", ())}
+        elif board.old:
+            board.before |= {*regressions.problems(board.old)}
+            board.measured |= _measured(board.old)
+        elif job.asked:
+            board.before |= {Problem("failing", task) for task in job.asked.failing}
 
     def is_suspect(self, job: Job) -> bool:
         """Whether the deployment of the version that the board runs has failed."""
@@ -98,7 +101,9 @@ class Judge:
     def rank(self, job: Job) -> tuple[bool, ...]:
         """A board that needs a correction goes first, and then those that can show every fault."""
         board = self._board(job)
-        return not self.is_suspect(job), bool(board.before), "trial" in (board.old or ())
+        active = board.old.get("active", {}).values() if board.old else ()
+        is_in_run = any(left_s for _, left_s in active)  # It can finish that meanwhile.
+        return not self.is_suspect(job), bool(board.before), is_in_run
 
     def excused(self, job: Job) -> list[str]:
         with self._lock:
@@ -179,31 +184,34 @@ class Judge:
                 continue
             if board.latest:
                 symbols.note_run(self._cluster.folder, node)
-                lasting = [one for one in regressions.problems(board.latest) if one.type != RAISED]
-                job.notes += tuple(f"as before, {_sentence(job, one)}" for one in lasting)
-            elif board.old or board.before or job.reached:
+                job.notes += tuple(_warnings(board, board.latest))
+            elif "offline" not in job.config["board"]:
                 job.notes += ("it has sent no status, so see `raftctl status` for how its app is",)
             if not job.was_up and (tracker := self._trackers.pop(job.app, None)):
                 job.untried = () if self._joins_same_app(job) else tuple(tracker.advice())
                 job.notes += job.untried
 
-    def record_failure(self) -> None:
-        """Keep the earlier problems of the boards that stay with a faulty app."""
-        if not (self.culprit and self.culprit.is_app_blamed and self.culprit.failure):
-            return
+    def record(self) -> None:
+        """Keep how the boards were before, for a later deployment that goes on from here."""
+        culprit = self.culprit
         for node, board in self._boards.items():
             job = board.job
-            has_it = (node in self._watched or job.mark) and not job.has_rolled_back
-            if job.app == self.culprit.app and has_it and job.was_running:
-                symbols.note_failure(self._cluster.folder, node, sorted(board.before))
-                job.notes += (KEPT,)
+            has_failed = bool(
+                culprit and culprit.is_app_blamed and culprit.failure and job.app == culprit.app
+            )
+            is_affected = job.mark or has_failed and node in self._watched
+            if is_affected and job.was_running and not job.has_rolled_back:
+                before = {"problems": sorted(board.before), "measured": sorted(board.measured)}
+                symbols.note_before(self._cluster.folder, node, before, has_failed)
+                job.notes += (KEPT,) if has_failed else ()
 
     def _poll(self) -> str:
         """Judge each board once. Returns what has yet to be seen, if anything."""
         statuses, now = self._statuses(self._watched.values()), time.monotonic()
         awaited = []
-        for node, board in list(self._watched.items()):
+        for node, board in self._watched.items():
             board.latest = statuses.get(node)
+        for board in list(self._watched.values()):
             try:
                 awaited.append(self._judge(board, now))
             except DeployError as e:
@@ -222,7 +230,9 @@ class Judge:
         job, status, title = board.job, board.latest, board.job.member.title
         if status or job.member.id in self._busy:
             board.heard_at = now
-        elif not (job.reached or board.first or board.old and now - board.started_at < START_S):
+        elif not (
+            job.reached or board.first or now - board.started_at < (START_S if board.old else RUN_S)
+        ):
             del self._watched[job.member.id]  # Only a cable leads there, so its start had to do.
         elif now - board.heard_at < SILENT_S:
             return f"waiting for the status of {title}"
@@ -230,17 +240,31 @@ class Judge:
             raise DeployError(network.SILENT)
         if not status:
             return ""
-        if job.is_on_trial and status.get("deployed") != job.mark:
+        if job.is_on_trial and ("gone_back" in status or status.get("deployed") != job.mark):
             raise job.roll_back(network.why_rolled_back(board.places, job.config, job.project))
         board.first = board.first or status
         job.is_on_trial &= "trial" in status
         if problem := next(iter(self._new_problems(board, status)), None):
             raise job.fail(self._traceback(board, status, problem) or _sentence(job, problem))
-        for name, state in board.old.summary.sensors if board.old else ():
-            is_missed = state == "ok" and (name, "starting") in status.summary.sensors
-            if is_missed and now - board.started_at < SAMPLE_S:
-                return f"waiting for a sample of {name} on {title}"
+        if name := self._awaited_sample(board, status, now):
+            return f"waiting for a sample of {name} on {title}"
         return f"watching {title}" if job.is_on_trial and now - board.started_at < RUN_S else ""
+
+    def _awaited_sample(self, board: _Board, status: Status, now: float) -> str:
+        """A reading that the board has yet to measure again. Raises DeployError if that is late."""
+        job, has_sensor = board.job, dict(status.summary.sensors)
+        elsewhere = {
+            name for one in self._watched.values() if one.latest for name in _measured(one.latest)
+        }
+        for name in sorted(board.measured & {*status.summary.uses} - _measured(status)):
+            app = building.declared(self._cluster.app_of(job.member), job.member.id, job.project)
+            # The edit may have moved the sensor, which `finish` warns of.
+            if name not in has_sensor and (name in elsewhere or sensors.may_job_measure(app)):
+                continue
+            if now - board.started_at < sensors.first_sample_s(app, name):
+                return name
+            raise job.fail(_sentence(job, Problem("silent", name)))
+        return ""
 
     def _new_problems(self, board: _Board, status: Status) -> list[Problem]:
         found, own, anywhere = regressions.problems(status), board.before, self._all_before()
@@ -312,6 +336,21 @@ def _can_stand_in(other: Status, status: Status) -> bool:
         and functions[0] <= functions[1]
         and all(output in other.get("outputs", ()) for output in status.get("outputs", ()))
     )
+
+
+def _measured(status: Status) -> set[str]:
+    return {name for name, state in status.summary.sensors if state in ("ok", "differs")}
+
+
+def _warnings(board: _Board, status: Status) -> Iterator[str]:
+    """What is wrong or unknown on a board that has passed."""
+    found = regressions.problems(status)
+    for problem in [one for one in found if one.type != RAISED] or found:
+        yield f"as before, {_sentence(board.job, problem)}"
+    states = dict(status.summary.sensors)
+    for name in status.summary.uses:
+        if states.get(name, "starting" if name in board.measured else "") == "starting":
+            yield f"it has taken no sample of {name} since its start: see `raftctl status` later"
 
 
 def _sentence(job: Job, problem: Problem) -> str:

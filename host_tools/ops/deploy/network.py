@@ -13,9 +13,10 @@ from host_tools.client import busy
 from host_tools.client.pending import text
 from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
+from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
 from host_tools.device.log_parser import Item
-from host_tools.ops.deploy import plan
+from host_tools.ops.deploy import plan, runs
 from host_tools.ops.deploy.outcome import Deployed, DeployError, Heap, ProgramError, VersionInDoubt
 from host_tools.ops.deploy.transfer import Transfer, room_for
 from host_tools.ops.ota import ANSWER_S, BrokenOff, Reached, UpdateError, Updater
@@ -30,12 +31,13 @@ TRIAL_S = 150.0  # until every trial has ended, and freed the heap that an order
 GOOD = 0  # the state of an accepted version (firmware/board/versions.py)
 BACK_S = 300.0  # until a board has tried a version, and gone back (firmware/board/ota/trial.py)
 # The file with the reason is empty if the board has crashed or lost power while it wrote that.
-NO_REASON = "the board has rolled back without recording why, as it does when it runs out of memory"
+NO_REASON = "it has recorded no reason, as after a power cut or when it runs out of memory"
 SILENT = (
     "it has the new version, and isn't heard since: check its power, and see what it says on its "
     "serial line with `raftctl monitor`"
 )
 SMALL_UPDATE_HEAP_BYTES = 14_000  # Its code and a status then still have room together.
+SMALL_UPDATE_S = 5  # Its files are written within this time.
 EXCUSED = "raft-excused.txt"  # See firmware/board/ota/trial.py.
 
 
@@ -80,13 +82,13 @@ def await_trial(
                         return {"start_heap": (facts["heap"], 0)} if facts["heap"] else {}
                 if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
                     continue  # it has yet to start anew
+                if status.get("gone_back") == mark:  # With --force, the old mark may be the same.
+                    raise GoneBack
                 if status.get("deployed") == mark and "trial" not in status:
                     return status
                 if status.get("deployed") == mark and status["leader"] and "more" not in status:
                     if may_leave(Status.parse(status)) and (heap := _facts(asks, node).get("heap")):
                         return status | {"start_heap": (heap, 0)}
-                if status.get("gone_back") == mark:
-                    raise GoneBack
                 if status.get("deployed") != mark:
                     raise UpdateError(
                         f"node {node} has not started the new version, and goes on with what it "
@@ -98,18 +100,16 @@ def await_trial(
     raise VersionInDoubt(SILENT)
 
 
-def await_earlier_trial(reached: Reached, node: int, report: Report) -> Reached:
-    """A further update would end that trial as a failure. Returns the board as it is then."""
-    status = reached.status
-    if "trial" not in status:
-        return reached
-    with Updater(reached.described, LOOK_S) as asks:
+def await_earlier_trials(place: Cluster, boards: Iterable[int], report: Report) -> None:
+    """A board on trial can take neither an update, nor the jobs of a board that restarts."""
+    left = set(boards)
+    with suppress(OSError, FileError), Updater(place, LOOK_S) as asks:
         end = asks.now() + TRIAL_S
-        while "trial" in status and asks.now() < end:
+        left = {board for board, status in asks.statuses(left).items() if "trial" in status}
+        while left and asks.now() < end:
             report("waiting for the last update's trial to end", None)
             asks.pause(PAUSE_S)
-            status = asks.statuses([node]).get(node, status)
-    return replace(reached, status=status)
+            left -= {board for board, one in asks.statuses(left).items() if "trial" not in one}
 
 
 def roll_back(reached: Reached, node: int, mark: str) -> bool:
@@ -271,19 +271,22 @@ def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) ->
     Even a small write may make littlefs compact a folder, which would delay the switching off.
     """
 
-    def is_idle() -> bool:
+    def is_idle(for_s: int) -> bool:
         status = asks.statuses([node]).get(node)
         if not status or "more" in status or status.get("cause") == "update":
+            return False
+        held = [job for job in Status.parse(status).jobs.values() if job.state == "running"]
+        if any(job.due_s is not None and job.due_s < for_s for job in held):
             return False
         return not any(is_on for is_on, _ in status.get("active", {}).values())
 
     facts = _facts(asks, node)
     if "small" not in facts or (facts["heap"] or 0) < SMALL_UPDATE_HEAP_BYTES:
         return False
-    if is_idle():
+    if is_idle(runs.SOON_S):
         return True
     await_turn()
-    return is_idle()
+    return is_idle(SMALL_UPDATE_S)
 
 
 def _bring_small(transfer: Transfer, guidance: Guidance, report: Report) -> bool:

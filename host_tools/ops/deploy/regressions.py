@@ -21,6 +21,7 @@ OF_BOARD = (
 )  # fmt: skip
 # A deployment's own restarts can cause these exceptions.
 OUTAGES = "Unknown", "NotCommitted", "LockLost"
+SLIPS = "NameError", "TypeError", "AttributeError", "ImportError"  # Code causes these, not wires.
 NAME_CHARACTERS, ERROR_CHARACTERS = 20, 60  # A status may cut them to this length.
 SUBJECTS = {
     "failing": "task",
@@ -74,11 +75,15 @@ def problems(status: Status) -> list[Problem]:
 def is_new(problem: Problem, own: Collection[Problem], anywhere: Collection[Problem]) -> bool:
     """own, anywhere: the problems that this board, and that any board, had before.
 
-    Jobs and leadership move between boards, so their exceptions count wherever they occurred.
+    Jobs and leadership move between boards, so their problems count wherever they occurred.
     """
     if problem.type in ("failed", RAISED) and any(map(problem.has_error_of, anywhere)):
         return False
+    if problem.type in ("no_proof", "stuck"):
+        return problem not in anywhere
     lasting = [old for old in own if old.name == problem.name and old.type != RAISED]
+    if (error := problem.error.partition("(")[0]) in SLIPS:
+        lasting = [old for old in lasting if old.error.partition("(")[0] in (error, "")]
     return not any(problem.type in (old.type, RAISED) for old in lasting)
 
 

@@ -120,7 +120,7 @@ class Rollout:
             for job in self._unrecorded:
                 if not job.has_rolled_back:
                     plan.record(job.project, job.config, job.mark)
-            self._judge.record_failure()
+            self._judge.record()
         warnings = {board.id: tuple(output_changes.warnings(board)) for board in outputs}
         for job in jobs:
             if job.written:
@@ -129,6 +129,13 @@ class Rollout:
 
     def _run_nodes(self, nodes: list[int], asked: Mapping[str, Asked]) -> list[Job]:
         members = quorum.members(self._cluster.path)
+        if members and members.leader:
+            heard = [
+                i for i, one in members.nodes.items() if (one.heard_ms or 0) <= quorum.ALIVE_MS
+            ]
+            network.await_earlier_trials(
+                self._cluster, self._cluster.nodes.keys() & heard, partial(self._report_as, "")
+            )
         self._settle_founders(members, asked)
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
@@ -180,6 +187,11 @@ class Rollout:
                 self._config(job.member)  # build now: a board that sleeps doesn't wait for that
                 if job.member.sleeps:
                     self._reporter(job)("waiting until it wakes", None)
+                job.reached = client_boards.reach(self._cluster, job.member.id)
+            if job.reached and "trial" in job.reached.status:
+                network.await_earlier_trials(
+                    job.reached.described, [job.member.id], self._reporter(job)
+                )
                 job.reached = client_boards.reach(self._cluster, job.member.id)
             self._survey(job)
             self._judge.note_before([job])
@@ -317,9 +329,6 @@ class Rollout:
     def _check_update(self, job: Job) -> None:
         if job.reached:
             network.check(job.reached, job.config, self._cluster.folder, self._force)
-            job.reached = network.await_earlier_trial(
-                job.reached, job.member.id, self._reporter(job)
-            )
 
     def _await_turn(
         self, job: Job, majority: order.Majority | None, report: flashing.Report

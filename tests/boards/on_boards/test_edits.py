@@ -4,11 +4,13 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.ops.deploy import network
+from host_tools.ops.deploy.rollout import Rollout
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import Updater
 from host_tools.toolchain import building
 from tests.boards import fixed_paths
 from tests.boards.board import RELEASED_HEAP
+from tests.boards.deployed import SECRETS
 from tests.boards.greenhouse import Greenhouse
 
 pytestmark = pytest.mark.slow
@@ -20,6 +22,7 @@ from raft import Node
 
 node = Node.from_config()
 heater = node.output(26, lock="heat")
+{head}
 
 @node.task
 async def measure():
@@ -41,8 +44,10 @@ GOOD, SLIP = "print('edited')", "print('for ' + node.id)"
 LOOSE = "if node.id == 1: raise OSError(19)"
 
 
-def edit(folder, task="pass", job="pass", run="pass", is_on=False):
-    (folder / "apps" / "mine.py").write_text(APP.format(task=task, job=job, run=run, is_on=is_on))
+def edit(folder, task="pass", job="pass", run="pass", is_on=False, head=""):
+    (folder / "apps" / "mine.py").write_text(
+        APP.format(task=task, job=job, run=run, is_on=is_on, head=head)
+    )
     building.forget()
 
 
@@ -130,6 +135,29 @@ def test_a_loose_sensor_neither_stops_a_good_edit_nor_hides_a_bad_one(house):
     assert any("as before, task measure keeps failing" in note for note in jobs[0].notes)
     pass_time(house, 25)
     assert house.old not in house.versions()
+
+
+def sensing(value):
+    task = f"while True: air.report({value}); await asyncio.sleep(1)"
+    return {"head": "air = node.reading('air', max_age_s=30)", "task": task}
+
+
+@pytest.mark.parametrize("house", [sensing(5)], indirect=True)
+def test_an_edit_that_silences_the_sensors_stops_at_one_board(house):
+    jobs = deploy(house, **sensing(None))
+
+    assert any("sensor air delivers no samples" in job.problem for job in jobs)
+    assert house.versions().count(house.old) == 2
+
+
+def test_what_a_version_has_caused_on_one_board_keeps_it_from_the_others(house):
+    edit(house.described.folder, task=f"await asyncio.sleep(28); {SLIP}")
+    rollout = Rollout(house.described, SECRETS, None, False, False, lambda *step: None)
+    house.do(lambda: rollout.run([1], []))
+    pass_time(house, 10)
+
+    assert "TypeError" in house.deploy()[0].problem
+    assert restarts(house) == [1, 0, 0]
 
 
 def test_a_board_that_was_left_on_trial_rolls_back_by_itself(house):

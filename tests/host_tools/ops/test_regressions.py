@@ -3,12 +3,14 @@
 import pytest
 
 from host_tools.client.status import Status
-from host_tools.ops.deploy import regressions
+from host_tools.ops.deploy import regressions, sensors
+from host_tools.toolchain.analysis.outputs import Declared
 
 SOUND = {}
 GLITCH = {"failures": 1, "last_failure": ["measure", "OSError(19,)"]}
 SLIP = {"failures": 2, "last_failure": ["measure", "TypeError()"]}
 LOOSE = GLITCH | {"failing": ["measure"]}
+DRY = {"jobs": {"a": ["waiting", 0, ""]}, "troubles": [["a", "no_proof"]]}
 DEAD_APP = {"app": "failed", "failures": 1, "last_failure": ["app", "OSError(19,)"]}
 
 
@@ -28,6 +30,7 @@ def problems(fields):
         (GLITCH, SOUND, SLIP, True),
         (GLITCH, SOUND, LOOSE, True),
         (LOOSE, SOUND, LOOSE, False),
+        (LOOSE, SOUND, LOOSE | SLIP, True),
         (SOUND, LOOSE, LOOSE, True),
         (LOOSE, SOUND, LOOSE | {"failing": ["measure", "show"]}, True),
         (SOUND, SOUND, GLITCH | {"trial": True}, False),
@@ -39,7 +42,8 @@ def problems(fields):
         (LOOSE, DEAD_APP, DEAD_APP, True),
         ({"sensors": {"air": "ok"}}, SOUND, {"sensors": {"air": "silent"}}, True),
         ({"sensors": {"air": "silent"}}, SOUND, {"sensors": {"air": "silent"}}, False),
-        (SOUND, SOUND, {"jobs": {"a": ["waiting", 0, ""]}, "troubles": [["a", "no_proof"]]}, True),
+        (SOUND, SOUND, DRY, True),
+        (SOUND, DRY, DRY, False),
     ],
 )
 def test_only_a_new_problem_counts(before, elsewhere, after, counts):
@@ -47,6 +51,19 @@ def test_only_a_new_problem_counts(before, elsewhere, after, counts):
     anywhere = own + problems(elsewhere)
 
     assert any(regressions.is_new(one, own, anywhere) for one in problems(after)) == counts
+
+
+@pytest.mark.parametrize("decorator, may", [("task", False), ("exclusive('a')", True)])
+def test_a_sample_is_awaited_unless_a_job_may_take_it(tmp_path, decorator, may):
+    (tmp_path / "mine.py").write_text(
+        "from raft import Node\nnode = Node.from_config()\n"
+        "air = node.reading('air', max_age_s=40)\ndef read(): air.report(1)\n"
+        f"@node.{decorator}\nasync def sense(): read()\n"
+        "@node.exclusive('heat')\nasync def heat(number): print(air.value)\n"
+    )
+    app = Declared(tmp_path / "mine.py", {"name": "mine"}, 1)
+
+    assert sensors.may_job_measure(app) == may and sensors.first_sample_s(app, "air") == 40
 
 
 def test_one_earlier_exception_excuses_no_other():

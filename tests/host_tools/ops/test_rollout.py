@@ -14,7 +14,7 @@ from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
-from host_tools.ops.deploy import cable, order, plan, runs
+from host_tools.ops.deploy import cable, judge, order, plan, runs
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.outcome import Deployed, DeployError
 from host_tools.ops.deploy.rollout import Rollout
@@ -93,6 +93,7 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(quorum, "hand_over", boards.hand_over)
         monkeypatch.setattr(quorum, "applying", boards.applying)
         monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
+        monkeypatch.setattr(judge, "RUN_S", 0)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
