@@ -122,10 +122,10 @@ def note_before(folder: Path, node: int, before: Mapping[str, Any], has_failed: 
         )
 
 
-def before(folder: Path, node: int, deployed: str) -> dict[str, Any]:
-    """As given to `note_before` for that deployment; empty if it wasn't."""
+def before(folder: Path, node: int, deployed: str = "") -> dict[str, Any]:
+    """As given to `note_before` for that deployment, by default the last; empty if it wasn't."""
     content = _read(folder, node)
-    return dict(content.get("before", {})) if content.get("deployed") == deployed else {}
+    return dict(content.get("before", {})) if deployed in ("", content.get("deployed")) else {}
 
 
 def was_deployed(folder: Path, node: int) -> bool:

@@ -11,6 +11,7 @@ from host_tools.device.repl import Repl
 from host_tools.device.romfs import ROM
 from host_tools.ops.deploy import boot_check
 from host_tools.ops.deploy.board_files import CONFIG, synchronise
+from host_tools.ops.deploy.job import NotTried
 from host_tools.ops.deploy.outcome import Deployed, DeployError, ProgramError
 from host_tools.ops.deploy.plan import (
     built,
@@ -85,7 +86,7 @@ def deploy(
             absent = libraries.absent(repl, built(config, folder).missing)
             notes = backup.boot_warnings(old_boot) + check_imports(port, config, absent, folder)
             mark, written, removed = _bring(repl, config, facts, firmware_mark, report, folder)
-        except DeployError:
+        except (DeployError, NotTried):
             if old_boot:
                 backup.put_boot_back(repl, old_boot)
             repl.restart()  # what has run may run on

@@ -61,6 +61,7 @@ class Judge:
         self._watched: dict[int, _Board] = {}  # those that run the new version
         self._trackers: dict[str, JobTracker] = {}  # by app
         self._busy: set[int] = set()
+        self._is_finishing = False
         self._lock = RLock()  # Boards that the majority doesn't need are deployed to in threads.
 
     # Before a board's restart
@@ -84,13 +85,14 @@ class Judge:
         job, jobs = board.job, [one.job for one in self._boards.values()]
         stored = symbols.before(self._cluster.folder, job.member.id, job.old_mark)
         is_proven = any(one.old_mark == job.old_mark and not self.is_suspect(one) for one in jobs)
-        is_ahead = job.was_up and any(one.was_running and not one.is_done for one in jobs)
+        is_awaited = any(one.app == job.app and one.was_running and not one.is_done for one in jobs)
+        is_ahead = job.was_up and (is_awaited or job.member.is_client)  # Clients come one by one.
         if not self._force and (not is_proven or stored and (is_ahead or self.is_suspect(job))):
             board.before |= {Problem(*problem) for problem in stored.get("problems", ())}
             board.measured |= {*stored.get("measured", ())}
         elif board.old:
             board.before |= {*regressions.problems(board.old)}
-            board.measured |= _measured(board.old)
+            board.measured |= set() if self._force else _measured(board.old)
         elif job.asked:
             board.before |= {Problem("failing", task) for task in job.asked.failing}
 
@@ -109,7 +111,28 @@ class Judge:
         with self._lock:
             return regressions.excused(self._board(job).before, self._all_before())
 
-    def has_passed_elsewhere(self, job: Job, status: Status) -> bool:
+    def await_takeover(self, job: Job, report: Report) -> None:
+        """The board has stopped, but still has its files. See its jobs run on the new version."""
+        if self._has_passed_a_job_on(job):
+            self._await_jobs(report)
+
+    def may_leave(self, job: Job, status: Status) -> bool:
+        """Whether to stop waiting for the board's trial, which includes to roll it back."""
+        if self._has_passed_elsewhere(job, status):
+            return True
+        with self._lock:
+            if self._has_passed_a_job_on(job):
+                self._poll()
+        return self.culprit is not None
+
+    def _has_passed_a_job_on(self, job: Job) -> bool:
+        old, tracker = self._board(job).old, self._trackers.get(job.app)
+        return bool(old and tracker) and any(
+            one.state == "running" and not one.is_schedule
+            for one in (old.jobs.values() if old else ())
+        )
+
+    def _has_passed_elsewhere(self, job: Job, status: Status) -> bool:
         """Whether a sound board has passed this version's trial, and can do this board's work."""
         with self._lock:
             old, sound = (
@@ -165,8 +188,7 @@ class Judge:
             others = [other for other in self._cluster.nodes if other != node]
             any(quorum.hand_over(self._cluster.path, other) for other in 3 * others)
 
-    def finish(self, report: Report) -> None:
-        """Give the jobs the time to start, and note on the boards what remains wrong or unknown."""
+    def _await_jobs(self, report: Report) -> None:
         began = time.monotonic()
 
         def goes_on() -> bool:
@@ -176,6 +198,11 @@ class Judge:
             )
 
         self.check(report, goes_on)
+
+    def finish(self, report: Report) -> None:
+        """Give the jobs the time to start, and note on the boards what remains wrong or unknown."""
+        self._is_finishing = True
+        self._await_jobs(report)
         if self.culprit:
             return
         for node, board in sorted(self._boards.items()):
@@ -200,10 +227,20 @@ class Judge:
                 culprit and culprit.is_app_blamed and culprit.failure and job.app == culprit.app
             )
             is_affected = job.mark or has_failed and node in self._watched
-            if is_affected and job.was_running and not job.has_rolled_back:
-                before = {"problems": sorted(board.before), "measured": sorted(board.measured)}
+            before = {"problems": sorted(board.before), "measured": sorted(board.measured)}
+            if not culprit and self._has_reached_all(job.app):
+                symbols.note_before(self._cluster.folder, node, {}, False)
+            elif is_affected and job.was_running and not job.has_rolled_back:
                 symbols.note_before(self._cluster.folder, node, before, has_failed)
                 job.notes += (KEPT,) if has_failed else ()
+            elif has_failed and job.mark and culprit and culprit.member.id in self._watched:
+                if not job.was_running:  # Its start has passed, but a repeat has to fail too.
+                    symbols.note_before(self._cluster.folder, node, {}, True)
+
+    def _has_reached_all(self, app: str) -> bool:
+        done = {i for i, one in self._boards.items() if one.job.was_up or one.job.mark}
+        members = [one for one in self._cluster.everyone.values() if one.mac and one.id not in done]
+        return all(self._cluster.app_of(one).get("name", "") != app for one in members)
 
     def _poll(self) -> str:
         """Judge each board once. Returns what has yet to be seen, if anything."""
@@ -258,16 +295,30 @@ class Judge:
         }
         for name in sorted(board.measured & {*status.summary.uses} - _measured(status)):
             app = building.declared(self._cluster.app_of(job.member), job.member.id, job.project)
-            # The edit may have moved the sensor, which `finish` warns of.
-            if name not in has_sensor and (name in elsewhere or sensors.may_job_measure(app)):
-                continue
-            if now - board.started_at < sensors.first_sample_s(app, name):
+            # The edit may move the sensor to a later board. Only another's sensor is at stake.
+            is_at_stake = any(
+                name in one.measured for i, one in self._boards.items() if i not in self._watched
+            )
+            is_complete = (
+                self._is_finishing and self._cluster.everyone.keys() <= self._watched.keys()
+            )
+            may_move = name in elsewhere or not (is_at_stake or is_complete)
+            limit_s = sensors.first_sample_s(app, name)
+            if (
+                limit_s is None
+                or name not in has_sensor
+                and (may_move or sensors.may_job_measure(app))
+            ):
+                continue  # `finish` warns of it.
+            if now - board.started_at < limit_s:
                 return name
             raise job.fail(_sentence(job, Problem("silent", name)))
         return ""
 
     def _new_problems(self, board: _Board, status: Status) -> list[Problem]:
         found, own, anywhere = regressions.problems(status), board.before, self._all_before()
+        if board.old and "app" not in board.old:  # Up to 0.5.0, a status names no sensors.
+            own = own | {problem for problem in found if problem.type == "silent"}
         had_crashed = board.old and board.old.get("restarts")
         if board.first and status.get("restarts", 0) > board.first.get("restarts", 0):
             found += [] if had_crashed else [Problem(CRASHED, regressions.APP)]

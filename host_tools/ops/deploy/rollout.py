@@ -121,6 +121,8 @@ class Rollout:
                 if not job.has_rolled_back:
                     plan.record(job.project, job.config, job.mark)
             self._judge.record()
+        if self._judge.culprit and self._judge.culprit.member.id not in wanted:
+            jobs.append(self._judge.culprit)
         warnings = {board.id: tuple(output_changes.warnings(board)) for board in outputs}
         for job in jobs:
             if job.written:
@@ -145,7 +147,7 @@ class Rollout:
         if members or short:
             self._check_rooms(jobs, statuses, short)
 
-        self._judge.note_before(jobs)
+        self._judge.note_before([*jobs, *self._updated_earlier(nodes)])
         running = [] if self._at_once else order.one_by_one(jobs, members, self._judge.rank)
         others = [job for job in jobs if job not in running]
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
@@ -240,6 +242,19 @@ class Rollout:
             else:
                 job.is_stranger = job.member.join and bool(self._cluster.founders)
         return jobs
+
+    def _updated_earlier(self, wanted: list[int]) -> list[Job]:
+        """The other nodes that a partial deployment has given this version. They are judged too."""
+        others = [
+            i
+            for i in self._cluster.nodes
+            if i not in wanted and symbols.before(self._cluster.folder, i)
+        ]
+        reached = ota.reach(self._cluster, others) if others else {}
+        jobs = [replace(self._job(node, {}), reached=one) for node, one in reached.items()]
+        for job in jobs:
+            self._each([job], self._survey)
+        return [job for job in jobs if job.was_up]
 
     def _job(self, node: int, asked: Mapping[str, Asked]) -> Job:
         member = self._cluster.everyone[node]
@@ -371,6 +386,9 @@ class Rollout:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
+            if not self._at_once and job.was_running:
+                self._judge.await_takeover(job, report)
+                self._stop_if_doubted()
             if self._outputs(job) and not self._force:
                 self._check_levels(job, output_survey.recorded(repl))
             measure.measure(repl, facts, self._cluster, job.member, self._force)
@@ -396,7 +414,7 @@ class Rollout:
                 self._judge.excused(job),
                 partial(self._await_turn, job, majority),
                 partial(self._check_remote_levels, job, job.reached),
-                partial(self._judge.has_passed_elsewhere, job),
+                partial(self._judge.may_leave, job),
             )
             done = network.deploy(job.reached, job.config, report, folder, guidance)
         else:

@@ -9,13 +9,13 @@ DEFAULT_AGE_S = 120  # of `Node.reading`
 JOB_METHODS = {"exclusive", "schedule", "leader_only", "lock"}
 
 
-def first_sample_s(app: Declared, name: str) -> float:
-    """The `max_age_s` of that reading, if the source shows it and it is below MAX_WAIT_S."""
+def first_sample_s(app: Declared, name: str) -> float | None:
+    """The `max_age_s` of that reading, or None if that is unknown or too long to wait for."""
     for call in app.node_calls("reading"):
         age_s = call.values.get("max_age_s", DEFAULT_AGE_S)
         if call.arguments[:1] == [name] and isinstance(age_s, int):
-            return min(age_s, MAX_WAIT_S)
-    return MAX_WAIT_S
+            return age_s if age_s <= MAX_WAIT_S else None
+    return None
 
 
 def may_job_measure(app: Declared) -> bool:

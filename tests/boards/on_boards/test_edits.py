@@ -150,12 +150,23 @@ def test_an_edit_that_silences_the_sensors_stops_at_one_board(house):
     assert house.versions().count(house.old) == 2
 
 
+@pytest.mark.parametrize("house", [sensing("5 if node.id == 1 else None")], indirect=True)
+def test_an_edit_may_move_the_only_sensor_to_a_later_board(house):
+    ask(house, "transfer", 3)
+
+    jobs = deploy(house, **sensing("5 if node.id == 3 else None"))
+
+    assert [job.problem for job in jobs] == [""] * 3
+
+
 def test_what_a_version_has_caused_on_one_board_keeps_it_from_the_others(house):
     edit(house.described.folder, task=f"await asyncio.sleep(28); {SLIP}")
     rollout = Rollout(house.described, SECRETS, None, False, False, lambda *step: None)
     house.do(lambda: rollout.run([1], []))
     pass_time(house, 10)
 
+    rollout = Rollout(house.described, SECRETS, None, False, False, lambda *step: None)
+    house.do(lambda: rollout.run([2], []))
     assert "TypeError" in house.deploy()[0].problem
     assert restarts(house) == [1, 0, 0]
 
