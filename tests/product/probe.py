@@ -107,6 +107,9 @@ class Probe:
         if not is_right:
             self._run.fail(f"board {self._board.id} {text}")
 
-    def true_keys(self, prefix):
+    def may_list(self, prefix, listed):
+        """A dict has the stored keys, but hides some until its node has replayed its log."""
         keys = [key_of(record).decode() for record in records_of(self._boot.node)]
-        return sorted(key.removeprefix(prefix) for key in keys if key.startswith(prefix))
+        stored = sorted(key.removeprefix(prefix) for key in keys if key.startswith(prefix))
+        is_replaying = self._boot.node.applied < self._boot.node._started_with
+        return listed == [key for key in stored if key in listed or not is_replaying]

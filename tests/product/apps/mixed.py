@@ -105,7 +105,7 @@ if "looks" in parts:
             status = node.status()
             voters = [member["id"] for member in node.members() if member["role"] == "voter"]
             probe.expect(voters == list(status["members"]["voters"]), "lists other voters")
-            probe.expect(list(fillers) == probe.true_keys("filler/"), "lists other keys")
+            probe.expect(probe.may_list("filler/", list(fillers)), "lists other keys")
             probe.expect(len(roles) == 1 or roles[-1] != roles[-2], "reports a role twice")
             probe.expect(await node.in_thread(abs, -1) == 1, "loses a thread's result")
 
