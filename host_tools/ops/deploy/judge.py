@@ -61,7 +61,7 @@ class Judge:
         self._watched: dict[int, _Board] = {}  # those that run the new version
         self._trackers: dict[str, JobTracker] = {}  # by app
         self._busy: set[int] = set()
-        self._is_finishing = False
+        self._is_finishing = self._has_passed = False
         self._lock = RLock()  # Boards that the majority doesn't need are deployed to in threads.
 
     # Before a board's restart
@@ -92,7 +92,7 @@ class Judge:
             board.measured |= {*stored.get("measured", ())}
         elif board.old:
             board.before |= {*regressions.problems(board.old)}
-            board.measured |= set() if self._force else _measured(board.old)
+            board.measured |= _measured(board.old)
         elif job.asked:
             board.before |= {Problem("failing", task) for task in job.asked.failing}
 
@@ -205,6 +205,7 @@ class Judge:
         self._await_jobs(report)
         if self.culprit:
             return
+        self._has_passed = True
         for node, board in sorted(self._boards.items()):
             job = board.job
             if job.problem or not job.app or job.is_stranger or job.member.sleeps:
@@ -228,7 +229,7 @@ class Judge:
             )
             is_affected = job.mark or has_failed and node in self._watched
             before = {"problems": sorted(board.before), "measured": sorted(board.measured)}
-            if not culprit and self._has_reached_all(job.app):
+            if self._has_passed and self._has_reached_all(job.app):
                 symbols.note_before(self._cluster.folder, node, {}, False)
             elif is_affected and job.was_running and not job.has_rolled_back:
                 symbols.note_before(self._cluster.folder, node, before, has_failed)
@@ -299,18 +300,12 @@ class Judge:
             is_at_stake = any(
                 name in one.measured for i, one in self._boards.items() if i not in self._watched
             )
-            is_complete = (
-                self._is_finishing and self._cluster.everyone.keys() <= self._watched.keys()
-            )
+            is_complete = self._is_finishing and self._has_reached_all(job.app)
             may_move = name in elsewhere or not (is_at_stake or is_complete)
             limit_s = sensors.first_sample_s(app, name)
-            if (
-                limit_s is None
-                or name not in has_sensor
-                and (may_move or sensors.may_job_measure(app))
-            ):
+            if name not in has_sensor and (may_move or not limit_s or sensors.may_job_measure(app)):
                 continue  # `finish` warns of it.
-            if now - board.started_at < limit_s:
+            if now - board.started_at < (limit_s or sensors.MAX_WAIT_S):
                 return name
             raise job.fail(_sentence(job, Problem("silent", name)))
         return ""
@@ -397,7 +392,8 @@ def _warnings(board: _Board, status: Status) -> Iterator[str]:
     """What is wrong or unknown on a board that has passed."""
     found = regressions.problems(status)
     for problem in [one for one in found if one.type != RAISED] or found:
-        yield f"as before, {_sentence(board.job, problem)}"
+        is_known = any(old.name == problem.name for old in board.before)
+        yield "as before, " * is_known + _sentence(board.job, problem)
     states = dict(status.summary.sensors)
     for name in status.summary.uses:
         if states.get(name, "starting" if name in board.measured else "") == "starting":
