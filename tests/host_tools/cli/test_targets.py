@@ -106,7 +106,7 @@ def test_up_takes_the_nodes_whose_ports_are_named(
         def __init__(self, *rest: object) -> None:
             pass
 
-        def run(self, nodes: list[int], found: object) -> list[object]:
+        def run(self, nodes: list[int], found: object, flashed: object) -> list[object]:
             rolled.append(list(nodes))
             return []
 
