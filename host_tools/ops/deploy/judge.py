@@ -1,27 +1,29 @@
 """Watches the boards that run a new version, and applies the rule of regressions.py to them."""
 
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from dataclasses import dataclass, field
 from threading import RLock
 
 from host_tools.client import Client
-from host_tools.client.status import Status, parsed
-from host_tools.config import boards
+from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.flashing import Report
-from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import quorum, remote_logs
-from host_tools.ops.deploy import network, plan, regressions, sensors
+from host_tools.ops.deploy import network, regressions, sensors
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.job_check import LEADING, RUN_S, JobTracker
+from host_tools.ops.deploy.observed import (
+    ObservedBoard,
+    can_stand_in,
+    declared_jobs,
+    fetch_statuses,
+    sampled_readings,
+)
 from host_tools.ops.deploy.outcome import DeployError
-from host_tools.ops.deploy.regressions import CRASHED, RAISED, Problem
-from host_tools.ops.ota import Updater
+from host_tools.ops.deploy.regressions import Problem
 from host_tools.toolchain import building, symbols
-from host_tools.toolchain.analysis.jobs import Jobs
 
 POLL_S = 0.4
 SILENT_S = 60.0  # A board that was reset by its watchdog is back by then.
@@ -34,19 +36,6 @@ KEPT = (
 )
 
 
-@dataclass
-class _Board:
-    job: Job
-    places: tuple[Cluster, ...]
-    before: set[Problem] = field(default_factory=set)
-    measured: set[str] = field(default_factory=set)  # the readings that it had samples of
-    old: Status | None = None  # its last status on the version before
-    first: Status | None = None  # on the new version, like the next
-    latest: Status | None = None  # None if it hasn't sent a whole status at the last poll
-    started_at: float = 0.0
-    heard_at: float = 0.0
-
-
 class Judge:
     """force: what a failed deployment has caused counts as an earlier problem too.
 
@@ -57,10 +46,9 @@ class Judge:
         self.culprit: Job | None = None
         self._cluster = described
         self._force = force
-        self._boards: dict[int, _Board] = {}
-        self._watched: dict[int, _Board] = {}  # those that run the new version
+        self._boards: dict[int, ObservedBoard] = {}
+        self._watched: dict[int, ObservedBoard] = {}  # those that run the new version
         self._trackers: dict[str, JobTracker] = {}  # by app
-        self._busy: set[int] = set()
         self._is_finishing = self._has_passed = False
         self._lock = RLock()  # Boards that the majority doesn't need are deployed to in threads.
 
@@ -70,7 +58,9 @@ class Judge:
         """Learn the problems that these boards have now."""
         with self._lock:
             known = [self._board(job) for job in jobs if not job.problem]
-            statuses = self._statuses(one for one in known if one.job.app and one.job.was_running)
+            statuses, _ = fetch_statuses(
+                one for one in known if one.job.app and one.job.was_running
+            )
             for board in known:
                 job = board.job
                 board.old = statuses.get(job.member.id, board.old)
@@ -80,7 +70,7 @@ class Judge:
                 if job.was_up:
                     self.watch(job)
 
-    def _recall(self, board: _Board) -> None:
+    def _recall(self, board: ObservedBoard) -> None:
         """The problems of a failed or half-deployed version don't count, or they would spread."""
         job, jobs = board.job, [one.job for one in self._boards.values()]
         stored = symbols.before(self._cluster.folder, job.member.id, job.old_mark)
@@ -92,7 +82,7 @@ class Judge:
             board.measured |= {*stored.get("measured", ())}
         elif board.old:
             board.before |= {*regressions.problems(board.old)}
-            board.measured |= _measured(board.old)
+            board.measured |= sampled_readings(board.old)
         elif job.asked:
             board.before |= {Problem("failing", task) for task in job.asked.failing}
 
@@ -141,7 +131,7 @@ class Judge:
             )
         if job.member.sleeps or not old or any(old.get(k) != status.get(k) for k in ANNOUNCED):
             return False
-        return any(_can_stand_in(other, status) for other in sound)
+        return any(can_stand_in(other, status) for other in sound)
 
     # After it
 
@@ -153,7 +143,7 @@ class Judge:
             board = self._watched[job.member.id] = self._board(job)
             board.started_at = board.heard_at = time.monotonic()
             if job.app and not job.was_up and job.app not in self._trackers:
-                self._trackers[job.app] = JobTracker(_declared_jobs(job))
+                self._trackers[job.app] = JobTracker(declared_jobs(job))
 
     def check(self, report: Report, goes_on: Callable[[], bool] = bool) -> None:
         """Poll until each board has shown how it is and `goes_on` is false, or one is a culprit."""
@@ -212,7 +202,7 @@ class Judge:
                 continue
             if board.latest:
                 symbols.note_run(self._cluster.folder, node)
-                job.notes += tuple(_warnings(board, board.latest))
+                job.notes += tuple(board.warnings(board.latest))
             elif "offline" not in job.config["board"]:
                 job.notes += ("it has sent no status, so see `raftctl status` for how its app is",)
             if not job.was_up and (tracker := self._trackers.pop(job.app, None)):
@@ -245,13 +235,14 @@ class Judge:
 
     def _poll(self) -> str:
         """Judge each board once. Returns what has yet to be seen, if anything."""
-        statuses, now = self._statuses(self._watched.values()), time.monotonic()
+        statuses, alive = fetch_statuses(self._watched.values())
+        now = time.monotonic()
         awaited = []
         for node, board in self._watched.items():
             board.latest = statuses.get(node)
         for board in list(self._watched.values()):
             try:
-                awaited.append(self._judge(board, now))
+                awaited.append(self._judge(board, board.job.member.id in alive, now))
             except DeployError as e:
                 board.job.problem, board.job.was_up = str(e), False
                 self.culprit = self.culprit or board.job
@@ -263,10 +254,10 @@ class Judge:
                 tracker.observe(own, client, now)
         return max(awaited, default="")
 
-    def _judge(self, board: _Board, now: float) -> str:
+    def _judge(self, board: ObservedBoard, is_alive: bool, now: float) -> str:
         """Raises DeployError if the board stops the rollout."""
         job, status, title = board.job, board.latest, board.job.member.title
-        if status or job.member.id in self._busy:
+        if is_alive:
             board.heard_at = now
         elif not (
             job.reached or board.first or now - board.started_at < (START_S if board.old else RUN_S)
@@ -282,19 +273,22 @@ class Judge:
             raise job.roll_back(network.why_rolled_back(board.places, job.config, job.project))
         board.first = board.first or status
         job.is_on_trial &= "trial" in status
-        if problem := next(iter(self._new_problems(board, status)), None):
-            raise job.fail(self._traceback(board, status, problem) or _sentence(job, problem))
+        if problem := next(iter(board.new_problems(status, self._all_before())), None):
+            raise job.fail(board.traceback(status, problem) or board.sentence(problem))
         if name := self._awaited_sample(board, status, now):
             return f"waiting for a sample of {name} on {title}"
         return f"watching {title}" if job.is_on_trial and now - board.started_at < RUN_S else ""
 
-    def _awaited_sample(self, board: _Board, status: Status, now: float) -> str:
+    def _awaited_sample(self, board: ObservedBoard, status: Status, now: float) -> str:
         """A reading that the board has yet to measure again. Raises DeployError if that is late."""
         job, has_sensor = board.job, dict(status.summary.sensors)
         elsewhere = {
-            name for one in self._watched.values() if one.latest for name in _measured(one.latest)
+            name
+            for one in self._watched.values()
+            if one.latest
+            for name in sampled_readings(one.latest)
         }
-        for name in sorted(board.measured & {*status.summary.uses} - _measured(status)):
+        for name in sorted(board.measured & {*status.summary.uses} - sampled_readings(status)):
             app = building.declared(self._cluster.app_of(job.member), job.member.id, job.project)
             # The edit may move the sensor to a later board. Only another's sensor is at stake.
             is_at_stake = any(
@@ -307,32 +301,7 @@ class Judge:
                 continue  # `finish` warns of it.
             if now - board.started_at < (limit_s or sensors.MAX_WAIT_S):
                 return name
-            raise job.fail(_sentence(job, Problem("silent", name)))
-        return ""
-
-    def _new_problems(self, board: _Board, status: Status) -> list[Problem]:
-        found, own, anywhere = regressions.problems(status), board.before, self._all_before()
-        if board.old and "app" not in board.old:  # Up to 0.5.0, a status names no sensors.
-            own = own | {problem for problem in found if problem.type == "silent"}
-        had_crashed = board.old and board.old.get("restarts")
-        if board.first and status.get("restarts", 0) > board.first.get("restarts", 0):
-            found += [] if had_crashed else [Problem(CRASHED, regressions.APP)]
-        if found and status["role"] == "leader" and _declared_jobs(board.job).has_leader_only:
-            own = own | {Problem("failing", old.name) for old in anywhere}
-        return [problem for problem in found if regressions.is_new(problem, own, anywhere)]
-
-    def _traceback(self, board: _Board, status: Status, problem: Problem) -> str:
-        """Empty unless the board's file has that of this problem: it is written once a minute."""
-        job, last = board.job, status.get("last_failure", ("", ""))
-        if not problem.has_error_of(Problem(RAISED, *last)):
-            return ""
-        known = plan.built(job.config, job.project).symbols
-        with (
-            suppress(remote_logs.Unreadable),
-            Updater(board.places[0], remote_logs.ANSWER_S) as asks,
-        ):
-            task, traceback = remote_logs.last_failure(asks, job.member.id, known)
-            return traceback if task == last[0] else ""
+            raise job.fail(board.sentence(Problem("silent", name)))
         return ""
 
     def _joins_same_app(self, job: Job) -> bool:
@@ -344,67 +313,10 @@ class Judge:
     def _all_before(self) -> list[Problem]:
         return [problem for board in self._boards.values() for problem in board.before]
 
-    def _board(self, job: Job) -> _Board:
+    def _board(self, job: Job) -> ObservedBoard:
         places = (
             job.reached.places
             if job.reached
             else (remote_logs.place_of(self._cluster, job.member),)
         )
-        return self._boards.setdefault(job.member.id, _Board(job, places))
-
-    def _statuses(self, wanted: Iterable[_Board]) -> dict[int, Status]:
-        """The complete ones. A board that replies with less is noted as busy."""
-        left = {board.job.member.id: board.places for board in wanted}
-        places = [place for own in left.values() for place in own]
-        statuses: dict[int, Status] = {}
-        self._busy = set()
-        for place in [place for i, place in enumerate(places) if place not in places[:i]]:
-            if nodes := [node for node in left.keys() - statuses.keys() if place in left[node]]:
-                with suppress(OSError, FileError), Updater(place, quorum.ASK_S) as asks:
-                    statuses |= parsed(asks.statuses(nodes))
-                    self._busy |= {*asks.busy_nodes, *statuses}
-        return {node: status for node, status in statuses.items() if "more" not in status}
-
-
-def _can_stand_in(other: Status, status: Status) -> bool:
-    """A board on trial runs no job with an output, so the other one has to be ready for them."""
-    ready = {
-        name
-        for name, job in other.jobs.items()
-        if job.state == "running" or job.state == "waiting" and not job.reason
-    }
-    functions = [one.jobs.keys() - one.get("locks", ()) for one in (status, other)]
-    return (
-        other.get("deployed") == status["deployed"]
-        and "trial" not in other
-        and not regressions.problems(other)
-        and status.jobs.keys() <= ready
-        and functions[0] <= functions[1]
-        and all(output in other.get("outputs", ()) for output in status.get("outputs", ()))
-    )
-
-
-def _measured(status: Status) -> set[str]:
-    return {name for name, state in status.summary.sensors if state in ("ok", "differs")}
-
-
-def _warnings(board: _Board, status: Status) -> Iterator[str]:
-    """What is wrong or unknown on a board that has passed."""
-    found = regressions.problems(status)
-    for problem in [one for one in found if one.type != RAISED] or found:
-        is_known = any(old.name == problem.name for old in board.before)
-        yield "as before, " * is_known + _sentence(board.job, problem)
-    states = dict(status.summary.sensors)
-    for name in status.summary.uses:
-        if states.get(name, "starting" if name in board.measured else "") == "starting":
-            yield f"it has taken no sample of {name} since its start: see `raftctl status` later"
-
-
-def _sentence(job: Job, problem: Problem) -> str:
-    error = plan.built(job.config, job.project).symbols.text(problem.error)
-    return UNPRINTABLE.sub("\ufffd", problem._replace(error=error).sentence)
-
-
-def _declared_jobs(job: Job) -> Jobs:
-    chip = boards.load(job.member.board, project=job.project).chip
-    return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()
+        return self._boards.setdefault(job.member.id, ObservedBoard(job, places))

@@ -1,0 +1,114 @@
+"""What a deployment observes of one board: its statuses on the old and the new version."""
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from host_tools.client.status import Status, parsed
+from host_tools.config import boards
+from host_tools.config.cluster import Cluster
+from host_tools.config.tomlfile import FileError
+from host_tools.device.log_parser import UNPRINTABLE
+from host_tools.ops import quorum, remote_logs
+from host_tools.ops.deploy import plan, regressions
+from host_tools.ops.deploy.job import Job
+from host_tools.ops.deploy.regressions import CRASHED, RAISED, Problem
+from host_tools.ops.ota import Updater
+from host_tools.toolchain import building
+from host_tools.toolchain.analysis.jobs import Jobs
+
+
+@dataclass
+class ObservedBoard:
+    job: Job
+    places: tuple[Cluster, ...]
+    before: set[Problem] = field(default_factory=set)
+    measured: set[str] = field(default_factory=set)  # the readings that it had samples of
+    old: Status | None = None  # its last status on the version before
+    first: Status | None = None  # on the new version, like the next
+    latest: Status | None = None  # None if it hasn't sent a whole status at the last poll
+    started_at: float = 0.0
+    heard_at: float = 0.0
+
+    def new_problems(self, status: Status, anywhere: list[Problem]) -> list[Problem]:
+        """`anywhere` lists the problems that any board had before the deployment."""
+        found, own = regressions.problems(status), self.before
+        if self.old and "app" not in self.old:  # Up to 0.5.0, a status names no sensors.
+            own = own | {problem for problem in found if problem.type == "silent"}
+        had_crashed = self.old and self.old.get("restarts")
+        if self.first and status.get("restarts", 0) > self.first.get("restarts", 0):
+            found += [] if had_crashed else [Problem(CRASHED, regressions.APP)]
+        if found and status["role"] == "leader" and declared_jobs(self.job).has_leader_only:
+            own = own | {Problem("failing", old.name) for old in anywhere}
+        return [problem for problem in found if regressions.is_new(problem, own, anywhere)]
+
+    def traceback(self, status: Status, problem: Problem) -> str:
+        """Empty unless the board's file has that of this problem: it is written once a minute."""
+        job, last = self.job, status.get("last_failure", ("", ""))
+        if not problem.has_error_of(Problem(RAISED, *last)):
+            return ""
+        known = plan.built(job.config, job.project).symbols
+        with (
+            suppress(remote_logs.Unreadable),
+            Updater(self.places[0], remote_logs.ANSWER_S) as asks,
+        ):
+            task, traceback = remote_logs.last_failure(asks, job.member.id, known)
+            return traceback if task == last[0] else ""
+        return ""
+
+    def warnings(self, status: Status) -> Iterator[str]:
+        """What is wrong or unknown on a board that has passed."""
+        found = regressions.problems(status)
+        for problem in [one for one in found if one.type != RAISED] or found:
+            is_known = any(old.name == problem.name for old in self.before)
+            yield "as before, " * is_known + self.sentence(problem)
+        states = dict(status.summary.sensors)
+        for name in status.summary.uses:
+            if states.get(name, "starting" if name in self.measured else "") == "starting":
+                advice = "see `raftctl status` later"
+                yield f"it has taken no sample of {name} since its start: {advice}"
+
+    def sentence(self, problem: Problem) -> str:
+        error = plan.built(self.job.config, self.job.project).symbols.text(problem.error)
+        return UNPRINTABLE.sub("\ufffd", problem._replace(error=error).sentence)
+
+
+def fetch_statuses(wanted: Iterable[ObservedBoard]) -> tuple[dict[int, Status], set[int]]:
+    """Return the complete statuses, and the ids of all boards that have replied at all."""
+    left = {board.job.member.id: board.places for board in wanted}
+    places = [place for own in left.values() for place in own]
+    statuses: dict[int, Status] = {}
+    alive: set[int] = set()
+    for place in [place for i, place in enumerate(places) if place not in places[:i]]:
+        if nodes := [node for node in left.keys() - statuses.keys() if place in left[node]]:
+            with suppress(OSError, FileError), Updater(place, quorum.ASK_S) as asks:
+                statuses |= parsed(asks.statuses(nodes))
+                alive |= {*asks.busy_nodes, *statuses}
+    return {node: status for node, status in statuses.items() if "more" not in status}, alive
+
+
+def can_stand_in(other: Status, status: Status) -> bool:
+    """A board on trial runs no job with an output, so the other one has to be ready for them."""
+    ready = {
+        name
+        for name, job in other.jobs.items()
+        if job.state == "running" or job.state == "waiting" and not job.reason
+    }
+    functions = [one.jobs.keys() - one.get("locks", ()) for one in (status, other)]
+    return (
+        other.get("deployed") == status["deployed"]
+        and "trial" not in other
+        and not regressions.problems(other)
+        and status.jobs.keys() <= ready
+        and functions[0] <= functions[1]
+        and all(output in other.get("outputs", ()) for output in status.get("outputs", ()))
+    )
+
+
+def sampled_readings(status: Status) -> set[str]:
+    return {name for name, state in status.summary.sensors if state in ("ok", "differs")}
+
+
+def declared_jobs(job: Job) -> Jobs:
+    chip = boards.load(job.member.board, project=job.project).chip
+    return building.jobs_of(job.app, boards.MACHINE_CODES[chip], job.project) if job.app else Jobs()
