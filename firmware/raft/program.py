@@ -139,12 +139,11 @@ class Node(Driver):
         if self.runner or self.is_served:
             raise RuntimeError("node.setting() must come before node.run()")
         from raft.settings.declared import Declared
-        from raft.settings.form import added, row_of
-        from raft.settings.setting import Setting
+        from raft.settings.form import row_of
 
-        setting = Setting(self, row_of(name, default, min, max, unit, options))
+        row = row_of(name, default, min, max, unit, options)
         self.declared = self.declared or Declared(self)
-        return added(self.declared.all, setting)
+        return self.declared.add_setting(row)
 
     def reading(
         self, name, *, unit=None, min=None, max=None, max_age_s=120, measure=None, tolerance=None

@@ -4,6 +4,7 @@ from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.requests import ClusterError
 from raft.settings.entry import entered, stored
 from raft.settings.rules import PREFIX
+from raft.settings.setting import Setting
 from raft.wire.messages import MAX_NUMBER
 
 START_MS = 100  # between two checks whether the node has caught up
@@ -25,6 +26,12 @@ class Declared:
 
     def __iter__(self):
         return iter(self.all)
+
+    def add_setting(self, row: tuple) -> Setting:
+        """Declare the setting of a row that `form.row_of` has made. Raises ValueError."""
+        from raft.settings.form import added
+
+        return added(self.all, Setting(self._node, row))
 
     def admitted(self, key: bytes, value):
         """What to write for that value: bytes if it is bytes. Raises ValueError."""
