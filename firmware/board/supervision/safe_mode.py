@@ -21,7 +21,6 @@ from raft.refusals import StoreError
 
 CRASHES = 3
 WITHIN_MS = 60000
-ALIVE_MS = 1000  # between two notes of how long a life lasts (Lives.EVERY)
 RESTART_S = 1  # a pause before a reset, so that a crash at start can be read and stopped
 
 # magic; bad ends in a row; how this life ends, and how the one before has, as places in CAUSES; ms
@@ -108,7 +107,7 @@ class Lives:
         self.note_running(b"")
 
     NAME = "lives"
-    EVERY = 8  # steps of board/supervision/tasks.py: ALIVE_MS
+    EVERY = 8  # steps of board/supervision/tasks.py: a second between two notes of the uptime
 
     def step(self):
         """Keep how long this life has lasted, for its end may come without a warning."""

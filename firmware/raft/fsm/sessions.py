@@ -41,7 +41,6 @@ RETRIES_S = 10  # at least, for copies of a command may be under way so long
 # Then a new one ends the oldest early
 MANY_SESSIONS = SMALL_SESSIONS if SMALL_HEAP else MAX_SESSIONS + 1
 MAX_RESULT = 16  # bytes of what a state machine's `apply` returns
-OPENED_BYTES = 9  # of the result of opening a session
 CLOCK_BYTES = 8  # of the chunk behind the sessions of a snapshot: shorter than any of them
 
 _PAYLOAD = STAMP_BYTES + HEADER_BYTES  # where the machine's part of an entry begins
