@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from host_tools.toolchain.analysis.conflicts import parsed
+from host_tools.toolchain.analysis.expressions import last_name
 
 # With these names and texts, an app can reach its settings in ways that can't be followed.
 OPAQUE_NAMES = {
@@ -34,13 +35,13 @@ def find(sources: Mapping[str, Path], main: str) -> Keys | None:
     nodes = [node for tree in trees.values() for node in ast.walk(tree)]
     parents = {child: node for node in nodes for child in ast.iter_child_nodes(node)}
     copies = [n for n in nodes if isinstance(n, ast.Assign) and _is_settings(n.value)]
-    aliases = {_name(target) for copy in copies for target in copy.targets}
+    aliases = {last_name(target) for copy in copies for target in copy.targets}
     if "" in aliases or any(_is_opaque(node, aliases) for node in nodes):
         return None
     read = set()
     for node in nodes:
         is_loaded = isinstance(getattr(node, "ctx", None), ast.Load)
-        if is_loaded and (_is_settings(node) or _name(node) in aliases):
+        if is_loaded and (_is_settings(node) or last_name(node) in aliases):
             if key := _key(parents[node], parents):
                 read.add(key)
             elif parents[node] not in copies:
@@ -52,10 +53,6 @@ def _is_unreadable(file: Path, tree: ast.Module | None) -> bool:
     return tree is None or not tree.body and b"settings" in file.read_bytes()
 
 
-def _name(node: ast.AST) -> str:
-    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
-
-
 def _is_settings(node: ast.AST) -> bool:
     return isinstance(node, ast.Attribute) and node.attr == "settings"
 
@@ -65,7 +62,7 @@ def _is_opaque(node: ast.AST, aliases: set[str]) -> bool:
         return bool(node.asname) and node.name in aliases
     if isinstance(node, ast.Constant):
         return node.value in OPAQUE_TEXTS
-    return _name(node) in OPAQUE_NAMES or _is_settings(node) and _is_stored(node)
+    return last_name(node) in OPAQUE_NAMES or _is_settings(node) and _is_stored(node)
 
 
 def _is_stored(node: ast.AST) -> bool:

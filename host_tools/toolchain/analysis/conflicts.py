@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
+from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.toolchain.apps import app_folder, sharing
 from host_tools.toolchain.apps.app_folder import APPS, LIB, RESERVED
 from host_tools.toolchain.errors import BuildError
@@ -140,18 +141,15 @@ def _imported(node: ast.AST) -> list[str]:
     return ["/".join(path[:end]) for path in parts for end in range(1, len(path) + 1)]
 
 
-def _last(node: ast.AST) -> str:
-    """`c` of `a.b.c`."""
-    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
-
-
 def _dotted(node: ast.AST) -> str:
     """`b.c` of `a.b.c`, and `c` of `c`: a variable is not the attribute of the same name."""
-    return f"{_last(node.value)}.{node.attr}" if isinstance(node, ast.Attribute) else _last(node)
+    if isinstance(node, ast.Attribute):
+        return f"{last_name(node.value)}.{node.attr}"
+    return last_name(node)
 
 
 def _is_call(node: ast.AST, name: str) -> bool:
-    return isinstance(node, ast.Call) and _last(node.func) == name
+    return isinstance(node, ast.Call) and last_name(node.func) == name
 
 
 class _Module:
@@ -191,14 +189,14 @@ class _Module:
         awaited = {node.value for node in ast.walk(self._tree) if isinstance(node, ast.Await)}
         return any(
             isinstance(call, ast.Call)
-            and _last(self._value(call.func)) in ("set", "put")
+            and last_name(self._value(call.func)) in ("set", "put")
             and any(ast.unparse(ttl) != "None" for ttl in call.args[2:3])
             and (call in awaited or self._maker(call.func) in ("dict", "from_config"))
             for call in ast.walk(self._tree)
         )
 
     def _name(self, node: ast.AST) -> str:
-        return self._aliases.get(_last(node), _last(node))
+        return self._aliases.get(last_name(node), last_name(node))
 
     def _value(self, node: ast.expr) -> ast.expr:
         """What a name was given, through a few other names."""
@@ -263,7 +261,7 @@ class _Module:
             if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
                 continue
             waiting += ast.iter_child_nodes(node)
-            if isinstance(node, ast.Call) and _last(node.func) in LOCAL_READS:
+            if isinstance(node, ast.Call) and last_name(node.func) in LOCAL_READS:
                 read: ast.expr = node.func
             elif isinstance(node, ast.Subscript):
                 read = node

@@ -42,8 +42,8 @@ class Evaluator:
         return None
 
     def is_node(self, path: str, expression: ast.AST) -> bool:
-        name = getattr(expression, "attr", None) or getattr(expression, "id", "")
-        match self._bindings[path].get(str(name)):
+        name = last_name(expression)
+        match self._bindings[path].get(name):
             case [ast.Call(func=ast.Attribute(attr="from_config"))]:
                 return True
         return name in ("node", "_node")
@@ -138,6 +138,11 @@ def _bindings(tree: ast.Module) -> dict[str, list[ast.AST | None]]:
                 for alias in aliases:
                     bound[alias.asname or alias.name].append(ast.Attribute(source, alias.name))
     return dict(bound)
+
+
+def last_name(node: ast.AST) -> str:
+    """`c` of `a.b.c`."""
+    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
 
 
 def unpacked(target: ast.AST, value: Any) -> Iterator[tuple[str, Any]]:

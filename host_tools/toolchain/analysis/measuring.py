@@ -9,7 +9,8 @@ import ast
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
-from host_tools.toolchain.analysis.steps import Functions, called_name
+from host_tools.toolchain.analysis.expressions import last_name
+from host_tools.toolchain.analysis.steps import Functions
 from host_tools.toolchain.analysis.switching import Function
 
 # Calls that give the same on every board
@@ -66,7 +67,7 @@ class Loops:
         for statement in ast.walk(function):
             match statement:
                 case ast.Expr(ast.Call() as call) if call.lineno < loop.lineno:
-                    before += [call] * (called_name(call) in RESETS)
+                    before += [call] * (last_name(call.func) in RESETS)
         return bool(self._sensors(before) & self._sensors(exits + _inputs(inside)))
 
     def _is_stored(self, function: Function, loop: ast.stmt) -> bool:
@@ -86,7 +87,7 @@ class Loops:
             _name(getattr(call.func, "value", call.func))
             for call in _walk(self._with_called(trees))
             if isinstance(call, ast.Call)
-            and called_name(call) not in self._steady | self._functions.keys()
+            and last_name(call.func) not in self._steady | self._functions.keys()
         }
 
     def _called(self, trees: list[ast.AST]) -> dict[Function, str]:
@@ -95,8 +96,8 @@ class Loops:
         pending = list(trees)
         while pending:
             for call in ast.walk(pending.pop()):
-                if isinstance(call, ast.Call) and called_name(call) in self._functions:
-                    path, function = self._functions[called_name(call)]
+                if isinstance(call, ast.Call) and last_name(call.func) in self._functions:
+                    path, function = self._functions[last_name(call.func)]
                     pending += [function] * (function not in found)
                     found[function] = path
         return found
@@ -112,7 +113,7 @@ def _walk(trees: Iterable[ast.AST]) -> Iterator[ast.AST]:
 def _name(node: ast.AST) -> str:
     if isinstance(node, ast.Subscript):
         return _name(node.value)
-    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
+    return last_name(node)
 
 
 def _names(trees: Iterable[ast.AST]) -> set[str]:

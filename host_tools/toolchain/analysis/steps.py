@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
-from host_tools.toolchain.analysis import takeovers
+from host_tools.toolchain.analysis import expressions, takeovers
 from host_tools.toolchain.analysis.expressions import MAX_ITEMS, UNKNOWN, Evaluator, Scope, unpacked
 from host_tools.toolchain.analysis.switching import Function
 
@@ -165,7 +165,7 @@ class Walk:
         call = expression.value if isinstance(expression, ast.Await) else expression
         if not isinstance(call, ast.Call):
             return
-        name, owner = called_name(call), self._of(getattr(call.func, "value", None))
+        name, owner = expressions.last_name(call.func), self._of(getattr(call.func, "value", None))
         given = [self._of(one) for one in call.args]
         named = {str(one.arg): self._of(one.value) for one in call.keywords}
         if name == "sleep":
@@ -204,7 +204,3 @@ class Walk:
             self._waits += 1
             if seconds > self._ttl_s:
                 self._warn(OUTSIDE, line)
-
-
-def called_name(call: ast.Call) -> str:
-    return str(getattr(call.func, "attr", None) or getattr(call.func, "id", ""))
