@@ -10,7 +10,7 @@ from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
 from host_tools.ops import survey
-from host_tools.raftlib import hold_format, setting_rules
+from host_tools.raftlib import setting_rules
 
 Row = list[Any]
 Levels = Callable[[int], Mapping[str, Any] | None]
@@ -112,7 +112,7 @@ def _job(job: schedules.Job) -> Row:
 
 
 def _exclusive(name: str, holds: list[int] | None) -> Row:
-    paused_s = max(holds[hold_format.OWNER_S], holds[hold_format.APP_S]) if holds else 0
+    paused_s = schedules.held_s(holds)
     return ["exclusive", name, {"paused_s": schedules.pause_left_s(paused_s)}]
 
 
