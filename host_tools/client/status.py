@@ -160,12 +160,6 @@ def members_of(statuses: Mapping[int, Mapping[str, Any]]) -> dict[str, Any]:
     return max(known, key=lambda members: members["index"], default=NO_MEMBERS)
 
 
-def state_of(statuses: Mapping[int, Mapping[str, Any]]) -> tuple[int, int] | None:
-    """Bytes that keys and values take, and may take; None if no node tells."""
-    newest = _fullest(statuses)
-    return (newest["state"][0], newest["state"][1]) if newest else None
-
-
 @dataclass(frozen=True)
 class Usage:
     """The store, in bytes (firmware/raft/kv.py).

@@ -173,13 +173,8 @@ def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") ->
         )
 
 
-def statuses(described: Cluster, nodes: Iterable[int]) -> Statuses:
-    """Of those that answer soon."""
-    return replies(described, nodes)[0]
-
-
 def replies(described: Cluster, nodes: Iterable[int]) -> tuple[Statuses, Statuses]:
-    """The same, and the short statuses of those that are busy."""
+    """The statuses of the nodes that reply soon, and the short ones of those that are busy."""
     try:
         with Rooms(described, ASK_S) as asks:
             return asks.statuses(nodes), asks.short_statuses

@@ -3,7 +3,7 @@
 import pytest
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.status import leader_of, state_of
+from host_tools.client.status import leader_of, usage_of
 from tests.boards import callers
 from tests.boards.apps import running
 from tests.boards.greenhouse import Greenhouse
@@ -76,7 +76,7 @@ def test_boards_tell_who_is_alive(house):
 @pytest.mark.parametrize("house", ["shared_settings"], indirect=True)
 def test_they_take_no_more_heap_than_the_store_counts_and_give_it_back(house):
     def measured():
-        used = state_of(house.statuses())[0]
+        used = usage_of(house.statuses()).used
         pass_time(house, SETTLE_MS)
         return used, [board.memory.lives for board in house.boards]
 
