@@ -41,7 +41,6 @@ class Catalog:
         self.is_schedule: dict = {}
         self._peer_rows: dict = {}
         self._left_over: dict = {}  # by node: the prefixes of pages that an earlier app wrote
-        self._jobs_of: dict = {}  # by node: the names of the jobs that its running app has
         self._watched_ms = node.events.uptime()
         if IS_CLIENT:
             node.follow(SETTINGS)
@@ -105,8 +104,6 @@ class Catalog:
             if field not in status and "left_out" not in status
         ]
         jobs, active = status.get("jobs", {}), status.get("active", {})
-        if status.get("app") == "running" and "left_out" not in status:
-            self._jobs_of[peer] = list(jobs)
         return ["peer", peer, status["role"], status["leader"], [], jobs, {}, active]
 
     async def _read_store(self) -> None:
@@ -120,17 +117,10 @@ class Catalog:
         for prefix in HOLDS, RECORDS:
             for key in (await self._keys_at(prefix))[:MAX_NAMES]:
                 try:
-                    name = key[len(prefix) :].decode()
+                    is_schedule[key[len(prefix) :].decode()] = prefix == RECORDS
                 except UnicodeError:
-                    continue  # No job has written this key.
-                if self._may_be_declared(name):
-                    is_schedule[name] = prefix == RECORDS
+                    pass  # No job has written this key.
         self.is_schedule = is_schedule
-
-    def _may_be_declared(self, name: str) -> bool:
-        """A job's keys outlast its app. A board whose jobs are unknown may still have the job."""
-        known = self._jobs_of
-        return any([board not in known or name in known[board] for board in self._boards])
 
     async def _rows(self, prefix: bytes) -> list:
         """The first declaration of each name in those pages."""

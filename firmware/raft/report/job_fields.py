@@ -28,20 +28,10 @@ def _activity(job) -> list:
 
 
 def _entry(job, now_ms: int) -> list:
-    of_schedule = [_due_s(job), job.schedule.record.paused_s] if job.schedule else []
+    of_schedule = [job.schedule.due_s, job.schedule.record.paused_s] if job.schedule else []
     if job.state == "failed" and now_ms - job.failed_ms > FAILED_MS:
         return ["waiting", 0, ""] + of_schedule
     return [job.state, job.pause_s, job.reason] + of_schedule
-
-
-def _due_s(job) -> "int | None":
-    """Only the holder plans the next run, but every board counts an interval from the record."""
-    if job.state == "running":
-        return job.schedule.due_s
-    record = job.schedule.record
-    if not record.every_s:
-        return None
-    return record.every_s + (job.schedule.view.started_ms - job.schedule.view.now_ms) // 1000
 
 
 def _trouble(job, now_ms: int) -> str:

@@ -65,7 +65,6 @@ export class JobCard {
     const isPaused = !!state && state.paused_s !== 0;
     const isRunning = isSchedule ? state?.result === "running" : !!holder;
     const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
-    const dueS = (report ?? reports.find((one) => typeof one[3] === "number"))?.[3];
     const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
     setText(this.badge, isRunning ? running : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
     this.badge.classList.toggle("on", isRunning);
@@ -77,7 +76,7 @@ export class JobCard {
     this.run.disabled = isRunning || isPaused;
     this.stop.classList.toggle("main", isRunning);
     this.unpause.hidden = !isPaused;
-    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, dueS));
+    if (state && (isSchedule || isPaused)) setText(this.next, nextRun(state, report?.[3]));
     else if (isSchedule) setText(this.next, "Its state isn't known now.");
     else if (holder) setText(this.next, "");
     else if (boards.some((board) => board.role === ASKING)) setText(this.next, "Still asking the boards…");
@@ -106,7 +105,7 @@ export class JobCard {
   }
 }
 
-/** @param {any} state @param {number|null|undefined} dueS by the holder, or else by another board */
+/** @param {any} state @param {number|null|undefined} dueS by the board that holds the job */
 function nextRun(state, dueS) {
   if (state.paused_s === null) return "Paused until you end that.";
   if (state.paused_s) return `Paused until ${moment(Date.now() + 1000 * state.paused_s)}.`;

@@ -234,12 +234,3 @@ def test_a_request_that_is_stopped_is_not_made_again(tmp_path):
         project._client.run_job("lawn")
         with pytest.raises(Refused, match="stopped before"):
             project._client.run_job("beds", wait_s=60)
-
-
-def test_every_board_reports_when_an_interval_ends(tmp_path):
-    with Project(projects.make(tmp_path, PUMP % ("", ""))) as project:
-        project.jump_to_run()
-        project.run(10)
-        due_s = [status["jobs"]["pump"][3] for status in project._client.statuses().values()]
-
-    assert due_s == [pytest.approx(3590, abs=3)] * 3
