@@ -120,7 +120,7 @@ def synchronise(
     is_code_new = has_versions or bool(stale) or any(path != CONFIG for path in differing)
     if is_code_new and MAIN not in differing:
         differing.append(MAIN)
-    if is_code_new and FAILURE_FILE in held:  # the new symbols would decode it as another error
+    if differing and FAILURE_FILE in held:  # The new version would be blamed for that failure.
         stale.append(FAILURE_FILE)
     sizes = [len(wanted[path]) for path in differing if path != ROM]
     # The board copies data files to where the app reads them.

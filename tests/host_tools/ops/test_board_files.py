@@ -8,14 +8,15 @@ from host_tools.device.repl import READ_S, Repl
 from host_tools.ops.deploy.board_files import sha256, synchronise
 
 
-@pytest.mark.parametrize(
-    "code, wanted", [(b"old", ((), ())), (b"new", (("main.py",), ("raft-failure.txt",)))]
-)
-def test_only_new_code_removes_the_last_failure(code, wanted):
-    held = {"main.py": sha256(b"old"), "raft-failure.txt": sha256(b"app")}
+@pytest.mark.parametrize("changed", [(), ("main.py",), ("raft-node.json",)])
+def test_only_a_change_removes_the_last_failure(changed):
+    files = {"main.py": b"old", "raft-node.json": b"{}"}
+    held = {path: sha256(data) for path, data in files.items()} | {"raft-failure.txt": sha256(b"")}
     repl = Mock(value=Mock(side_effect=[held, (1 << 20, [], False, False), True]))
 
-    assert synchronise(repl, {"main.py": code}, Mock()) == wanted
+    written, removed = synchronise(repl, files | dict.fromkeys(changed, b"new"), Mock())
+
+    assert (written, removed) == (changed, ("raft-failure.txt",) if changed else ())
 
 
 def test_an_empty_file_gets_the_long_wait(monkeypatch):
