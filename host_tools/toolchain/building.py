@@ -131,6 +131,12 @@ def keys_of(app: str, machine_code: str, project: Path | None = None) -> app_key
     return None if compiled.missing else app_keys.find(compiled.sources, main.name)
 
 
+def missing_of(app: str, machine_code: str, project: Path | None) -> Mapping[str, Importer]:
+    """The modules that the app imports and doesn't bring. Links nothing. Raises BuildError."""
+    main = main_file(app, project)
+    return compile_app(main, main.parent == FIRMWARE / APPS, machine_code).missing
+
+
 def jobs_of(app: str, machine_code: str, project: Path | None = None) -> jobs.Jobs:
     """Links nothing. Raises BuildError."""
     return jobs.find(_loaded(main_file(app, project), machine_code))

@@ -2,6 +2,7 @@
 
 import hashlib
 import time
+from collections.abc import Mapping
 from pathlib import Path
 
 from host_tools.config import boards
@@ -18,6 +19,7 @@ from host_tools.ops.deploy.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.ops.deploy.outcome import ProgramError
 from host_tools.toolchain.apps import libraries
+from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.apps.usage import Need
 
 # Where the boot loader takes the flash for larger than it is, MicroPython starts and can't use it.
@@ -96,7 +98,7 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
     is_bounded = not force and board.chip == "esp32" and not firmware_image.variant(image)
     has_romfs = romfs.FUNCTION in image
     too_large = plan.too_large(job.config, job.project, has_romfs) if is_bounded else ""
-    lacking = _lacking(job, image)
+    lacking = lacking_modules(plan.built(job.config, job.project).missing, image)
     if not job.asked.needs_flashing:
         report("comparing MicroPython", None)
         with Repl(job.port, reset=detect.Resetter()) as repl:
@@ -180,9 +182,8 @@ def no_image(port: str, board: Board) -> NotUp:
     )
 
 
-def _lacking(job: Job, image: bytes) -> list[str]:
+def lacking_modules(missing: Mapping[str, Importer], image: bytes) -> list[str]:
     """What the app certainly imports, and neither its folder nor the new MicroPython has."""
-    missing = plan.built(job.config, job.project).missing
     needed = [module for module, by in missing.items() if by.need == Need.CERTAIN]
     return [module for module in needed if module.encode() not in image]
 

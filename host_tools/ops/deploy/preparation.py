@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from host_tools.config.boards import MACHINE_CODES
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.detect import Asked, Silent
@@ -13,6 +14,8 @@ from host_tools.ops.deploy import install, plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import TROUBLE, Report
 from host_tools.ops.deploy.survey import check_board
+from host_tools.toolchain import building
+from host_tools.toolchain.errors import BuildError
 
 
 def precheck(
@@ -44,6 +47,7 @@ def flash_blank_boards(
     """Returns their jobs. Any other board is flashed only once its app is known to fit."""
     sound = [job for job in checked if not job.problem]
     blank = [job for job in sound if job.asked and job.asked.is_blank and job.asked.needs_flashing]
+    blank = [job for job in blank if _has_all_modules(job, described)]
 
     def flash(job: Job) -> None:
         try:
@@ -59,3 +63,15 @@ def flash_blank_boards(
                 plan.built(plan.config_of(described, member, kind, secrets), described.folder)
         list(flashing)
     return blank
+
+
+def _has_all_modules(job: Job, described: Cluster) -> bool:
+    """Whether the app compiles and finds its imports. If not, the rollout refuses the board."""
+    assert job.asked and job.image
+    if not (app := described.app_of(job.member)):
+        return True
+    try:
+        missing = building.missing_of(app["name"], MACHINE_CODES[job.asked.chip], job.project)
+    except BuildError:
+        return False
+    return not install.lacking_modules(missing, job.image.read_bytes())
