@@ -17,6 +17,8 @@ The part from offset 9 on is also the record in the flash, `Store.founding`.
 
 import struct
 
+from raft.loader import keep
+
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft.runtime.wiring import Wiring
@@ -71,6 +73,27 @@ def packed_claim(node: "Wiring", peer: int) -> bytes:
         vouches = PARTNER
     head = struct.pack("<BII", vouches, *core.durable_at(peer))
     return head + record_of(own, own.stage)
+
+
+def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
+    """Whether the two nodes may exchange Raft messages now.
+
+    After an ordinary restart, a member has the same record as this node. That leaves nothing for
+    meeting.py to do, and a short heap may have no room for its code.
+    """
+    own, theirs, core = own_claim(node), Claim(claim), node.core
+    if (
+        record_of(own, WRITTEN) == record_of(theirs, WRITTEN)
+        and has_joined(node, own, peer)
+        and peer not in node.greeter.foreign
+        and (core.term, core.log.last) >= (theirs.term, theirs.index)
+    ):
+        return True
+    keep(__name__)  # Otherwise meeting.py would load a second copy.
+    from raft.founding.meeting import compare
+
+    keep(__name__, False)
+    return compare(node, peer, theirs)
 
 
 def has_joined(node: "Wiring", own: Claim, peer: int) -> bool:

@@ -116,7 +116,7 @@ class Housekeeping(Pacing):
             from raft.founding.screening import admit_earlier
 
             return admit_earlier(self, key, peer, incarnation)  # type: ignore[arg-type]
-        from raft.founding.meeting import admit_claim
+        from raft.founding.claims import admit_claim
 
         return admit_claim(self, peer, claim)
 
