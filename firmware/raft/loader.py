@@ -64,9 +64,10 @@ ON_DEMAND = (
     "raft.schedules.control raft.schedules.declare raft.schedules.history "
     "raft.schedules.recorder raft.schedules.replay "
     "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
-    "raft.remote.agent raft.report.app_fields raft.report.pages "
-    "raft.report.incidents raft.report.io_fields raft.report.job_fields "
-    "raft.report.machine_fields raft.report.status raft.report.store_fields "
+    "raft.remote.agent raft.report.app_fields raft.report.node_fields raft.report.pages "
+    "raft.report.incidents raft.report.fixed_fields raft.report.job_fields "
+    "raft.report.machine_fields raft.report.member_states "
+    "raft.report.status raft.report.store_fields "
     "raft.report.task_fields raft.server.admin raft.server.handover "
     "raft.server.reaper raft.server.stuck "
     "raft.server.texts raft.server.vetoes raft.server.watchers "
@@ -140,6 +141,8 @@ def keep(name: str, is_needed: bool = True) -> None:
 def keep_status_code(is_needed: bool) -> None:
     """`keep` the modules that answer a request for the status."""
     keep("raft.report.status", is_needed)
+    keep("raft.report.node_fields", is_needed)
+    keep("raft.report.fixed_fields", is_needed)
     keep("raft.report.app_fields", is_needed)
     keep("raft.report.job_fields", is_needed)
     keep("raft.report.store_fields", is_needed)

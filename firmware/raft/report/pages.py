@@ -25,9 +25,9 @@ ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + 
 TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
 
 
-def packed(parts: list, room: memoryview, request: bytes) -> memoryview:
-    """Write the page that is requested into `room`. parts: dicts with the status's fields."""
-    cursor, end = int.from_bytes(request[:3], "little"), 0
+def packed(parts: list, room: memoryview, request: bytes, end: int = 0) -> memoryview:
+    """Write the requested page of the dicts in `parts`. `room` already has fields up to `end`."""
+    cursor = int.from_bytes(request[:3], "little")
     for part in parts:
         for name in part:
             if name == "uptime_ms" or not (cursor or _may_wait(name)):

@@ -27,9 +27,11 @@ def make_room(node, size: int) -> bool:
 
 
 def has_room_for_status(node) -> bool:
-    """Whether its code is loaded, or can be."""
+    """Whether its code is loaded, or can be. A short heap unloads this module of it first."""
     return (
-        not SMALL_HEAP or "raft.report.pages" in sys.modules or make_room(node, CLIENT_CODE_BYTES)
+        not SMALL_HEAP
+        or "raft.report.node_fields" in sys.modules
+        or make_room(node, CLIENT_CODE_BYTES)
     )
 
 

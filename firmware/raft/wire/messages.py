@@ -73,7 +73,7 @@ Between clients and nodes (`request` is the client's own number, given back in t
     STATUS   u32 request; for a later page, u24 cursor (`pages.py`)
     WATCH    u32 request, question (`watchers.py`)
     ADMIN    u32 request, order (`admin.py`)
-    MEMBERS  u32 request (the answer: `status.py`)
+    MEMBERS  u32 request (the answer: `member_states.py`)
     REPLY    u32 request, u8 status, u8 leader's id or 0, result
 
 A board whose socket overflows sets the *pace*: the client is to wait so many times 16 ms before its

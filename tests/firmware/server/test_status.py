@@ -4,7 +4,7 @@ import json
 
 from raft import members
 from raft.members import MAX_MEMBERS
-from raft.report import pages, status
+from raft.report import member_states, pages, status
 from raft.values.summaries import add_page, is_complete, next_request
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
@@ -90,7 +90,7 @@ def test_the_status_of_the_largest_cluster_fits_into_a_datagram() -> None:
 def test_so_do_its_members() -> None:
     core = largest().core
 
-    told = status.members(core)
+    told = member_states.members(core)
 
     assert len(core.members.data) > members.MAX_BYTES // 2
     longest = members.MAX_BYTES - len(core.members.data)

@@ -1,0 +1,77 @@
+"""The fields of a status that describe a node's peers, store and faults."""
+
+from raft.members import DEAD, LEARNER, STANDBY
+from raft.version import STATE_VERSION
+from raft.wire.messages import MAX_DATA
+from raft.wire.udp import host_of
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.consensus.core import Core
+    from raft.node import Node
+
+
+def node_fields(node: "Node") -> list:
+    """Return several small dicts, because a fragmented heap has no room for a large one."""
+    return [_peers(node), _state(node), _trouble(node)]
+
+
+def _peers(node: "Node") -> dict:
+    core = node.core
+    return {
+        "out": core.is_out,
+        "members": _roles(core),
+        "silent": {
+            str(peer): core.peers[peer].silent
+            for peer in core.members.voters
+            if peer in core.peers and core.peers[peer].silent >= node.dead_ms
+        },
+        # For clients that broadcasts don't reach.
+        "hosts": {
+            str(peer): host_of(at) for peer, at in node.clients.items() if at and peer != node.id
+        },
+    }
+
+
+def _state(node: "Node") -> dict:
+    machine = node.sessions.machine.default
+    found: dict = {}
+    if node.core.overfull_sectors:
+        found["overfull"] = True
+    elif machine is node.own_kv:
+        found["state"] = [machine.used, machine.used + machine.free()]
+        found["long_values"] = [machine.outside, machine.flash_bytes]
+    elif hasattr(machine, "used"):
+        found["state"] = [machine.used, machine.max_bytes]
+    if machine is node.own_kv:
+        found["room"] = node.own_max_bytes
+        found["smallest"] = node.capacities.smallest
+        found["state_version"] = [STATE_VERSION, machine.version, machine.outdated]
+    return found
+
+
+def _trouble(node: "Node") -> dict:
+    core = node.core
+    found: dict = {}
+    if node.stuck and core.leader and not core.leading and core.goal() > core.commit:
+        found["behind"] = core.goal() - core.commit
+    if node.stuck and not node.store.has_room(MAX_DATA):
+        found["log_full"] = True
+    if core._is_new:
+        found["empty"] = True
+    if core.role_name() in ("learner", "out"):
+        from raft.founding.voting import no_vote
+
+        found["no_vote"] = no_vote(node)
+    if node.greeter.foreign:
+        found["foreign"] = sorted(node.greeter.foreign)
+        found["foreign_heard"] = node.greeter.foreign_checks > 0
+    return found
+
+
+def _roles(core: "Core") -> dict:
+    members = core.members
+    roles = {"index": core.members_index, "voters": members.voters}
+    for name, role in (("standby", STANDBY), ("learners", LEARNER), ("dead", DEAD)):
+        roles[name] = [node for node in members.others if members.role(node) == role]
+    return roles
