@@ -14,9 +14,11 @@ from pathlib import Path
 
 from host_tools.client import Client
 from host_tools.config.model import BOTH, WIFI
+from host_tools.device import heaps
 from host_tools.ops import remote_logs
 from host_tools.ops.ota import Updater
 from tests.boards import callers, deployed
+from tests.boards.board import RELEASED_HEAP
 from tests.boards.radio import ON_AIR, RadioBoard
 from tests.boards.station import AccessPoint
 from tests.boards.world import HEAP, World
@@ -44,15 +46,20 @@ EVENTS = {
 class Ageing:
     """samples: for each cycle and board, the least that it has used of each resource."""
 
-    def __init__(self, folder, link):
+    def __init__(self, folder, link, is_released):
         self.described = deployed.cluster(folder, 3, deployed.settings_of(APPS[link]), link)
+        heap = RELEASED_HEAP if is_released else HEAP
+        for member in self.described.nodes.values() if is_released else ():
+            heaps.save(self.described, member, heaps.Measured(is_released=True))
         self.world = World(1)
         self.world.program = ON_AIR
         router = AccessPoint(6)
         self.boards = [
-            RadioBoard(self.world, node, deployed.flash(self.described, node), HEAP, [router])
+            RadioBoard(self.world, node, deployed.flash(self.described, node), heap, [router])
             for node in self.described.nodes
         ]
+        for board in self.boards if is_released else ():
+            board.environment["BOARD_RELEASED"] = "1"
         self.samples = []
         self._refusals = set()
 
@@ -135,8 +142,8 @@ class Ageing:
 
 
 def _used(memory):
-    heaps = {"heap_used": memory.lives, "heap_size": memory.heap, "radio_used": -memory.left}
-    return memory._asdict() | heaps
+    sizes = {"heap_used": memory.lives, "heap_size": memory.heap, "radio_used": -memory.left}
+    return memory._asdict() | sizes
 
 
 def _least(samples):
@@ -145,10 +152,10 @@ def _least(samples):
     return [{name: min(one[name] for one in own) for name in ALLOWED} for own in by_board]
 
 
-def aged(folder, link, cycles):
-    """An `Ageing` after so many cycles."""
+def aged(folder, link, cycles, is_released=False):
+    """An `Ageing` after so many cycles. With `is_released`, the heaps have Bluetooth's memory."""
     deployed.link_programs(folder)
-    ageing = Ageing(folder, link)
+    ageing = Ageing(folder, link, is_released)
     ageing.run(cycles)
     return ageing
 

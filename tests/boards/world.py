@@ -42,6 +42,7 @@ BEGIN, BIND, CLOSE, SEND, SLEEP, WAIT, READ, JOIN, LOOK_UP, FLASH = range(10)
 REQUEST = struct.Struct("<BBHI16s")
 REPLY = struct.Struct("<I4sII")
 LONGEST = 4096
+MAX_POLLS = 1000  # in one ms; a board that spins would otherwise stop the time for ever
 NOTHING = bytes(4)
 
 # The same with 112,000 bytes for the board, as many as its heap has that has grown once. That would
@@ -169,6 +170,7 @@ class Board:
         self._lives = 0
         self._boxes: dict[int, Box] = {}
         self._wanted = 0  # sockets that it waits for, a bit each
+        self._polled_at = self._polls = 0
         self._unread_at = -1  # when it last began to wait for what was there already
         self._name = ""  # that it looks up
         self._turn = 0  # of whose wake-ups only the latest counts
@@ -281,6 +283,10 @@ class Board:
                         self._wake_at(max(self.world.timeline.now, self._unread_at + 1))
                         self._unread_at = self.world.timeline.now
                     return
+                now = self.world.timeline.now
+                self._polled_at, self._polls = now, self._polls + 1 if self._polled_at == now else 0
+                if self._polls > MAX_POLLS:
+                    return self._later(RTOS_TICK_MS, self._readable().to_bytes(4, "little"))
                 self._reply(self._readable().to_bytes(4, "little"))
             elif what == BIND:
                 self._radio_bytes = self.memory.left

@@ -40,6 +40,7 @@ def test_each_leak_is_found_when_it_is_put_back(tmp_path, monkeypatch, request):
     building.forget()
     request.addfinalizer(building.forget)
 
-    problems = aged(tmp_path, WIFI, ROUND).problems()
+    # In a smaller heap the leak ends in a restart, which also resets the other counts.
+    problems = aged(tmp_path, WIFI, ROUND, is_released=True).problems()
 
     assert {problem.split()[0] for problem in problems} >= FAULTS.keys()

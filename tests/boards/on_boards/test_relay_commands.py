@@ -92,7 +92,7 @@ def test_another_safe_level_is_refused_even_if_only_nvs_knows_the_old_one(desk, 
     result = desk.run("deploy")
 
     assert "safe level of pin 4" in result.stderr and not desk.board.events("stopped")
-    assert "warning: apps/pump.py, line 6: with safe=1" in result.stderr
+    assert "warning: apps/pump.py, line 7: with safe=1" in result.stderr
 
     monkeypatch.setattr(output_survey, "_running", lambda *args: None)
 
