@@ -27,8 +27,6 @@ from raft.wire.board_requests import (
 )
 
 REASON_BYTES = 512
-# A peer that is overfull or has a full log declines to lead, and its leader may not know that.
-MAX_TRANSFERS = 6
 
 
 def answer(tasks, order) -> "bytes | None":
@@ -71,12 +69,8 @@ def _is_handing_over(tasks, must_restart: bool) -> bool:
             tasks.lives.note_running(b"")
             machine.reset()
         return True
-    if not IS_CLIENT and tasks.node.core.leading:
-        if tasks.node.core.leading.successor:
-            return True
-        if tasks.transfers < MAX_TRANSFERS and transfers_leadership(tasks.node):
-            tasks.transfers += 1
-            return True
+    if transfers_leadership(tasks):
+        return True
     if must_restart:
         restart(tasks, machine.reset, UPDATING)
     return must_restart

@@ -92,14 +92,14 @@ class Update:
                 from board.supervision.halt import restart
 
                 return restart(self._tasks, machine.reset)
-            self._tasks.open_update = None
+            self._tasks.open_update, self._tasks.transfers = None, (0, 0)
             self._tasks.parts.remove(self)
             self._stop_reusing()
             self._close()
         elif idle_ms > QUIET_MS and not self._is_small:
             from board.supervision.halt import transfers_leadership
 
-            transfers_leadership(self._tasks.node)  # without its app it can't do a leader's work
+            transfers_leadership(self._tasks)  # without its app it can't do a leader's work
 
     def take(self, order):
         number, what = struct.unpack_from("<IB", order, 1)

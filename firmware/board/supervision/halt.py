@@ -16,6 +16,8 @@ from raft.loader import keep
 from raft.refusals import Refused
 
 HELD_MS = 500  # the button
+# A peer that is overfull or has a full log declines to lead, and its leader may not know that.
+MAX_TRANSFERS = 4
 THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
 LOOKUP_MS = 25000  # lwIP waits 7 s for each of three name servers; see host_tools/device/repl.py
 LONG_MS = 3600 * 1000
@@ -52,13 +54,18 @@ def interrupted(tasks, events, has_watchdog) -> None:
     end_thread()
 
 
-def transfers_leadership(node) -> bool:
-    """Whether the node leads, and a transfer is now under way."""
-    if IS_CLIENT or not node.core.leading:
+def transfers_leadership(tasks) -> bool:
+    """Whether the node leads, and an update should wait for the transfer that is now under way."""
+    core = tasks.node.core
+    if IS_CLIENT or not core.leading:
+        return False
+    tries = tasks.transfers[1] if tasks.transfers[0] == core.term else 0
+    if tries >= MAX_TRANSFERS:
         return False
     try:
-        if not node.core.leading.successor:
-            node.core.transfer()
+        if not core.leading.successor:
+            core.transfer()
+            tasks.transfers = core.term, tries + 1
     except Refused:
         return False  # no other voter is able to take over
     return True

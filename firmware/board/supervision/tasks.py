@@ -20,11 +20,12 @@ class Tasks(Runner):
     log: None unless somebody reads what the board prints (logs.py).
     restarting: None, or the task that ends the jobs and resets the board (halt.py).
     open_update: None unless the board is receiving an update (ota/update.py).
-    transfers: how often an update has tried to transfer the leadership (ota/orders.py).
+    transfers: a term, and how often an update has tried to transfer its leadership (halt.py).
     """
 
     probation = scale = log = restarting = open_update = None
-    transfers = _untold = 0
+    transfers = 0, 0
+    _untold = 0
 
     def __init__(self, events, lives):
         super().__init__(events)
