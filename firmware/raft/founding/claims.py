@@ -75,25 +75,20 @@ def packed_claim(node: "Wiring", peer: int) -> bytes:
     return head + record_of(own, own.stage)
 
 
-def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
-    """Whether the two nodes may exchange Raft messages now.
+def is_familiar(node: "Wiring", peer: int, claim: bytes) -> bool:
+    """Whether meeting.py would admit that peer and record nothing, as after an ordinary restart.
 
-    After an ordinary restart, a member has the same record as this node. That leaves nothing for
-    meeting.py to do, and a short heap may have no room for its code.
+    A short heap may have no room for the code of that module.
     """
     own, theirs, core = own_claim(node), Claim(claim), node.core
-    if (
+    is_same = (
         record_of(own, WRITTEN) == record_of(theirs, WRITTEN)
         and has_joined(node, own, peer)
         and peer not in node.greeter.foreign
         and (core.term, core.log.last) >= (theirs.term, theirs.index)
-    ):
-        return True
-    keep(__name__)  # Otherwise meeting.py would load a second copy.
-    from raft.founding.meeting import compare
-
-    keep(__name__, False)
-    return compare(node, peer, theirs)
+    )
+    keep(__name__, not is_same)  # Otherwise meeting.py would load a second copy.
+    return is_same
 
 
 def has_joined(node: "Wiring", own: Claim, peer: int) -> bool:

@@ -21,6 +21,10 @@ if TYPE_CHECKING:
 FOREIGN_CHECKS = 6  # A refused peer asks again about once per check, and some hellos get lost.
 
 
+def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
+    return compare(node, peer, Claim(claim))
+
+
 def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
     """Act on the peer's claim. Returns whether the two may exchange Raft messages now."""
     own = own_claim(node)

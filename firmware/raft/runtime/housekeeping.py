@@ -116,7 +116,11 @@ class Housekeeping(Pacing):
             from raft.founding.screening import admit_earlier
 
             return admit_earlier(self, key, peer, incarnation)  # type: ignore[arg-type]
-        from raft.founding.claims import admit_claim
+        from raft.founding.claims import is_familiar
+
+        if is_familiar(self, peer, claim):
+            return True
+        from raft.founding.meeting import admit_claim
 
         return admit_claim(self, peer, claim)
 

@@ -7,7 +7,7 @@ from raft import config
 from raft.consensus.core import Core
 from raft.consensus.memory_log import MemoryLog
 from raft.founding import first_id, meeting, voting
-from raft.founding.claims import MAX_ID, admit_claim, claim_in, own_claim, packed_claim
+from raft.founding.claims import MAX_ID, claim_in, is_familiar, own_claim, packed_claim
 
 ID_GAP = 100  # between first ids, so that a renewed id differs from all others
 
@@ -79,7 +79,8 @@ class Node:
 
     def greet(self, peer):
         """Take the peer's reply to a hello."""
-        if admit_claim(self, peer.id, packed_claim(peer, self.id)):
+        claim = packed_claim(peer, self.id)
+        if is_familiar(self, peer.id, claim) or meeting.admit_claim(self, peer.id, claim):
             self.admitted.add(peer.id)
 
     def sent(self):
