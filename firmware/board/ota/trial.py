@@ -5,19 +5,15 @@ heap then has room for a further update. Otherwise the board restarts with the p
 (board/versions.py). The code for the trial's end is loaded only then: a heap may be nearly full.
 """
 
-import os
 import sys
 
-from board.radio.health import measure_radio
-from board.record import FAILURE_FILE, HAS_APP, TASK_CHARACTERS
+from board.record import TASK_CHARACTERS
 from board.supervision import safe_mode
-from raft.interpreter import IS_CLIENT, free_heap, ticks_diff, ticks_ms
+from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
 
 WELL_S = 20
 MOST_S = 120  # for all of that: the network and the other nodes may take their time
 LOW_HEAP_S = 5  # A heap may be low for so long, as during a snapshot.
-# An update needs about 4,000 free bytes to start. The end of the trial frees the other half.
-MIN_FREE_BYTES = 2000
 # In the version's folder: a line for each failure that the board had before, which is a prefix of
 # the task's name, a tab and the error (host_tools/ops/deploy/regressions.py)
 EXCUSED = "raft-excused.txt"
@@ -106,35 +102,8 @@ class Trial:
             safe_mode.restart()
 
     def _measure(self, is_final: bool) -> None:
-        """Accept the version, unless only a cable could replace it."""
-        from board.serial.introduction import memory
+        from board.ota.acceptance import try_accept
 
-        heap, facts = memory(self.node), self._lives.facts
-        is_low = free_heap() is not None and heap[0] < MIN_FREE_BYTES
-        if not (measure_radio(facts) or is_low):
-            self.node.about["start_heap"] = heap
-            self._end()
-        elif is_final:
-            self.fail(
-                "too little memory for a further update: the heap has %d bytes free, and the radio "
-                "%d; make the app smaller, or lower room_kb" % (heap[0], facts["idf_free"])
-            )
-
-    def _end(self):
-        from board import versions
-
-        versions.note(self._folder, versions.GOOD, "", "")
-        self.node.about.pop("trial")
-        if self.node.about.pop("last_failure", None):  # of the version before
-            try:
-                os.remove(FAILURE_FILE)
-            except OSError:
-                pass  # A full file system had no room for it.
-        if not IS_CLIENT:
-            self.node.capacities.on_trial_ended()
-            self.node.seal.begin()
-            self.node.greeter.look()
-        self._lives.trial = None
-        self._lives.record[HAS_APP] = self.has_app
-        self._lives.note_running(b"")
-        self.tasks.parts.remove(self)
+        why = try_accept(self.tasks, self.node, self._folder)  # type: ignore[arg-type]
+        if why and is_final:
+            self.fail(why)

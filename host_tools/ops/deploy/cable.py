@@ -27,7 +27,7 @@ from host_tools.toolchain import archive, symbols
 from host_tools.toolchain.apps import libraries
 
 # Only a cable can update code in ROMFS, so these would waste its room.
-FOR_UPDATES = "board/reuse.mpy", "board/trial.mpy", "board/update.mpy"
+FOR_UPDATES = "board/acceptance.mpy", "board/reuse.mpy", "board/trial.mpy", "board/update.mpy"
 OLDEST = (1, 22)  # MicroPython
 
 # A watchdog that runs can't be stopped, and takes a longer time: it must not bite meanwhile.

@@ -174,7 +174,7 @@ def start():
 def live(host):
     host.bring(NEW)
     assert start() is NEW
-    versions.note(versions.now()[0], versions.GOOD, "", "")  # as board/ota/trial.py does
+    versions.note(versions.now()[0], versions.GOOD, "", "")  # as board/ota/acceptance.py does
     assert start() is NEW
 
 
