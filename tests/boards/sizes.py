@@ -230,6 +230,12 @@ def _code_by_source(firmware, symbols):
     return sizes
 
 
+def cluster_bytes():
+    """How much more heap a leader of five takes than a lone node, apart from its full store."""
+    with patch.object(building, "build", lambda app, board, project: _build(app, board)[0]):
+        return probe("empty", nodes=5).heap - probe("empty").heap
+
+
 def measure():
     """The contents of costs.toml. It takes four links."""
     with (

@@ -17,7 +17,7 @@ from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import cache, features, linked_firmware
 from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
-from tests.boards import deployed
+from tests.boards import deployed, sizes
 from tests.boards.apps import running
 from tests.boards.apps.running import BOARD, NODE
 from tests.support.clusters import free_cluster
@@ -329,7 +329,7 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
     similar = [used(steps(count).rpartition("take_the")[0]) for count in (79, 80, 81)]
 
     # The estimate is that of a leader of five, and this node is alone.
-    most = 4000 + LAYOUT_BYTES
+    most = sizes.cluster_bytes() + memory.ERROR
     assert all(0 <= estimated - measured < most for estimated, measured in (small, *similar))
     # In some layouts a stale pointer keeps a KB of garbage, which is no part of the app's size.
     large = min(similar, key=lambda figures: figures[1])
