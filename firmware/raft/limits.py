@@ -58,7 +58,7 @@ KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
 REVIEW_BYTES = 9000  # for capacity/review.py with publisher.py, or board/radio/roaming.py
 HEAL_BYTES = 7000  # for board/radio/heal.py
-SPARE_BYTES = 9000  # Channels beyond MIN_CHANNELS leave this, as for a hello at the end of a run.
+SPARE_BYTES = 9000  # Channels beyond MIN_CHANNELS leave this much free for on-demand code.
 CHANNEL_BYTES = 144  # for each of those
 
 RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing

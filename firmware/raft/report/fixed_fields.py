@@ -19,7 +19,7 @@ def write_fixed(node: "Node", room: memoryview) -> int:
     for make in _raft, _process, _flash, _udp:
         text = json.dumps(make(node), separators=(",", ":")).encode()
         room[end : end + len(text)] = text
-        room[end] = 44
+        room[end] = 44  # A comma replaces the opening brace.
         end += len(text) - 1
     return end
 

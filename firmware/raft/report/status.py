@@ -16,7 +16,7 @@ def result_for(node, kind: int, request: bytes):
 
         return members(node.core)
     request = bytes(request[:3])
-    found = parts(node, request[2:] <= LAST_CHECKSUM)  # This reads long values into that buffer.
+    found = parts(node, request[2:] <= LAST_CHECKSUM)  # It overwrites `room`, so it comes first.
     room = node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:]
     end = 0 if any(request) else _write_fixed(node, room)
     found.append(_jobs(node))

@@ -27,7 +27,7 @@ def make_room(node, size: int) -> bool:
 
 
 def has_room_for_status(node) -> bool:
-    """Whether its code is loaded, or can be. A short heap unloads this module of it first."""
+    """Whether its code is loaded, or can be. node_fields.py is the first part to be unloaded."""
     return (
         not SMALL_HEAP
         or "raft.report.node_fields" in sys.modules
