@@ -40,6 +40,15 @@ def test_a_run_that_has_overrun_is_not_resumed(tmp_path):
         assert lengths_s(pump) == pytest.approx([25], abs=0.2) and record(pump).result == "cut"
 
 
+@pytest.mark.parametrize("max_on_s", [7, 25])
+def test_the_status_gives_an_overrun_as_the_reason_of_the_failure(tmp_path, max_on_s):
+    with running(tmp_path, resumable("await run.sleep(600)"), 1, max_on_s=max_on_s) as pump:
+        until(pump, lambda: said(pump, "result=cut") and said(pump, "gave_way"), 60)
+
+        state, _, reason, *_ = pump.boards[0].node.status()["jobs"]["pump"]
+        assert state == "failed" and "longer than max_on_s" in reason
+
+
 def test_a_run_that_hangs_holds_up_no_later_one(tmp_path):
     body = "await run.sleep(2); run.number == 1 and await asyncio.Event().wait()"
     with running(tmp_path, resumable(body, 90), 1, max_on_s=15) as pump:

@@ -30,8 +30,8 @@ def note_failure(job, taking, error, has_declined: bool) -> None:
     pause_s = max(1, 2 * job.pause_s, min(2 * ran_s, FIRST_S))
     if not taking.has_failed and (ran_s >= WELL_S or ran_s - job.on_ms // 1000 >= RESTED_S):
         pause_s = 1
-    _begin_pause(job, pause_s, has_declined)
     job.explain(taking.loss if taking.has_failed else error if has_declined else repr(error))
+    _begin_pause(job, pause_s, has_declined)
     events("gave_way", name=job.key.decode(), reason=job.reason, retry_s=job.pause_s)
     # An overrun counts for all boards. That of a run on a shared lock counts for its schedule.
     if taking.is_abandoned and taking not in [one.shared.taking for one in job.sharers]:

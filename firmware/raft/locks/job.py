@@ -101,8 +101,9 @@ class Job:
         self.state, self.pause_s, self.reason = "waiting", 0, ""
 
     def explain(self, reason) -> None:
-        """Show that text or error in the status."""
-        self.reason = str(reason)[:REASON_CHARACTERS]
+        """Show that text or error in the status, unless that still has to explain a failure."""
+        if self.state not in ("failed", "declined"):
+            self.reason = str(reason)[:REASON_CHARACTERS]
 
     def note_change(self) -> None:
         """The lock has changed hands, and not by a turn."""

@@ -84,6 +84,18 @@ def test_a_run_is_resumed_unless_it_has_overrun(node, end, result):
     assert results(node) == [result]
 
 
+@pytest.mark.parametrize("faults", [[], [OUTAGE]])
+def test_a_job_keeps_the_reason_of_its_failure_while_the_run_is_recorded(node, faults):
+    job = started(node, 22).job
+    node.run(5)
+
+    node.faults[KEY] += faults
+    job.taking.abandon("why")
+    node.run(3)
+
+    assert results(node) == ["cut"] and (job.state, job.reason) == ("failed", "why")
+
+
 def test_a_run_whose_lock_was_lost_never_starts(node):
     schedule = leading(node)
     schedule.view.run = run_of(schedule)
