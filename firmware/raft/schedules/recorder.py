@@ -24,6 +24,7 @@ from raft.schedules.ledger import ALL_DONE_S
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from raft._hints import Buffer
     from raft.locks.job import Job
     from raft.schedules.ledger import Record
     from raft.schedules.run import Run
@@ -35,14 +36,15 @@ _MISSED, _RUNNING, _DONE = 1, 2, 3  # in RESULTS
 HISTORY_MS, BURST_MS, START_BURST_MS = 30000, 900000, 300000
 
 
-async def update(schedule: "Schedule", run: "Run | None") -> None:
-    """Bring it up to the schedule's record. run: its run.Run, if this board has had that.
+async def history_command(schedule: "Schedule", run: "Run | None") -> "Buffer | None":
+    """The command that brings the history up to the schedule's record, if it needs one.
 
+    run: the record's run.Run, if this board has had that.
     Notes in the schedule the seconds of the longest run that was done. Raises ClusterError.
     """
     job, record = schedule.job, schedule.record
     if not _may_write(schedule, job.clock_ms()):
-        return
+        return None
     clock = job.node.about.get("clock")
     times = clock[0] if clock else 0, holder_in(await job.taking.look())[2]
     command = await _read(job, PREFIX + job.key)
@@ -50,9 +52,10 @@ async def update(schedule: "Schedule", run: "Run | None") -> None:
     _note_missed(value, record.missed, times)
     if record.result in RESULTS[2:]:
         _note_run(value[HEAD_BYTES:], record, run, times)
-    if crc32(command) != before:
-        await job.node.lock_session().command(bytes(command) if IS_CLIENT else command)
     schedule.longest_s = _longest_s(value)
+    if crc32(command) == before:
+        return None
+    return bytes(command) if IS_CLIENT else command
 
 
 def _may_write(schedule: "Schedule", now_ms: int) -> bool:

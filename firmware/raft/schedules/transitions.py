@@ -9,6 +9,9 @@ from raft.requests import ClusterError
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from typing import Awaitable
+
+    from raft._hints import Buffer
     from raft.schedules.ledger import Record
     from raft.schedules.run import Run
     from raft.schedules.schedule import Schedule
@@ -70,8 +73,16 @@ async def report(schedule: "Schedule", record: "Record") -> None:
     run, schedule.reported = schedule.view.run, record.outcome()
     try:
         unload_idle()
-        from raft.schedules.recorder import update
-
-        await update(schedule, run if run and run.number == record.number else None)
+        command = await _prepare(schedule, run if run and run.number == record.number else None)
+        unload_idle()  # The write needs the heap that the recorder has taken.
+        if command:
+            await schedule.job.node.lock_session().command(command)
     except (ClusterError, MemoryError):
         pass  # as in a full store: the schedule goes on without a history
+
+
+def _prepare(schedule: "Schedule", run: "Run | None") -> "Awaitable[Buffer | None]":
+    """An import in `report` would keep the recorder in the heap until the write is committed."""
+    from raft.schedules.recorder import history_command
+
+    return history_command(schedule, run)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft.schedules import recorder
+from raft.schedules import transitions
 from raft.schedules.control import USUAL_REASONS, runs
 from raft.schedules.history import SIZE
 from raft.schedules.ledger import ALL_DONE_S
@@ -14,7 +14,8 @@ RUNNING, CUT = {"result": "running"}, {"result": "cut"}
 
 def note(node, schedule, fields, run=None):
     schedule.record = record_of(**fields)
-    node.finish(recorder.update(schedule, None if run is None else run_of(schedule, **run)))
+    schedule.view.run = None if run is None else run_of(schedule, **run)
+    node.finish(transitions.report(schedule, schedule.record))
     return runs(node[b"_runs/a"], b"1 1-0 30")
 
 
