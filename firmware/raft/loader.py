@@ -2,7 +2,8 @@
 
 Firmware loads code with a plain import inside a function. The tables below say what follows:
 
-- A module that no table lists is *resident*: once it is imported, it stays.
+- A module that no table lists is *resident*: once it is imported, it stays. Only the cipher leaves
+  a short heap again, because one request for an update loads it even without `secrecy`.
 - A module *for the start* is emptied when its stage of the board's start has ended.
 - A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
   is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
@@ -51,7 +52,8 @@ ON_DEMAND = (
     "board.radio.strongest "
     "board.serial.introduction board.serial.links "
     "board.storage.replay "
-    "board.supervision.blocked board.supervision.halt board.supervision.self_restart "
+    "board.supervision.blocked board.supervision.halt board.supervision.reboot "
+    "board.supervision.self_restart "
     "raft.api.opening raft.api.session raft.api.unapplied "
     "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
@@ -157,6 +159,11 @@ def unload_idle() -> None:
             break
     if len(sys.modules) != _checked:
         _remove(ON_DEMAND, forget)
+
+
+def unload_cipher() -> None:
+    """Only while no object of it is in use, because the next import makes a second copy."""
+    _remove("raft.wire.cipher ", forget)
 
 
 def before_load() -> None:

@@ -119,7 +119,11 @@ class Boot:
         """As the firmware does at the end of an update."""
         reset = self.importer.module("machine").reset
         package = type(self._tasks).__module__.rpartition(".")[0]  # it differs between releases
-        self.importer.module(f"{package}.halt").restart(self._tasks, reset)
+        try:
+            reboot = self.importer.module(f"{package}.reboot")
+        except ImportError:  # before 0.6.0
+            reboot = self.importer.module(f"{package}.halt")
+        reboot.restart(self._tasks, reset)
 
     # What the stand-ins call
 

@@ -56,11 +56,11 @@ def test_it_keeps_voting_and_loses_nothing_of_them(tmp_path):
         board.node.compaction.wanted = board.node.applied
         project.wait_for(lambda: board.node.store.snapshot.index)
         before = board.boot
-        halt, lives, machine = map(
+        reboot, lives, machine = map(
             before.importer.module,
-            ("board.supervision.halt", "board.supervision.safe_mode", "machine"),
+            ("board.supervision.reboot", "board.supervision.safe_mode", "machine"),
         )
-        before.loop.call_soon(halt.restart, before._tasks, machine.reset, lives.UPDATING)
+        before.loop.call_soon(reboot.restart, before._tasks, machine.reset, lives.UPDATING)
         project.wait_for(lambda: board.boot is not before and board.node and board.node.applied)
         project.boards[2].cut_power()
         project.boards[3].restart()  # which votes again, and needs the first board for that

@@ -62,7 +62,7 @@ def answer(tasks, order) -> "bytes | None":
 
 def _is_handing_over(tasks, must_restart: bool) -> bool:
     try:
-        from board.supervision.halt import restart, transfers_leadership
+        from board.supervision.reboot import restart, transfers_leadership
     except MemoryError:
         if must_restart:  # Its locks then have to expire, as after any other reset.
             tasks.lives.record[END] = UPDATING

@@ -90,14 +90,16 @@ class Trial:
 
     def fail(self, error):
         """Keep that, and go back."""
-        from board.supervision import halt
-
         if not self._has_failed:  # jobs may fail, too, while they are stopped
             self._has_failed = True
             self.note(error)
         if self.tasks:
-            halt.restart(self.tasks, safe_mode.restart)
+            from board.supervision import reboot
+
+            reboot.restart(self.tasks, safe_mode.restart)
         else:
+            from board.supervision import halt
+
             halt.end_well()  # what comes now is no failure of the version before
             safe_mode.restart()
 

@@ -89,7 +89,7 @@ class Update:
         idle_ms = ticks_diff(ticks_ms(), self._heard)
         if self._is_over or idle_ms > IDLE_MS:
             if self._has_switched or not self._is_small:
-                from board.supervision.halt import restart
+                from board.supervision.reboot import restart
 
                 return restart(self._tasks, machine.reset)
             self._tasks.open_update, self._tasks.transfers = None, (0, 0)
@@ -97,7 +97,7 @@ class Update:
             self._stop_reusing()
             self._close()
         elif idle_ms > QUIET_MS and not self._is_small:
-            from board.supervision.halt import transfers_leadership
+            from board.supervision.reboot import transfers_leadership
 
             transfers_leadership(self._tasks)  # without its app it can't do a leader's work
 

@@ -11,13 +11,9 @@ import machine
 
 from board.supervision.safe_mode import CRASHES, END, RETRY, RTC, WELL
 from board.supervision.tasks import STEP_MS
-from raft.interpreter import IS_CLIENT, print_exception, sleep_ms, ticks_diff, ticks_ms
-from raft.loader import keep
-from raft.refusals import Refused
+from raft.interpreter import print_exception, sleep_ms, ticks_diff, ticks_ms
 
 HELD_MS = 500  # the button
-# A peer that is overfull or has a full log declines to lead, and its leader may not know that.
-MAX_TRANSFERS = 4
 THREAD_MS = 1000  # that a thread gets to end; raftctl waits longer for a prompt
 LOOKUP_MS = 25000  # lwIP waits 7 s for each of three name servers; see host_tools/device/repl.py
 LONG_MS = 3600 * 1000
@@ -38,7 +34,8 @@ def interrupted(tasks, events, has_watchdog) -> None:
 
     tasks: the board's tasks.Tasks.
     """
-    _note_end(tasks, WELL)
+    tasks.lives.record[END] = WELL  # The tasks' steps would undo `end_well`.
+    tasks.lives.note_running(b"")
     if tasks.node and not tasks.is_stopped:
         try:
             from micropython import kbd_intr
@@ -52,51 +49,6 @@ def interrupted(tasks, events, has_watchdog) -> None:
     if has_watchdog:
         machine.WDT(timeout=LONG_MS)  # an ESP32's watchdog can't be stopped
     end_thread()
-
-
-def transfers_leadership(tasks) -> bool:
-    """Whether the node leads, and an update should wait for the transfer that is now under way."""
-    core = tasks.node.core
-    if IS_CLIENT or not core.leading:
-        return False
-    tries = tasks.transfers[1] if tasks.transfers[0] == core.term else 0
-    if tries >= MAX_TRANSFERS:
-        return False
-    try:
-        if not core.leading.successor:
-            core.transfer()
-            tasks.transfers = core.term, tries + 1
-    except Refused:
-        return False  # no other voter is able to take over
-    return True
-
-
-def restart(tasks, reset, how: int = WELL) -> None:
-    """End the jobs, and then call `reset`. Returns meanwhile, unless there are none."""
-    keep(__name__)  # Its task uses this code, so a repeated order would load a second copy.
-    if tasks.restarting:
-        return
-    _note_end(tasks, how)
-    if tasks.node and not tasks.is_stopped:
-        try:
-            tasks.restarting = asyncio.create_task(_stop_and_reset(tasks, reset))
-            return
-        except (MemoryError, RuntimeError):  # the latter in CPython, if no event loop runs
-            pass
-    reset()
-
-
-async def _stop_and_reset(tasks, reset) -> None:
-    try:
-        await tasks.stop()
-    finally:
-        reset()
-
-
-def _note_end(tasks, how: int) -> None:
-    """As `end_well`, while tasks still run: each of their steps writes the record again."""
-    tasks.lives.record[END] = how
-    tasks.lives.note_running(b"")
 
 
 def end_thread():

@@ -21,7 +21,7 @@ def restart(tasks, node, cause: str, futile: int) -> None:
     """
     if _is_deploying(tasks) or _hands_over(node, cause):
         return
-    from board.supervision import halt
+    from board.supervision import reboot
 
     mark = bytes((SELF_RESTART, min(futile + 1, MAX_COUNT))) + cause.encode()
 
@@ -30,7 +30,7 @@ def restart(tasks, node, cause: str, futile: int) -> None:
         machine.reset()
 
     node.events("heal", cause=cause, action="restart")
-    halt.restart(tasks, reset, RETRY)
+    reboot.restart(tasks, reset, RETRY)
 
 
 def rank(node) -> int:

@@ -18,9 +18,9 @@ class Tasks(Runner):
     Each has `step()`, called every `EVERY` steps of STEP_MS, and a NAME.
     probation, scale: None unless the app is suspected of a reset (probation.py, scale.py).
     log: None unless somebody reads what the board prints (logs.py).
-    restarting: None, or the task that ends the jobs and resets the board (halt.py).
+    restarting: None, or the task that ends the jobs and resets the board (reboot.py).
     open_update: None unless the board is receiving an update (ota/update.py).
-    transfers: a term, and how often an update has tried to transfer its leadership (halt.py).
+    transfers: a term, and how often an update has tried to transfer its leadership (reboot.py).
     """
 
     probation = scale = log = restarting = open_update = None
