@@ -54,6 +54,7 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a status, or a watch
+MIN_STATUS_BYTES = 6500  # A status is still sent with this much, if nothing more can be evicted.
 KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
 REVIEW_BYTES = 9000  # for capacity/review.py with publisher.py, or board/radio/roaming.py

@@ -75,7 +75,8 @@ class Capacities:
             self.relief or node.core.overfull_sectors and self.overfull_ticks
         )
         if SMALL_HEAP and not is_loaded and not node.make_room(REVIEW_BYTES) and cause == TICK:
-            if node.compaction.writer or node.service.writes:  # These will free their memory.
+            # A snapshot and the clients' writes will free their memory.
+            if node.compaction.writer or node.service.writes or node.should_defer():
                 self.review_in = DEFER_TICKS
                 return
         try:

@@ -7,7 +7,7 @@ from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
 from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
-from raft.limits import SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
+from raft.limits import SHORT_BYTES, SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
 from raft.report.events import Events
 from raft.report.reporter import Reporter
@@ -33,6 +33,7 @@ MAX_FLASH_KB = 120
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
 LEAST_VOTERS = 3  # that are left when the dead are removed
+MAX_DEFERRALS = 4  # in a row; see `should_defer`
 
 
 class Wiring:
@@ -56,6 +57,7 @@ class Wiring:
     core: "Core" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     own_flash_bytes = 0
+    _deferrals = 0  # since the heap last had room
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -223,6 +225,18 @@ class Wiring:
     def make_room(self, size: int = SNAPSHOT_BYTES) -> bool:
         """See server/memory.py."""
         return make_room(self, size)
+
+    def should_defer(self) -> bool:
+        """Whether work that will be retried, and that loads code, should wait for more heap.
+
+        A large write takes several KB for a moment. If the heap stays short, the work goes on.
+        """
+        if self.make_room(SHORT_BYTES):
+            self._deferrals = 0
+        elif self._deferrals < MAX_DEFERRALS:
+            self._deferrals += 1
+            return True
+        return False
 
     def counted(self) -> int:
         """What the store's contents take of `own_max_bytes`."""

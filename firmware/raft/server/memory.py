@@ -8,8 +8,12 @@ import gc
 import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
-from raft.limits import CLIENT_CODE_BYTES
-from raft.loader import keep_status_code, unload_idle
+from raft.limits import CLIENT_CODE_BYTES, MIN_STATUS_BYTES
+from raft.loader import keep_status_code, unload_cipher, unload_idle
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.runtime.wiring import Wiring
 
 
 def make_room(node, size: int) -> bool:
@@ -21,8 +25,11 @@ def make_room(node, size: int) -> bool:
             _evict_code(node)
             gc.collect()
             if free_heap() < size:
-                node.gate.forget_all()
+                _evict_channels(node)
                 gc.collect()
+                if free_heap() < size:
+                    node.drop_changes()  # This comes last, because watches then get `Gone`.
+                    gc.collect()
     return free_heap() >= size
 
 
@@ -32,6 +39,7 @@ def has_room_for_status(node) -> bool:
         not SMALL_HEAP
         or "raft.report.node_fields" in sys.modules
         or make_room(node, CLIENT_CODE_BYTES)
+        or free_heap() >= MIN_STATUS_BYTES
     )
 
 
@@ -41,5 +49,13 @@ def _evict_code(node) -> None:
         node.evict()
     node.service.watching = None
     keep_status_code(False)
-    node.drop_changes()
     unload_idle()
+
+
+def _evict_channels(node: "Wiring") -> None:
+    """Forget the clients' channels and keys, and the cipher unless the peers need it."""
+    node.gate.forget_all()
+    for session in node.seal.sessions.values():
+        if session.has_cipher():
+            return
+    unload_cipher()

@@ -389,7 +389,7 @@ class Service:
         self._write_keys[request.copy_key] = index
 
     def _order(self, request: Request, payload: bytes) -> None:
-        if request.copy_key in self._write_keys:
+        if request.copy_key in self._write_keys or SMALL_HEAP and self.node.should_defer():
             return
         for waiting in self.pending:
             if waiting.pending_as == TRANSFERRING and waiting.copy_key == request.copy_key:

@@ -30,6 +30,7 @@ some seconds without a question.
 
 import struct
 
+from raft.interpreter import SMALL_HEAP
 from raft.wire import udp
 from raft.wire.messages import HEADER_BYTES, HELLO, MARK
 from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce, reads_claims
@@ -119,9 +120,10 @@ class Greeter:
             return
         for peer in self._addresses if is_alone else ():
             self.asked[peer] = NOTHING  # who has answered may have moved since
-        from raft.wire import hellos
+        if not (SMALL_HEAP and self._node.should_defer()):
+            from raft.wire import hellos
 
-        hellos.send(self)
+            hellos.send(self)
         self._quiet_ms = 0
         self._left_ms = self._pause_ms
         self._pause_ms = min(2 * self._pause_ms, LAST_PAUSE_MS)
@@ -190,7 +192,8 @@ class Greeter:
         if key is None or frame[3] not in (self._node.id, EVERYBODY) or not key.is_hello(frame):
             self.forged += 1
             return True
-        if frame[2] != self._node.id:  # else its own broadcast has come back
+        # Its own broadcast may have come back. A hello that is deferred counts as lost.
+        if frame[2] != self._node.id and not (SMALL_HEAP and self._node.should_defer()):
             from raft.wire import hellos
 
             hellos.receive(self, key, bytes(frame), sender)

@@ -210,6 +210,9 @@ class Session(Window):
         """Whether the number of what can't be opened is one that isn't new."""
         return not self.is_new(number(frame, n - SEAL_BYTES))
 
+    def has_cipher(self) -> bool:
+        return self.hides is not None or self._revealed is not None
+
     def peers_cipher(self, frame):
         """By which the peer has hidden that frame. It may do so although this node doesn't."""
         number = frame[4] | frame[5] << 8

@@ -8,11 +8,13 @@ from typing import Any
 import pytest
 
 from host_tools.client import Client
+from host_tools.ops import board_plan
 from host_tools.ops.deploy import network, runs
 from host_tools.ops.deploy.transfer import Transfer
 from host_tools.ops.ota import UpdateError, Updater
 from host_tools.raftlib import board_requests
 from tests.boards import callers, fixed_paths
+from tests.boards.fill import fill_up
 from tests.boards.greenhouse import Greenhouse
 
 pytestmark = pytest.mark.slow
@@ -84,6 +86,20 @@ def test_the_code_for_an_update_leaves_a_margin_on_a_leader_with_the_job(
     loads = [(int(free), name) for name, free in re.findall(r"loaded (\S+) leaving (\S+)", said)]
     assert "raft.release" in [name for _, name in loads]
     assert min(loads)[0] >= 4000, sorted(loads)[:10]
+
+
+def test_a_full_store_with_the_capacity_of_0_5_0_leaves_room_for_updates(request, monkeypatch):
+    monkeypatch.setitem(fixed_paths.ENVIRONMENT, "BOARD_SHOWS_LOADS", "1")  # Each load counts.
+    monkeypatch.setattr(board_plan, "load", lambda *_: board_plan.Kept(5))
+    house = request.getfixturevalue("house")
+    house.do(lambda: fill_up(house.described.path))
+
+    for number in range(2):
+        house.change(session_s=1000 + number)
+        assert [(job.problem, job.room_kb) for job in house.deploy()] == [("", 5)] * 3
+
+    assert [" crash " in board.log.read_text() for board in house.boards] == [False] * 3
+    assert [(job.cut, job.missed) for job in jobs_of(house)] == [(0, 0)]
 
 
 def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: Greenhouse) -> None:

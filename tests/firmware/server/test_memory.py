@@ -1,0 +1,50 @@
+"""What a node gives up, and what it puts off, while its heap is short."""
+
+import pytest
+
+from raft.limits import SHORT_BYTES
+from raft.runtime.wiring import MAX_DEFERRALS
+from raft.server import memory
+from raft.wire.seal import Session
+from tests.support.flash import RamFlash
+from tests.support.solo import SECTORS, Solo
+
+
+@pytest.fixture
+def node():
+    return Solo(RamFlash(SECTORS)).node
+
+
+@pytest.mark.parametrize("size, keeps_history", [(1000, True), (1001, False)])
+def test_channels_are_evicted_before_the_history_of_watches(node, monkeypatch, size, keeps_history):
+    node.keep_changes(False)
+    node.gate.channels["idle"] = None
+    monkeypatch.setattr(memory, "free_heap", lambda: 0 if node.gate.channels else 1000)
+
+    node.make_room(size)
+
+    assert not node.gate.channels and (node.changes is not None) == keeps_history
+
+
+@pytest.mark.parametrize("use", [None, "sends", "receives"])
+def test_the_cipher_stays_while_a_session_uses_it(node, monkeypatch, use):
+    unloaded, key = [], node.seal.keys[0]
+    session = node.seal.sessions[2] = Session(key, [key], 1, bytes(8), 2, bytes(8), use == "sends")
+    if use == "receives":
+        session.peers_cipher(bytes(4) + key.number.to_bytes(2, "little"))
+    monkeypatch.setattr(memory, "free_heap", lambda: 0)
+    monkeypatch.setattr(memory, "unload_cipher", lambda: unloaded.append(True))
+
+    node.make_room(1)
+
+    assert bool(unloaded) == (use is None)
+
+
+def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
+    def replies(free):
+        monkeypatch.setattr(memory, "free_heap", lambda: free)
+        return [node.should_defer() for _ in range(MAX_DEFERRALS + 2)]
+
+    for _ in range(2):
+        assert not any(replies(SHORT_BYTES))
+        assert replies(SHORT_BYTES - 1) == [True] * MAX_DEFERRALS + [False] * 2
