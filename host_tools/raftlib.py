@@ -18,7 +18,7 @@ from raft.interpreter import draw, sync, sync_folder
 from raft.locks import hold_format, locking
 from raft.locks import holds as hold_review
 from raft.refusals import StoreError
-from raft.schedules import control, history, interval, leads, ledger
+from raft.schedules import control, decision, history, interval, leads, ledger
 from raft.server import admin, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
@@ -56,6 +56,7 @@ __all__ = [
     "clock",
     "control",
     "counters",
+    "decision",
     "draw",
     "expiry",
     "file_damage",

@@ -143,7 +143,7 @@ class Rollout:
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
         foreign = _mark_foreign(jobs, statuses)
-        self._plan_busy(jobs, short)
+        self._plan_busy(jobs, statuses, short)
         if members or short:
             self._check_rooms(jobs, statuses, short)
 
@@ -286,7 +286,7 @@ class Rollout:
             nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
         return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
 
-    def _plan_busy(self, jobs: list[Job], short: Statuses) -> None:
+    def _plan_busy(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """A busy board is planned by what this folder knows of it, and surveyed in its turn."""
 
         def make_plan(job: Job) -> None:
@@ -298,9 +298,15 @@ class Rollout:
             job.config = self._config(job.member)
 
         for job in jobs:
-            if job.member.id in short and job.member.mac and not (job.asked or job.reached):
+            if job.asked or job.reached or not job.member.mac:
+                continue
+            if job.member.id in short:
                 job.problem = ""  # The survey hasn't found it.
                 self._each([job], make_plan)
+            elif (status := statuses.get(job.member.id)) and self._firmwares is None:
+                job.problem = ""  # It was busy only during the survey.
+                job.reached = ota.Reached(status, self._cluster, (self._cluster,))
+                self._each([job], self._survey)
 
     def _check_rooms(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """Leave members as they are that would get too little room for the cluster's state."""

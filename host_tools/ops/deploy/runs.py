@@ -1,8 +1,9 @@
 """Delays a board's restart until it is between two runs of its schedules, so that none is cut."""
 
+import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from host_tools.client import Client, ClusterError, schedules
 from host_tools.client.schedules import RUNNING, Job
@@ -10,6 +11,7 @@ from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
 from host_tools.ops.ota import Updater
+from host_tools.raftlib import decision
 
 MAX_RUN_S = 120.0  # a longer run is interrupted, since the deployment may be meant to correct it
 MAX_WAIT_S = 900.0  # for runs that follow each other without a gap
@@ -63,11 +65,23 @@ def _running(jobs: list[Job]) -> set[tuple[str, int]]:
 
 def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
     statuses = asks.statuses([board])
-    if board in asks.busy_nodes:  # Then only the store shows what it runs.
-        return [job for job in client.jobs() if job.holder == board and job.is_schedule]
+    if board in asks.busy_nodes or "more" in statuses.get(board, {}):
+        # Only the store shows what it runs.
+        held = [job for job in client.jobs() if job.holder == board and job.is_schedule]
+        return [replace(job, next_in_s=_earliest_run_s(job, client)) for job in held]
     held = [job for job in schedules.jobs(statuses, {}) if job.holder and job.is_schedule]
     keys = [schedules.key_of(job.name) for job in held]
     return schedules.jobs(statuses, {key: client.get(key) or b"" for key in keys})
+
+
+def _earliest_run_s(job: Job, client: Client) -> int | None:
+    """How soon the next run may start by the schedule's record, or None if none is planned."""
+    record = schedules.record(client.get(schedules.key_of(job.name)))
+    if not record or record.problem in ("setting", "time"):
+        return None
+    if record.every_s:  # The holder counts this time down only at each checkpoint.
+        return record.wait_s - decision.CHECKPOINT_S
+    return record.next - int(time.time()) if record.next else None
 
 
 def _is_in_the_way(job: Job, ended_before: set[tuple[str, int]]) -> bool:

@@ -14,7 +14,7 @@ from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.local import launcher
-from host_tools.ops import key_rotation, quorum
+from host_tools.ops import key_rotation, ota, quorum
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
 from host_tools.ops.deploy.transfer import Transfer
@@ -146,6 +146,16 @@ node.run()
     told = []
     house.do(lambda: told.append(quorum.members(house.described.path)))
     assert told[0].nodes[1].priority == 7
+
+
+def test_a_board_that_was_busy_only_at_first_is_updated(built, monkeypatch):
+    house = built(1)
+    house.change(session_s=1800)
+    monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
+
+    (job,) = house.deploy()
+
+    assert job.problem == "" and "raft-node.json" in job.written
 
 
 def test_a_deployment_applies_a_changed_priority(built):

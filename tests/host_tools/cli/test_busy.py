@@ -3,6 +3,7 @@
 import json
 import struct
 from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,6 +11,7 @@ from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
 from host_tools.ops import capacity, jobs, majority, members, quorum, survey, verdict
+from host_tools.ops.deploy import runs
 from host_tools.ops.deploy.order import Majority
 from host_tools.raftlib import ROLES, messages
 from host_tools.testing import Project
@@ -52,6 +54,27 @@ def test_schedules_are_listed_stopped_and_run_while_all_nodes_are_busy(project):
         snapshot.read(client, b"")
     leader = client.cluster.nodes[project.leader.id]
     assert discovery.node_states(leader, client.short_statuses[leader.id])["role"] == b"leader"
+
+
+@pytest.mark.parametrize("is_daily", [False, True])
+@pytest.mark.parametrize("is_soon", [False, True])
+def test_a_restart_waits_for_the_next_run_of_a_busy_holder(
+    tmp_path, monkeypatch, is_daily, is_soon
+):
+    app = PUMP.replace("sleep(600)", "sleep(2)")
+    app = app.replace("every_s=3600", 'at="06:00"' if is_daily else "every_s=100")
+    with Project(projects.make(tmp_path, app)) as project:
+        project.jump_to_run()
+        project.run(95 if is_soon and not is_daily else 5)
+        client = project._client
+        (job,) = client.jobs()
+        clock = SimpleNamespace(time=lambda: job.next_utc - (5 if is_soon else 95))
+        monkeypatch.setattr(runs, "time", clock)
+        starve(project, [job.holder])
+
+        (held,) = runs._held_by(job.holder, client, client)
+
+        assert held.result == "done" and runs._is_in_the_way(held, {("pump", 1)}) == is_soon
 
 
 @pytest.mark.parametrize("count", [1, 2])
