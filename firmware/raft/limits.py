@@ -53,7 +53,8 @@ LOG_ANSWER_BYTES = 240 if SMALL_HEAP else 1024
 
 SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channels
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
-CLIENT_CODE_BYTES = 7000  # for a status, or a watch
+CLIENT_CODE_BYTES = 7000  # for a watch, or for an app's survey of the cluster
+STATUS_BYTES = 8000  # for a status, which takes about half of that
 MIN_STATUS_BYTES = 6500  # A status is still sent with this much, if nothing more can be evicted.
 KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session

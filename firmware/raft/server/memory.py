@@ -8,7 +8,7 @@ import gc
 import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
-from raft.limits import CLIENT_CODE_BYTES, MIN_STATUS_BYTES
+from raft.limits import MIN_STATUS_BYTES, STATUS_BYTES
 from raft.loader import keep_status_code, unload_cipher, unload_idle
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -18,6 +18,21 @@ if TYPE_CHECKING:
 
 def make_room(node, size: int) -> bool:
     """Free `size` bytes of heap, with the least harm to clients; whether they are free."""
+    return _evict_for(node, size) or _drop_history_for(node, size)
+
+
+def has_room_for_status(node) -> bool:
+    """Whether its code is loaded, or can be. node_fields.py is the first part to be unloaded."""
+    return (
+        not SMALL_HEAP
+        or "raft.report.node_fields" in sys.modules
+        or _evict_for(node, STATUS_BYTES)
+        or _drop_history_for(node, MIN_STATUS_BYTES)
+    )
+
+
+def _evict_for(node: "Wiring", size: int) -> bool:
+    """Free what only costs clients a retry. Returns whether `size` bytes are free."""
     if free_heap() < size:
         unload_idle()
         gc.collect()
@@ -27,26 +42,21 @@ def make_room(node, size: int) -> bool:
             if free_heap() < size:
                 _evict_channels(node)
                 gc.collect()
-                if free_heap() < size:
-                    node.drop_changes()  # This comes last, because watches then get `Gone`.
-                    gc.collect()
     return free_heap() >= size
 
 
-def has_room_for_status(node) -> bool:
-    """Whether its code is loaded, or can be. node_fields.py is the first part to be unloaded."""
-    return (
-        not SMALL_HEAP
-        or "raft.report.node_fields" in sys.modules
-        or make_room(node, CLIENT_CODE_BYTES)
-        or free_heap() >= MIN_STATUS_BYTES
-    )
+def _drop_history_for(node: "Wiring", size: int) -> bool:
+    """The same as a last resort: watches then get `Gone`, and `raftctl logs` misses lines."""
+    if (node.changes or node.evict) and free_heap() < size:
+        if node.evict:
+            node.evict()
+        node.drop_changes()
+        gc.collect()
+    return free_heap() >= size
 
 
 def _evict_code(node) -> None:
     """Unload what clients have caused the node to load. They ask again."""
-    if node.evict:
-        node.evict()
     node.service.watching = None
     keep_status_code(False)
     unload_idle()
