@@ -263,9 +263,12 @@ class Gate:
 
     def forget_all(self) -> None:
         """Free the memory of all channels and credentials; their clients need a new challenge."""
+        # Without a channel, no request can be replayed. A heap that stays short calls this so often
+        # that a new challenge each time would be outdated before any client could use it.
+        if self.channels:
+            self.challenge = nonce(self._draw)
         self.channels = {}
         self._credentials = {}
-        self.challenge = nonce(self._draw)
 
     def forget_idle(self, now: int) -> None:
         """Forget the owner's unused channels: each run of raftctl leaves one behind.

@@ -92,6 +92,16 @@ def test_a_datagram_is_let_in_once() -> None:
     assert at.repeated == 3 * WINDOW
 
 
+def test_a_gate_that_forgets_all_after_each_datagram_lets_a_request_in_once():
+    at = gate()
+    frame = asked(met(at))
+
+    at.forget_all()
+    assert is_let_in(at, frame)
+    at.forget_all()
+    assert not is_let_in(at, frame)
+
+
 def test_datagrams_of_a_client_may_overtake_each_other() -> None:
     at = gate()
     client = met(at)
