@@ -11,8 +11,9 @@ if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
     from raft.node import Node
 
-# An update needs about 4,000 free bytes to start. The end of the trial frees the other half.
-MIN_FREE_BYTES = 2000
+# An update needs about 5,000 free bytes to start, with the cipher that a short heap has unloaded.
+# The end of the trial frees the rest of that.
+MIN_FREE_BYTES = 3000
 
 
 def try_accept(tasks: "Tasks", node: "Node", folder: str) -> str:

@@ -122,7 +122,7 @@ def test_a_busy_node_keeps_its_capacity_without_a_record(house, tmp_path, monkey
                 client.put(f"k{number}", "v" * 40)
 
     house.do(fill)
-    write(tmp_path, HOARDING % (HEAP - 5500))
+    write(tmp_path, HOARDING % (HEAP - 4800))
     assert [job.problem for job in house.deploy()] == [""]
     assert not house.statuses()
     before = building.build("mine", running.BOARD, tmp_path).memory
@@ -175,7 +175,7 @@ def test_an_update_is_rolled_back_if_no_further_one_could_start(house, tmp_path)
 
 
 def test_an_update_succeeds_although_it_leaves_no_heap_for_a_status(house, tmp_path):
-    write(tmp_path, HOARDING % (HEAP - 5500))
+    write(tmp_path, HOARDING % (HEAP - 4800))
 
     (job,) = house.deploy()
 
