@@ -27,8 +27,7 @@ class Spectator:
 
     def decline(self, job) -> None:
         """Never take that job's lock from now on, and don't count as a spare for it."""
-        job.guard, job.state = self, "declined"
-        job.explain(REASON)
+        job.guard, job.state, job.reason = self, "declined", REASON
 
     def add_proof(self, *arguments) -> None:
         """Its imitated pins prove nothing."""
