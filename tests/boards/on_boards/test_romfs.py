@@ -26,6 +26,11 @@ def library() -> set[str]:
     return {path for path in files if path.startswith(("raft/", "board/"))}
 
 
+def without_rare_code(written):
+    """The partition lacks the room for the modules of `board/` that don't stay in the heap."""
+    return [path for path in written if path == romfs.RESIDENT or not path.startswith("board/")]
+
+
 @pytest.fixture
 def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With a blank board, and two firmware files: `plain`, and `rom`, which knows ROMFS."""
@@ -56,9 +61,9 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
     # when it gets one that does
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    # then its library is there, and nowhere else, and takes far less of the heap
+    # then its library is there, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
-    assert done["written"] == [ROM, "raft-node.json", "main.py"]
+    assert without_rare_code(done["written"]) == [ROM, "raft-node.json", "main.py"]
     assert set(done["removed"]) == library() and done["room_kb"] == 24
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
@@ -80,13 +85,12 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
         assert client.get("lamp") == b"on"
 
 
-def test_rare_code_runs_from_files_if_romfs_lacks_the_room(desk, monkeypatch):
-    fitted = romfs.fitted
-    monkeypatch.setattr(romfs, "fitted", lambda library, size: fitted(library, 0))
+def test_a_larger_romfs_holds_the_rare_code_too(desk, monkeypatch):
+    monkeypatch.setattr(romfs, "BYTES", 0x30000)
 
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    assert {ROM, "board/start.py", "board/boot.mpy"} <= set(done["written"])
+    assert done["written"] == [ROM, "raft-node.json", "main.py"]
     with desk.client() as client:
         client.put("lamp", b"on")
         assert client.get("lamp") == b"on"
@@ -136,7 +140,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     desk.board.plug_in()
     desk.board.until(lambda: desk.board.text[said:].endswith(PROMPT))
     assert "Traceback" not in desk.board.text[said:]
-    assert desk.done("deploy")["written"] == [ROM, "raft-node.json", "main.py"]
+    assert without_rare_code(desk.done("deploy")["written"]) == [ROM, "raft-node.json", "main.py"]
 
 
 def test_a_board_that_has_lost_its_library_says_what_to_do(desk: OneBoard) -> None:
