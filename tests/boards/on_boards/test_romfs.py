@@ -26,9 +26,10 @@ def library() -> set[str]:
     return {path for path in files if path.startswith(("raft/", "board/"))}
 
 
-def without_rare_code(written):
-    """The partition lacks the room for the modules of `board/` that don't stay in the heap."""
-    return [path for path in written if path == romfs.RESIDENT or not path.startswith("board/")]
+@pytest.fixture
+def large_romfs(monkeypatch):
+    """A partition of the usual size doesn't hold the rarely used code as well."""
+    monkeypatch.setattr(romfs, "BYTES", 0x30000)
 
 
 @pytest.fixture
@@ -50,6 +51,7 @@ def heap_of_leader(board: Board) -> int:
     return board.memory.lives
 
 
+@pytest.mark.usefixtures("large_romfs")
 def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBoard) -> None:
     # given a node whose MicroPython knows no ROMFS, and what was stored there
     assert ROM not in desk.done("up", "--firmware", str(desk.folder / "plain"))["written"]
@@ -61,9 +63,9 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
     # when it gets one that does
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    # then its library is there, and takes far less of the heap
+    # then its library is there, and nowhere else, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
-    assert without_rare_code(done["written"]) == [ROM, "raft-node.json", "main.py"]
+    assert done["written"] == [ROM, "raft-node.json", "main.py"]
     assert set(done["removed"]) == library() and done["room_kb"] == 24
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
@@ -85,12 +87,13 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
         assert client.get("lamp") == b"on"
 
 
-def test_a_larger_romfs_holds_the_rare_code_too(desk, monkeypatch):
-    monkeypatch.setattr(romfs, "BYTES", 0x30000)
+def test_rare_code_runs_from_files_if_romfs_lacks_the_room(desk, monkeypatch):
+    fitted = romfs.fitted
+    monkeypatch.setattr(romfs, "fitted", lambda library, size: fitted(library, 0))
 
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    assert done["written"] == [ROM, "raft-node.json", "main.py"]
+    assert {ROM, "board/start.py", "board/boot.mpy"} <= set(done["written"])
     with desk.client() as client:
         client.put("lamp", b"on")
         assert client.get("lamp") == b"on"
@@ -122,6 +125,7 @@ def test_a_table_without_a_place_gets_one(desk: OneBoard) -> None:
     assert done["flashed"] == ["partition table"] and ROM in done["written"]
 
 
+@pytest.mark.usefixtures("large_romfs")
 def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     place = KIND.partitions[2].end - romfs.BYTES
 
@@ -140,7 +144,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     desk.board.plug_in()
     desk.board.until(lambda: desk.board.text[said:].endswith(PROMPT))
     assert "Traceback" not in desk.board.text[said:]
-    assert without_rare_code(desk.done("deploy")["written"]) == [ROM, "raft-node.json", "main.py"]
+    assert desk.done("deploy")["written"] == [ROM, "raft-node.json", "main.py"]
 
 
 def test_a_board_that_has_lost_its_library_says_what_to_do(desk: OneBoard) -> None:
