@@ -142,8 +142,8 @@ class Rollout:
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
-        foreign = _mark_foreign(jobs, statuses)
         self._plan_busy(jobs, statuses, short)
+        foreign = _mark_foreign(jobs, statuses)
         if members or short:
             self._check_rooms(jobs, statuses, short)
 
@@ -529,7 +529,9 @@ class Rollout:
 
 def _mark_foreign(jobs: list[Job], statuses: Statuses) -> set[int]:
     """Returns the nodes of another founding. `statuses` may lack them, as no leader hears them."""
-    reached = {job.member.id: job.reached.status for job in jobs if job.reached}
+    reached = {
+        job.member.id: job.reached.status for job in jobs if job.reached and not job.reached.is_busy
+    }
     foreign = set(foreign_of({**reached, **statuses}))
     for job in jobs:
         if job.reached and job.member.id in foreign:
