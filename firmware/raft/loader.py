@@ -162,7 +162,7 @@ def unload_idle() -> None:
 
 
 def unload_cipher() -> None:
-    """Only while no object of it is in use, because the next import makes a second copy."""
+    """Call this only while no Cipher is in use, or the next import would load a second copy."""
     _remove("raft.wire.cipher ", forget)
 
 

@@ -11,8 +11,8 @@ if TYPE_CHECKING:
     from board.supervision.tasks import Tasks
     from raft.node import Node
 
-# An update needs about 5,000 free bytes to start, with the cipher that a short heap has unloaded.
-# The end of the trial frees the rest of that.
+# An update needs about 5,000 free bytes to start, including the code of the cipher.
+# The end of the trial frees 2,000 of them.
 MIN_FREE_BYTES = 3000
 
 

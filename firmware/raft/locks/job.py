@@ -101,7 +101,7 @@ class Job:
         self.state, self.pause_s, self.reason = "waiting", 0, ""
 
     def explain(self, reason) -> None:
-        """Show that text or error in the status, unless that still has to explain a failure."""
+        """Show that text or error in the status. A failed or declined job keeps its reason."""
         if self.state not in ("failed", "declined"):
             self.reason = str(reason)[:REASON_CHARACTERS]
 

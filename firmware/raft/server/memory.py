@@ -33,20 +33,26 @@ def has_room_for_status(node) -> bool:
 
 def _evict_for(node: "Wiring", size: int) -> bool:
     """Free what only costs clients a retry. Returns whether `size` bytes are free."""
-    if free_heap() < size:
-        unload_idle()
-        gc.collect()
-        if free_heap() < size:
-            _evict_code(node)
-            gc.collect()
-            if free_heap() < size:
-                _evict_channels(node)
-                gc.collect()
+    if free_heap() >= size:
+        return True
+    unload_idle()
+    gc.collect()
+    if free_heap() >= size:
+        return True
+    _evict_code(node)
+    gc.collect()
+    if free_heap() >= size:
+        return True
+    _evict_channels(node)
+    gc.collect()
     return free_heap() >= size
 
 
 def _drop_history_for(node: "Wiring", size: int) -> bool:
-    """The same as a last resort: watches then get `Gone`, and `raftctl logs` misses lines."""
+    """Free the recent changes and printed lines. Returns whether `size` bytes are free.
+
+    This is the last resort, because watches then get `Gone`, and `raftctl logs` misses lines.
+    """
     if (node.changes or node.evict) and free_heap() < size:
         if node.evict:
             node.evict()
