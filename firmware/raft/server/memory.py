@@ -8,7 +8,7 @@ import gc
 import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
-from raft.limits import MIN_STATUS_BYTES, STATUS_BYTES
+from raft.limits import STATUS_BYTES
 from raft.loader import keep_status_code, unload_cipher, unload_idle
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -18,16 +18,13 @@ if TYPE_CHECKING:
 
 def make_room(node, size: int) -> bool:
     """Free `size` bytes of heap, with the least harm to clients; whether they are free."""
-    return _evict_for(node, size) or _drop_history_for(node, size)
+    return _evict_for(node, size) or drop_history_for(node, size)
 
 
 def has_room_for_status(node) -> bool:
     """Whether its code is loaded, or can be. node_fields.py is the first part to be unloaded."""
     return (
-        not SMALL_HEAP
-        or "raft.report.node_fields" in sys.modules
-        or _evict_for(node, STATUS_BYTES)
-        or _drop_history_for(node, MIN_STATUS_BYTES)
+        not SMALL_HEAP or "raft.report.node_fields" in sys.modules or _evict_for(node, STATUS_BYTES)
     )
 
 
@@ -48,7 +45,7 @@ def _evict_for(node: "Wiring", size: int) -> bool:
     return free_heap() >= size
 
 
-def _drop_history_for(node: "Wiring", size: int) -> bool:
+def drop_history_for(node: "Wiring", size: int) -> bool:
     """Free the recent changes and printed lines. Returns whether `size` bytes are free.
 
     This is the last resort, because watches then get `Gone`, and `raftctl logs` misses lines.

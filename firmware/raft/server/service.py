@@ -16,9 +16,10 @@ from raft.limits import (
     LAST_INDEX,
     MAX_WAITING,
     MAX_WAITING_BYTES,
+    MIN_STATUS_BYTES,
 )
 from raft.refusals import Full
-from raft.server.memory import has_room_for_status, make_room
+from raft.server.memory import drop_history_for, has_room_for_status, make_room
 from raft.server.request import IN_DOUBT, TRANSFERRING, UNPROPOSED, Request
 from raft.wakeup import wake_all
 from raft.wire import messages
@@ -35,6 +36,7 @@ BURST_MS = 30  # for requests, which then share one flash write; then peers have
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
 COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
+SHORTAGE_MS = 200  # A status waits this long for heap that a write may have taken for a moment.
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
 # Of the request by which a node opens a session for its app (opening.py). Other clients start at a
@@ -82,6 +84,8 @@ class Service:
         self.watching: "Watching | None" = None  # It is loaded for the first watch.
         # When the latest status left (ticks), then the numbers of the requests answered last
         self.told: tuple = (0,)
+        self._is_short = False  # whether the latest request for a status found the heap short
+        self._short_since = 0  # when that shortage was first seen, in ticks
 
     def receive(self, count: int) -> None:
         """Take in up to `count` waiting requests, or as many as BURST_MS are enough for."""
@@ -173,8 +177,14 @@ class Service:
         recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
         if request.number in recent:
             return
-        if not has_room_for_status(node):
-            return self.reply(request, messages.BUSY, self._short_status())
+        if not self._is_short:
+            self._short_since = node.now
+        self._is_short = not has_room_for_status(node)
+        if self._is_short:
+            if 0 <= ticks_diff(node.now, self._short_since) < SHORTAGE_MS:
+                return  # The client sends its request again.
+            if not drop_history_for(node, MIN_STATUS_BYTES):
+                return self.reply(request, messages.BUSY, self._short_status())
         from raft.report import status
 
         self.reply(request, messages.OK, status.result_for(node, kind, payload))

@@ -1,10 +1,15 @@
 """What a node gives up, and what it puts off, while its heap is short."""
 
+import sys
+
 import pytest
 
-from raft.limits import SHORT_BYTES
+from raft.limits import MIN_STATUS_BYTES, SHORT_BYTES, STATUS_BYTES
 from raft.runtime.wiring import MAX_DEFERRALS
 from raft.server import memory
+from raft.server.request import Request
+from raft.server.service import SHORTAGE_MS
+from raft.wire.messages import BUSY, MEMBERS, OK
 from raft.wire.seal import Session
 from tests.support.flash import RamFlash
 from tests.support.solo import SECTORS, Solo
@@ -48,3 +53,22 @@ def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
     for _ in range(2):
         assert not any(replies(SHORT_BYTES))
         assert replies(SHORT_BYTES - 1) == [True] * MAX_DEFERRALS + [False] * 2
+
+
+@pytest.mark.parametrize("left, reply", [(MIN_STATUS_BYTES, OK), (MIN_STATUS_BYTES - 1, BUSY)])
+def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatch, left, reply):
+    monkeypatch.setattr(memory, "SMALL_HEAP", True)
+    monkeypatch.delitem(sys.modules, "raft.report.node_fields", raising=False)
+
+    def replies(at_ms, free):
+        monkeypatch.setattr(memory, "free_heap", lambda: free)
+        node.now, request = at_ms, Request(b"", at_ms, ())
+        request.is_local, request.replies = True, []
+        node.service._tell(request, MEMBERS, b"")
+        return [status for status, _ in request.replies]
+
+    node.keep_changes(False)
+    assert replies(100, left) == [] and replies(150, STATUS_BYTES) == [OK]
+    assert replies(1000, left) == replies(1000 + SHORTAGE_MS - 1, left) == []
+    assert node.changes is not None
+    assert replies(1000 + SHORTAGE_MS, left) == replies(60_000, left) == [reply]

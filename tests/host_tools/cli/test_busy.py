@@ -30,7 +30,8 @@ def starve(project, nodes):
     for node in nodes:
         boot = project._simulation.boards[node].boot
         service = boot.importer.modules["raft.server.service"]
-        service.make_room = service.has_room_for_status = lambda *_: False
+        for name in "make_room", "has_room_for_status", "drop_history_for":
+            setattr(service, name, lambda *_: False)
 
 
 @pytest.fixture
