@@ -25,9 +25,10 @@ from host_tools.ops.deploy.plan import (
 from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, symbols
 from host_tools.toolchain.apps import libraries
+from host_tools.toolchain.firmware.module_names import file_of
 
 # Only a cable can update code in ROMFS, so these would waste its room.
-FOR_UPDATES = "board/acceptance.mpy", "board/reuse.mpy", "board/trial.mpy", "board/update.mpy"
+FOR_UPDATES = [file_of(f"board.ota.{name}") for name in ("acceptance", "reuse", "trial", "update")]
 OLDEST = (1, 22)  # MicroPython
 
 # A watchdog that runs can't be stopped, and takes a longer time: it must not bite meanwhile.

@@ -36,7 +36,10 @@ INDEX = "index.json"
 INPUTS = (
     (FIRMWARE, ("raft/**/*.py", "board/**/*.py")),
     (PACKAGE / "toolchain", ("linker/**/*.py", "linker/names.txt", "mpy/*.py")),
-    (PACKAGE / "toolchain" / "firmware", ("features.py", "linked_firmware.py", "namesakes.py")),
+    (
+        PACKAGE / "toolchain" / "firmware",
+        ("features.py", "linked_firmware.py", "module_names.py", "namesakes.py"),
+    ),
 )
 
 

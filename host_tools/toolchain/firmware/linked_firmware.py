@@ -12,6 +12,7 @@ from host_tools.raftlib import CLIENT, loader
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
+from host_tools.toolchain.firmware.module_names import file_of, flat
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
 from host_tools.toolchain.linker.origins import Origin, definitions
 from host_tools.toolchain.linker.passes.references import OUTSIDE
@@ -94,12 +95,6 @@ def text(error):
 EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|io|json|machine|os|select|socket|struct|time"
 EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
 NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is linked
-SUBPACKAGES = [
-    f"{package}.{file.parent.name}"
-    for package in ("raft", "board")
-    for file in FIRMWARE.glob(f"{package}/*/__init__.py")
-]
-INTERNAL = re.compile(rf"\b(?:{'|'.join(map(re.escape, SUBPACKAGES))})\b")
 DECIDING = (
     CLIENT, "cpu_mhz", "espnow", "lease", "led", "offline", "small_heap", "tls", "usb",
     "watchdog_ms",
@@ -211,7 +206,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     # the app imports is resident.
     for table in loader.ON_DEMAND, loader.BEFORE_OPEN, loader.BEFORE_RUN:
         present = [name for name in table.split() if name in sources.keys() - imports.keys()]
-        short = "".join(f".{name.rpartition('.')[2]} " for name in present)
+        short = "".join(f".{flat(name).rpartition('.')[2]} " for name in present)
         sources[START] = sources[START].replace(table, short)
     if CLIENT not in board:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
@@ -240,7 +235,7 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
         raise BuildError(f"the firmware can't be linked for this app: {e}") from e
     for name, source in linked.sources.items():
         own = flat(name)
-        files[_file(name)], functions[own] = told_apart(
+        files[file_of(name)], functions[own] = told_apart(
             own, flat(source), linked.origins[name], linked.positional
         )
     used = features or Features()
@@ -248,7 +243,7 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
     loaded += [WORKER] if "in_thread" in used.attributes else []
     loaded += CLIENT_LAZY if CLIENT in board else ()
-    paths = tuple(path for path in dict.fromkeys(map(_file, loaded)) if path in files)
+    paths = tuple(path for path in dict.fromkeys(map(file_of, loaded)) if path in files)
     return Firmware(files, paths, Symbols(functions, linked.texts))
 
 
@@ -261,7 +256,7 @@ def completed(made: Firmware, board: Collection[str]) -> Firmware:
     """Add the files that aren't linked: main.py, and the chip's machine code. Raises BuildError."""
     codes = set(board) & set(MACHINE_CODES.values())
     files = {MAIN: (FIRMWARE / MAIN).read_bytes(), **made.files}
-    return replace(made, files=files | {_file(NATIVE): native(code) for code in codes})
+    return replace(made, files=files | {file_of(NATIVE): native(code) for code in codes})
 
 
 def told_apart(
@@ -319,15 +314,3 @@ def native(machine_code: str) -> bytes:
     """The file of raft/wire/native.py, as boards.MACHINE_CODES names it. Raises BuildError."""
     source = FIRMWARE.joinpath(*NATIVE.split(".")).with_suffix(".py").read_text(encoding="utf-8")
     return compiled(flat(NATIVE), source, f"-march={machine_code}")
-
-
-def flat(text: str) -> str:
-    """A module's name, or linked source, as boards have it: `raft.wire.udp` is `raft.udp` there.
-
-    Each package would cost a board heap, and each folder slows its imports down.
-    """
-    return INTERNAL.sub(lambda match: match[0].partition(".")[0], text)
-
-
-def _file(name: str) -> str:
-    return flat(name).replace(".", "/") + ".mpy"

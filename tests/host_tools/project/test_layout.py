@@ -3,12 +3,20 @@
 from collections import Counter
 
 from host_tools.folders import FIRMWARE
-from host_tools.toolchain.firmware.linked_firmware import flat
+from host_tools.toolchain.firmware.module_names import flat
 
 
 def test_no_two_modules_get_the_same_name_on_a_board():
     files = (file.relative_to(FIRMWARE) for file in FIRMWARE.glob("*/**/[a-z]*.py"))
     names = Counter(flat(".".join(file.with_suffix("").parts)) for file in files)
 
-    assert "raft.status" in names
+    assert "raft.udp" in names
     assert [name for name, count in names.items() if count > 1] == []
+
+
+def test_only_internal_on_demand_modules_get_short_names():
+    package, _, short = flat("raft.report.status").partition(".")
+
+    assert package == "raft" and len(short) == 2
+    assert flat("from raft.report import status as a") == f"from raft import {short} as a"
+    assert flat("board.versions raft.verdict") == "board.versions raft.verdict"
