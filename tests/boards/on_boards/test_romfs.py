@@ -27,12 +27,6 @@ def library() -> set[str]:
 
 
 @pytest.fixture
-def large_romfs(monkeypatch):
-    """A partition of the usual size doesn't hold the rarely used code as well."""
-    monkeypatch.setattr(romfs, "BYTES", 0x30000)
-
-
-@pytest.fixture
 def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With a blank board, and two firmware files: `plain`, and `rom`, which knows ROMFS."""
     described(tmp_path)
@@ -51,7 +45,6 @@ def heap_of_leader(board: Board) -> int:
     return board.memory.lives
 
 
-@pytest.mark.usefixtures("large_romfs")
 def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBoard) -> None:
     # given a node whose MicroPython knows no ROMFS, and what was stored there
     assert ROM not in desk.done("up", "--firmware", str(desk.folder / "plain"))["written"]
@@ -125,7 +118,6 @@ def test_a_table_without_a_place_gets_one(desk: OneBoard) -> None:
     assert done["flashed"] == ["partition table"] and ROM in done["written"]
 
 
-@pytest.mark.usefixtures("large_romfs")
 def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     place = KIND.partitions[2].end - romfs.BYTES
 
