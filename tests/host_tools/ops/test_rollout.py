@@ -196,6 +196,21 @@ def test_a_busy_board_waits_its_turn_and_counts_towards_the_majority(roll_out, m
     assert 2 not in compacted, "it lacks the heap for a snapshot while its app runs"
 
 
+def test_a_board_that_was_busy_during_the_survey_is_checked_for_a_foreign_log(
+    roll_out, monkeypatch
+):
+    statuses = {
+        1: {"role": "leader", "term": 2, "leader": 1, "last": 9, "foreign": [3]},
+        3: {"role": "follower", "term": 5, "leader": 0, "last": 7, "foreign": [1, 2]},
+    }
+    statuses[3] |= {"deployed": "a.b", "interpreter": "MicroPython 1.26.1"}
+    monkeypatch.setattr(Rollout, "_replies", lambda *arguments: (statuses, {}))
+
+    jobs = roll_out(Boards({1: "leader", 2: "follower"}), nodes=3)
+
+    assert "node 3 has the log of another founding" in jobs[2].problem
+
+
 @pytest.mark.parametrize(
     "short", [{"role": "leader", "applied": 9, "used": 1 << 20, "outside": 0}, {}]
 )
