@@ -58,6 +58,6 @@ def remedy(port: str, absent: Sequence[str], asking: str) -> str:
     if packages:
         said += (
             ", or if it is a package of micropython-lib, get it onto the board with `mpremote "
-            f"connect {port} mip install {packages}`"
+            f"connect {port} mip install {packages}` (a blank board needs `raftctl flash` first)"
         )
     return f"{said}; then deploy again"
