@@ -195,8 +195,13 @@ def test_a_power_cut_during_the_trial_is_not_blamed_on_the_app(house):
 
 def test_an_abandoned_small_update_restarts_no_board_and_frees_its_heap(house, monkeypatch):
     def measure():
+        """A run or a write takes heap for a moment, so each node's best sample counts."""
+        samples = []
         with Updater(house.described) as asks:
-            heaps.append([network._facts(asks, node)["heap"] for node in (1, 2, 3)])
+            for _ in range(10):
+                samples.append([network._facts(asks, node)["heap"] for node in (1, 2, 3)])
+                asks.pause(1)
+        heaps.append([max(of_node) for of_node in zip(*samples, strict=True)])
 
     def interrupt(*arguments):
         raise KeyboardInterrupt
