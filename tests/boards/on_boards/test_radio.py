@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 CLIENTS = 8
 LOAD_MS = 10_000
+CROWD_MS = 40_000  # Probes come in bursts, so their share varies threefold over ten seconds.
 SETTLE_MS = 1000
 SLOW_READ_MS = 10  # three boards then take some 35 writes a second, as emulated ones do
 ACKNOWLEDGEMENTS = 4  # that wait for a leader: two appends are in flight to each of two followers
@@ -124,7 +125,7 @@ def test_a_status_that_has_to_load_its_code_takes_less_than_a_heartbeat(house):
 
 
 def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
-    """How many writes they get done in LOAD_MS, once all have found the leader."""
+    """How many writes they get done in CROWD_MS, once all have found the leader."""
     timeline = house.world.timeline
     start = timeline.now + LOAD_MS
     house.written = 0
@@ -132,9 +133,9 @@ def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
 
     def write(key: str) -> None:
         with Client(house.described.path, 30) as client:
-            while timeline.now < start + LOAD_MS:
+            while timeline.now < start + CROWD_MS:
                 client.put(key, bytes(64))
-                house.written += start <= timeline.now < start + LOAD_MS
+                house.written += start <= timeline.now < start + CROWD_MS
 
     writers = [Caller(house.world, write, f"key-{number}") for number in range(clients)]
     while not all(writer.is_done for writer in writers):
@@ -145,7 +146,7 @@ def crowd(house: Greenhouse, clients: int, sent: Counter[str]) -> int:
 def test_a_crowd_is_paced_and_neither_probes_nor_broadcasts_much(house, sent, monkeypatch):
     monkeypatch.setattr(world, "READ_MS", SLOW_READ_MS)
 
-    of_many = crowd(house, 3 * CLIENTS, sent)  # first, so that no snapshot delays a reply
+    of_many = crowd(house, 3 * CLIENTS, sent)
 
     assert sent["broadcast"] + sent["read"] < of_many / 4  # the reads are probes
     assert of_many > 0.7 * crowd(house, CLIENTS, sent)
