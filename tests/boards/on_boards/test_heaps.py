@@ -198,7 +198,7 @@ def test_a_c3_has_room_beside_an_app_that_fills_an_esp32(tmp_path):
 def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
     monkeypatch.setenv("BOARD_FIRST_HEAP", "64000")
     monkeypatch.setattr(heaps, "load", lambda *_: Measured(128_000))
-    house = Greenhouse(tmp_path, 3, {})
+    house = Greenhouse(tmp_path, 3, {}, is_measured=True)
     try:
         house.do(lambda: fill_up(house.described.path))
         statuses = house.statuses()
@@ -209,7 +209,7 @@ def test_a_heap_of_128000_bytes_holds_the_larger_store(tmp_path, monkeypatch):
         used, limit = statuses[board.id]["state"]
         assert statuses[board.id]["room"] == 15 * KB and 30 * KB < used <= limit
         assert statuses[board.id]["restarts"] == 0
-        assert statuses[board.id]["heap_free"] > memory.SAFE_RESERVE
+        assert board.memory.heap - board.memory.most > memory.SAFE_RESERVE
 
 
 def test_a_deployment_over_the_network_notices_psram(tmp_path):
