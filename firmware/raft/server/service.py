@@ -178,7 +178,7 @@ class Service:
         if request.number in recent:
             return
         if not self._is_short:
-            self._short_since = node.now
+            self._short_since = node.now  # type: ignore[assignment, unused-ignore]
         self._is_short = not has_room_for_status(node)
         if self._is_short:
             if 0 <= ticks_diff(node.now, self._short_since) < SHORTAGE_MS:
