@@ -23,7 +23,7 @@ from raft.server import admin, watchers
 from raft.settings import entry as setting_entry
 from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
-from raft.settings import reading, reading_form
+from raft.settings import reading, reading_form, sensors
 from raft.settings import rules as setting_rules
 from raft.storage import file_damage, sector
 from raft.storage import files as log_files
@@ -86,6 +86,7 @@ __all__ = [
     "seal",
     "sector",
     "sectors_needed",
+    "sensors",
     "sessions",
     "setting_entry",
     "setting_form",

@@ -49,6 +49,7 @@ PHRASES = {
     "no_value": "has no current value",
     "no_sensor": "has no sensor that has delivered a sample yet",
     "silent": "delivers no samples",
+    "no_number": "gives a text, a tuple or another value in place of a number",
     "differs": "differs from the sensor in use",
     "no_time": "is unknown",
 }

@@ -11,7 +11,7 @@ from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.settings import Row, Statuses
 from host_tools.raftlib import reading as rules
-from host_tools.raftlib import reading_form
+from host_tools.raftlib import reading_form, sensors
 
 FIELDS = "name", "unit", "min", "max", "max_age_s"
 SAMPLE = re.compile(rb"\[[-+.e\d]+, \d+, \d{6}, \d+\] *")
@@ -64,7 +64,9 @@ def _has_value(seen: Statuses, board: int, number: int) -> bool:
 
 
 def is_record(key: bytes, value: bytes) -> bool:
-    """Whether it is a reading's declaration or value. An app may have a dict `readings` too."""
+    """Whether it is one of a reading's keys. An app may have a dict `readings` too."""
     if key.startswith(rules.PAGES):
         return bool(settings.page_in(value, reading_form.checked_row)[1])
+    if key.startswith(rules.SENSORS):
+        return bool(sensors.sensor_fields(value))
     return key.startswith(rules.PREFIX) and bool(SAMPLE.fullmatch(value))

@@ -139,8 +139,9 @@ class _Request:
             return Refused(f"{name} was stopped before its run could start")
         if found and found.problem == schedules.WAITING:
             return NotCommitted(
-                f"the output of {name} is busy with another job, or rests for min_off_s, so the "
-                "request was withdrawn: try again later, or wait longer (--wait)"
+                f"the output of {name} is busy with another job, or rests for min_off_s, or the "
+                "run waits for a first reading, so the request was withdrawn: try again later, or "
+                "wait longer (--wait)"
             )
         subject = f"board {self._board} hasn't" if self._board else "no board has"
         return NotCommitted(

@@ -23,7 +23,7 @@ PROBLEMS = {
     "overdue": "a run has lasted beyond its plan, or into the time of the next",
 }
 REMARKS = PROBLEMS | {
-    WAITING: "a run waits for its shared lock, or for min_off_s",
+    WAITING: "a run waits for its shared lock, for min_off_s, or for a first reading",
     LOCK_PAUSED: "its shared lock is paused",
 }
 

@@ -3,7 +3,7 @@
 from host_tools.client import readings, schedules, settings
 from host_tools.config.export_file import Entry
 from host_tools.ops import pauses
-from host_tools.raftlib import clock, history, hold_format, ledger, padded
+from host_tools.raftlib import clock, history, hold_format, ledger, padded, reading
 
 
 def is_internal(key: bytes, value: bytes) -> bool:
@@ -39,6 +39,8 @@ def for_backup(entries: dict[bytes, Entry], prefix: bytes = b"") -> dict[bytes, 
 
 
 def readable(key: bytes, value: bytes) -> bytes:
-    """For a listing: a schedule's history is binary, and would garble a terminal."""
+    """For a listing: some internal values are binary, and would garble a terminal."""
+    if key.startswith(reading.SENSORS) and readings.is_record(key, value):
+        return b"(binary: `raftctl status` names the sensors that have failed)"
     is_history = key.startswith(history.PREFIX) and history.is_history(value)
     return b"(binary: `raftctl jobs NAME` shows these runs)" if is_history else value

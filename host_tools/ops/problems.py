@@ -73,7 +73,10 @@ TABLE = {
     },
     "sensor": {
         "silent": "check the sensor, its wires, and that its values are in the reading's range",
-        "differs": "either may be wrong: compare both with a third, or raise `tolerance`",
+        "no_number": "`measure` must return one int or float, and `report` takes one: pick it from "
+        "a tuple, and convert a text with `float()`",
+        "differs": "check it, or raise `tolerance`; unless a third sensor agrees with the one in "
+        "use, either may be wrong",
     },
     "time of day": {"no_time": TIME_REMEDY},
     "two sources of time": {"clock": "correct the one that is wrong, or run `raftctl time --set`"},

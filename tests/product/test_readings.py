@@ -77,7 +77,7 @@ def test_a_restarted_board_soon_has_a_value_that_is_rarely_reported(tmp_path):
         pump.boards[1].node.air.report(-2)
         pump.simulation.run(5)
         pump.cut_power(pump.boards[0], 1000)
-        pump.simulation.run(32)
+        pump.simulation.run(9)
 
         assert values(pump) == [-2, -2]
 
@@ -193,7 +193,7 @@ IN_A_JOB = """
 
 def test_the_source_moves_with_a_job_that_measures_and_an_outage_does_not_stall_it(tmp_path):
     with running(tmp_path, IN_A_JOB, 2) as pump:
-        pump.simulation.run(135)
+        pump.simulation.run(75)
         assert len(said(pump, "is the source: True")) == 2
 
         pump.boards[0].lose_link(70_000)
@@ -201,39 +201,14 @@ def test_the_source_moves_with_a_job_that_measures_and_an_outage_does_not_stall_
         assert len(said(pump, "is the source: True")) == 3
 
 
-def test_a_sensor_that_blocks_does_not_prolong_the_wait(tmp_path):
-    program = f"""{PROGRAM}
-    import time
+@pytest.mark.parametrize("sample", ["'21.5C'", "(21, 40)"])
+def test_a_sample_that_is_no_number_is_named_as_the_cause(tmp_path, sample):
+    app = f'node.reading("air", max_age_s=3600, measure=lambda: {sample})'
+    with Project(projects.make(tmp_path, app, 1), check=False) as project:
+        project.run(25)
 
-    @node.task
-    async def measure():
-        while True:
-            time.sleep(0.75)
-            await asyncio.sleep(0.3)
-
-    @node.exclusive("look")
-    async def look(number):
-        print("it runs")
-    """
-    with running(tmp_path, program, 1) as pump:
-        pump.simulation.run(MAX_AGE_S + 12)
-
-        assert said(pump, "it runs")
-
-
-@pytest.mark.parametrize("sample", [7, None])
-def test_a_job_waits_for_the_first_value_but_not_for_ever(tmp_path, sample):
-    program = f"""{PROGRAM}
-    @node.exclusive("look")
-    async def look(number):
-        print("it sees", node.air.value)
-    """
-    with running(tmp_path, program, 1) as pump:
-        pump.simulation.run(15)
-        pump.boards[0].node.air.report(sample)
-        pump.simulation.run(12)
-
-        assert said(pump, "it sees") == said(pump, f"it sees {sample}") != []
+        assert project.health()["problems"][0] == ("sensor air on node 1", "no_number")
+        assert [line for line in project.boards[1].lines if "no_sample" in line and "21" in line]
 
 
 @pytest.mark.slow

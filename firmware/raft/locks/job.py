@@ -4,7 +4,7 @@ import asyncio
 
 from raft import requests
 from raft.consensus.rpc import MAX_NUMBER
-from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, sleep_ms
+from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.locks.hold_format import CHANGE_MS, NO_HOLDS, REST_S, UNSTABLE_MS, hold_key
 from raft.locks.locking import HELD, LOST, LockLost, Taking, holder_in
 
@@ -225,21 +225,9 @@ class Job:
         if is_granted and self._expiry:  # Count it now, because the load may reset this board too.
             self.took_expired = self.review_at_s = 1
         await self.read_holds(0, True)
-        if MAY_READ_SENSORS and self._awaits_reading():  # The request may have outlasted an outage.
-            return True
         return self.holds[REST_S] and not self.is_asked() or self.paused_s and not self.schedule
 
-    def _awaits_reading(self) -> bool:
-        for reading in getattr(self.node, "readings", ()):
-            if reading.awaited_ms and reading.value is None:
-                return True
-        return False
-
     async def wait_turn(self, taking: Taking) -> None:
-        if MAY_READ_SENSORS:
-            while self._awaits_reading():
-                self.note_obstacle("it waits for a reading")
-                await sleep_ms(POLL_MS)
         if self.pause_s:
             from raft.locks.backoff import pause
 

@@ -5,7 +5,7 @@ decides, and stores the record by compare-and-set. A second task only holds the 
 function of each run that `step` has recorded.
 """
 
-from raft.interpreter import IS_CLIENT, MAY_USE_CLOCK
+from raft.interpreter import IS_CLIENT, MAY_READ_SENSORS, MAY_USE_CLOCK
 from raft.locks.hold_format import STOP
 from raft.locks.job import POLL_MS, hold
 from raft.locks.locking import holder_in
@@ -42,6 +42,8 @@ class Schedule:
     due_s: "int | None" = None  # until the next run, as this board has last planned it
     is_late = False  # whether a run should have started
     is_leading = False  # whether this board holds the lock, and hasn't decided to pass it on
+    _awaits_reading = False  # whether its runs wait for a reading's first value
+    _is_wait_over = False  # whether that wait has ended without the value
     longest_s = history_ms = 0  # see recorder.py
     _unplanned_run = 0  # the last run that this board has left to others, for a bad setting
     reported: "tuple | None" = None  # the outcome that the history has
@@ -210,6 +212,21 @@ class Schedule:
             job.explain(e)
             if reason != job.reason:
                 job.node.events("schedule_stopped", name=self.name, reason=e)
+        if MAY_READ_SENSORS:
+            self._awaits_reading = self._should_await_reading()
+            view.is_ready &= not self._awaits_reading
+
+    def _should_await_reading(self) -> bool:
+        """After a start or an outage, a run would see None although the sensor works."""
+        readings = getattr(self.job.node, "readings", ())
+        if not any([reading.awaited_ms and reading.value is None for reading in readings]):
+            self._is_wait_over = False
+            return False
+        if not (self._is_wait_over or self.view.run):
+            from raft.schedules.slack import can_wait
+
+            self._is_wait_over = not can_wait(self)
+        return not self._is_wait_over
 
     async def store_record(self, value: "bytes | None", record: Record) -> bool:
         """Returns False if another write came first."""
@@ -249,7 +266,9 @@ class Schedule:
             self._unplanned_run = record.number + 1
             self.sit_out()
         if self.shared:
-            self.shared.update_need(self, action == WAIT, wait_ms)
+            # A run that waits for a reading leaves the shared lock to the app's other users.
+            is_held_up = MAY_READ_SENSORS and self._awaits_reading
+            self.shared.update_need(self, action == WAIT and not is_held_up, wait_ms)
         self.wake()
         if job.holds[STOP] and is_settled:
             await job.clear_hold(STOP)

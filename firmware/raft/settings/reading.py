@@ -5,7 +5,7 @@ It holds the JSON list [number, board, nonce, the value's age in seconds when it
 cluster's time stands still in an outage, so each board also dates the value by its own clock.
 
 A declaration is the row (name, unit, min, max, max_age_s). Each board's rows are in pages at
-`_readings/BOARD/PAGE`, like those of settings (rules.py).
+`_readings/BOARD/PAGE`, like those of settings (rules.py). sensors.py describes `_sensors/NAME`.
 """
 
 import asyncio
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 PREFIX = b"readings/"
 PAGES = b"_readings/"
+SENSORS = b"_sensors/"
 NAME, UNIT, MIN, MAX, MAX_AGE_S = 0, 1, 2, 3, 4
 
 LIMIT = 10**9  # of a value without MIN or MAX
@@ -36,7 +37,8 @@ MAX_MISSING = 3  # that a status names
 SAMPLES = 3  # that `measure` takes between two writes
 TAKEOVER_MS = 10000  # A spare sensor takes over this long before the shared value would be lost.
 OUTAGE_MS = 5000  # A copy that is older than this has lost its leader.
-MAX_WAIT_MS = 600000  # for a first value; a job may be what reports it
+MAX_WAIT_MS = 600000  # A scheduled run waits at most this long for a first value.
+WARM_UP_MS = 15000  # A sensor may fail for this long after power-on, and still be sound.
 VALUE_BYTES = 32  # A value is padded to this length, so that a full store can still replace it.
 EXPIRY_BYTES = 3072  # CODE_BYTES of fsm/expiry.py, which an import would load
 NEVER_MS = -(1 << 29)
@@ -54,6 +56,8 @@ def declare_reading(
     if not reading:
         if not node.readings:
             node.about["sensors"] = {}
+            if IS_CLIENT:
+                node.follow(SENSORS)
             node.beside("readings", _follow, node)
             node.beside("readings", _keep_published, node)
         reading = Reading(node, row, usual_tolerance(row))
@@ -86,36 +90,44 @@ class Reading:
     """See `Node.reading`. row: its declaration. Times are this board's uptimes."""
 
     _stored = _number = None
-    _reported: "tuple | None" = None  # the latest sample of this board, and its time
-    _board = _age_s = _seen_ms = 0  # of the stored value; the last is when it arrived here
+    own_sample: tuple = ()  # the latest sample of this board, and its time
+    _board = _age_s = seen_ms = 0  # of the stored value; the last is when it arrived here
     # When the stored value was measured at the earliest, and when the copy was last known current
-    _measured_ms = _current_ms = _written_ms = NEVER_MS
+    _measured_ms = _current_ms = written_ms = NEVER_MS
 
     _sensor_ms: "int | None" = None  # since when this board is known to have a sensor
     _expires = True  # whether its key is written with a time to live
     _agreed_ms = 0  # when that last was within the tolerance of the shared value
+    _gives_no_number = False  # whether its latest sample was a text, a tuple or the like
+    _bad_ms = 0  # when it last raised an exception, or gave a sample that doesn't fit
     _reporter: "asyncio.Task | None" = None
     _jobs: "Sequence[Job]" = ()  # that ran here at the last sample
     _job: "Job | None" = None  # the one of them that is the reporter
     _was_leader = False  # at the last sample
     _failures: tuple = ()  # of the reporter, as of its last sample
 
+    # These are for sensors.py.
+    coordinated: tuple = ()  # the state that it has last handled
+    ballot: tuple = (0, 0)  # the round in which this board has voted, and its side
+    challenged_ms = NEVER_MS  # This board opens no round for `max_age_s` from then on.
+    is_outvoted = False
+
     def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
-        self._node = node
+        self.node = node
         self.row = row
         self._refreshed_ms = 0
         self.allowed_difference = tolerance
-        self._max_age_ms: int = 1000 * row[MAX_AGE_S]
-        self._interval_ms = min(self._max_age_ms // WRITES, MAX_INTERVAL_MS)
-        self.awaited_ms = min(self._max_age_ms, MAX_WAIT_MS)  # for which jobs still wait for it
+        self.max_age_ms: int = 1000 * row[MAX_AGE_S]
+        self._interval_ms = min(self.max_age_ms // WRITES, MAX_INTERVAL_MS)
+        self.awaited_ms = min(self.max_age_ms, MAX_WAIT_MS)  # for which runs still wait for it
         if IS_CLIENT:
             node.follow(PREFIX)
 
     @property
     def value(self) -> "float | None":
         """The latest number of any board; None if there is none, or if it may be too old."""
-        age_ms = self._age_ms(self._measured_ms) + WRITE_MS
-        return self._number if age_ms < self._max_age_ms else None
+        age_ms = self.elapsed_ms(self._measured_ms) + WRITE_MS
+        return self._number if age_ms < self.max_age_ms else None
 
     def __call__(self) -> "float | None":
         """The same as `value`, so that a schedule can take the reading itself."""
@@ -123,13 +135,17 @@ class Reading:
 
     def report(self, value: "float | None") -> None:
         """Share that number soon, if the declaration allows it. This neither waits nor raises."""
-        now_ms = self._node.events.uptime()
+        now_ms = self.node.events.uptime()
         if value is not None and self._sensor_ms is None:
             self._sensor_ms = now_ms
         if fits(self.row, value):
             # The addition turns True into 1.
-            self._reported = value + 0, now_ms  # type: ignore[operator]
+            self.own_sample = value + 0, now_ms  # type: ignore[operator]
             self._note_reporter()
+        elif value is not None:
+            self._bad_ms = now_ms
+        if self._gives_no_number == (value is None or isinstance(value, (int, float))):
+            self._gives_no_number ^= True  # Only a change takes heap for an instance attribute.
 
     def _note_reporter(self) -> None:
         """After two samples in a row, the task's earlier exceptions were only missed samples."""
@@ -137,13 +153,13 @@ class Reading:
             self._reporter = asyncio.current_task()
         except RuntimeError:  # An interrupt or a thread has no task.
             return
-        self._was_leader = self._node.core.role_name() == "leader"
-        jobs = (self._node.known_jobs or {}).values()
+        self._was_leader = self.node.core.role_name() == "leader"
+        jobs = (self.node.known_jobs or {}).values()
         self._jobs, self._job = [job for job in jobs if job.state == "running"], None
         for job in self._jobs:
             if job.taking.holder is self._reporter:
                 self._job = job
-        for task in self._node.runner._running if self._node.runner else ():
+        for task in self.node.runner._running if self.node.runner else ():
             if task.handle is self._reporter and task.failed_at:
                 if task.failed_at is self._failures and task.failed_type not in MISTAKES:
                     task.failed_at = ()
@@ -151,35 +167,51 @@ class Reading:
 
     async def take_samples(self, measure: "Callable") -> None:
         """The task that calls the app's function, which may be a coroutine function."""
-        self._sensor_ms, has_failed = self._node.events.uptime(), False
+        self._sensor_ms, has_failed = self.node.events.uptime(), False
         while True:
             try:
                 sample = measure()
-                self.report(await sample if hasattr(sample, "send") else sample)
+                sample = await sample if hasattr(sample, "send") else sample
+                self.report(sample)
+                if self._gives_no_number:
+                    raise TypeError("measure must return one number, not %.40r" % (sample,))
                 has_failed = False
             except Exception as e:
                 if not has_failed:
-                    self._node.events("no_sample", name=self.row[NAME], error=repr(e))
-                    if type(e) in MISTAKES and self._node.runner:  # This ends an update's trial.
-                        self._node.runner.failed(self.row[NAME], e)
-                has_failed = True
+                    self.node.events("no_sample", name=self.row[NAME], error=repr(e))
+                    if type(e) in MISTAKES and self.node.runner:  # This ends an update's trial.
+                        self.node.runner.failed(self.row[NAME], e)
+                has_failed, self._bad_ms = True, self.node.events.uptime()
             await sleep_ms(self._interval_ms // SAMPLES)
 
     def sensor_state(self) -> str:
         """For the status; empty if this board has no sensor. Call it every POLL_MS."""
         if self._sensor_ms is None:
             return ""
-        number, sampled_ms = self._reported or (None, self._sensor_ms)
-        shared = None if self._board == self._node.id else self.value
-        if number is None or shared is None or abs(number - shared) <= self.allowed_difference:
+        number, sampled_ms = self.own_sample or (None, self._sensor_ms)
+        shared = None if self.is_source() else self.value
+        if number is None or shared is None:
             self._agreed_ms = sampled_ms
-        if self._age_ms(sampled_ms) >= self._max_age_ms:
-            return "" if self._has_passed_on() else "silent"
-        if number is None:
-            return "starting"
-        # The shared value lags, so only a lasting difference counts.
+        elif abs(number - shared) <= self.allowed_difference:
+            self._agreed_ms, self.is_outvoted = sampled_ms, False
         self._agreed_ms = max(self._agreed_ms, self._sensor_ms)
-        return "differs" if sampled_ms - self._agreed_ms >= self._max_age_ms else "ok"
+        fault = "no_number" * self._gives_no_number
+        if self.elapsed_ms(sampled_ms) >= self.max_age_ms:
+            return "" if self._has_passed_on() else fault or "silent"
+        if number is None:
+            return self._fails_from_start() and fault or "starting"
+        # The shared value lags, so only a lasting difference counts.
+        return "differs" if self.is_outvoted or self.differed_ms() >= self.max_age_ms else "ok"
+
+    def differed_ms(self) -> int:
+        """For how long this board's samples have differed from the shared value."""
+        return self.own_sample[1] - self._agreed_ms if self.own_sample else 0
+
+    def is_source(self) -> bool:
+        return bool(self._board == self.node.id)
+
+    def _fails_from_start(self) -> bool:
+        return not self.own_sample and self._bad_ms - (self._sensor_ms or 0) >= WARM_UP_MS
 
     def _has_passed_on(self) -> bool:
         """Whether a job or the leader reports the samples, so another board may do it now."""
@@ -187,61 +219,88 @@ class Reading:
             return True
         # A task that has ended may have been started by a job, or by `leader_only`.
         has_ended = self._reporter is not None and self._reporter.done()
-        is_deposed = self._was_leader and self._node.core.role_name() != "leader"
+        is_deposed = self._was_leader and self.node.core.role_name() != "leader"
         return has_ended and (is_deposed or any([job.state != "running" for job in self._jobs]))
 
     def refresh(self) -> None:
         """Call it every POLL_MS. A new value was written after the copy was last current."""
-        node = self._node
+        node = self.node
         if IS_CLIENT or node.compaction.restored:
             stored = requests.own_value(node, PREFIX + self.row[NAME].encode())
             if stored != self._stored:
                 self._number, self._board, self._age_s = sample_in(self.row, stored)
                 self._stored, self._measured_ms = stored, self._current_ms - 1000 * self._age_s
-                self._seen_ms = node.events.uptime()
+                self.seen_ms = node.events.uptime()
             self._current_ms = node.events.uptime() - node.stale_ms()
-        # An outage takes the value away as a start does, so jobs wait after both, unless a job
+        # An outage takes the value away as a start does, so runs wait after both, unless a job
         # is known to be what measures.
-        has_value, passed_ms = self.value is not None, self._age_ms(self._refreshed_ms)
+        has_value, passed_ms = self.value is not None, self.elapsed_ms(self._refreshed_ms)
         self._refreshed_ms += passed_ms
         if node.stale_ms() < OUTAGE_MS:
             self.awaited_ms = 0 if has_value else max(0, self.awaited_ms - passed_ms)
         elif has_value and not self._job:
-            self.awaited_ms = min(self._max_age_ms, MAX_WAIT_MS)
+            self.awaited_ms = min(self.max_age_ms, MAX_WAIT_MS)
 
     async def share(self) -> None:
         """The task that writes this board's latest report, and repeats it while it is current."""
         while True:
             await sleep_ms(POLL_MS)
             # Without a leader, the write could wait until its value is old.
-            if self._reported and self._age_ms(self._current_ms) < 2 * self._interval_ms:
-                if sample := self._due_sample(self._reported):
-                    await self._write(*sample)
+            if self.elapsed_ms(self._current_ms) < 2 * self._interval_ms:
+                try:
+                    if coordinating := self._coordination():
+                        await coordinating
+                except MemoryError:
+                    pass  # The value matters more, and the next poll tries again.
+                coordinating = None  # Its code can be freed now.
+                if sample := self.own_sample and self._due_sample(self.own_sample):
+                    await self.write_sample(*sample)
+
+    def _coordination(self) -> "Awaitable[None] | None":
+        """What this board has to do about the key `_sensors/NAME`, if anything."""
+        has_failed = None  # It isn't known yet.
+        if self.value is not None:
+            has_failed = False
+        elif not self.awaited_ms or self._board in (0, self.node.id) and self._fails_from_start():
+            has_failed = True
+        key = SENSORS + self.row[NAME].encode()
+        state = requests.own_value(self.node, key), has_failed
+        self.sensor_state()  # This compares the latest sample.
+        is_disputed = (
+            2 * self.differed_ms() >= self.max_age_ms
+            and self.own_sample[1] - self.challenged_ms >= self.max_age_ms
+            and not self.is_outvoted
+        )
+        if self.node.stale_ms() >= OUTAGE_MS or state == self.coordinated and not is_disputed:
+            return None
+        from raft.settings.sensors import coordinate
+
+        return coordinate(self, key, state)
 
     def _due_sample(self, own: tuple) -> "tuple | None":
         """The (number, time) to write now. Another board stays the source until it fails."""
-        overdue_ms = min(2 * self._interval_ms, self._max_age_ms - WRITE_MS - TAKEOVER_MS // 2)
-        if self._board in (0, self._node.id):
-            is_due = self._age_ms(self._written_ms) >= self._interval_ms
+        overdue_ms = min(2 * self._interval_ms, self.max_age_ms - WRITE_MS - TAKEOVER_MS // 2)
+        if self._board in (0, self.node.id):
+            is_due = self.elapsed_ms(self.written_ms) >= self._interval_ms
         else:
-            last_ms = max(overdue_ms, self._max_age_ms - WRITE_MS - TAKEOVER_MS)
-            sampled_ms = self._seen_ms - 1000 * self._age_s
+            last_ms = max(overdue_ms, self.max_age_ms - WRITE_MS - TAKEOVER_MS)
+            sampled_ms = self.seen_ms - 1000 * self._age_s
             is_newer = own[1] > sampled_ms
-            is_running_out = is_newer and self._age_ms(sampled_ms) >= last_ms
+            is_running_out = is_newer and self.elapsed_ms(sampled_ms) >= last_ms
             # If a job measures, the source moves with it.
             has_moved = is_newer and bool(
                 self._job and sampled_ms < self._job.started_ms + WRITE_MS
             )
-            is_due = is_running_out or self._age_ms(self._seen_ms) >= overdue_ms
-            is_due |= has_moved and self._age_ms(self._written_ms) >= RETRY_MS
-        if not is_due:
+            is_due = is_running_out or self.elapsed_ms(self.seen_ms) >= overdue_ms
+            is_due |= has_moved and self.elapsed_ms(self.written_ms) >= RETRY_MS
+        if not is_due or self.is_outvoted:
             return None
         # The former source may have left a newer sample than this board has.
         is_older = own[1] < self._measured_ms and self.value is not None
         return (self._number, self._measured_ms) if is_older else own
 
-    async def _write(self, number: float, reported_ms: int) -> None:
-        node, age_s = self._node, self._age_ms(reported_ms) // 1000
+    async def write_sample(self, number: float, reported_ms: int) -> None:
+        node, age_s = self.node, self.elapsed_ms(reported_ms) // 1000
         ttl_s = self.row[MAX_AGE_S] - age_s
         if ttl_s > 0:
             value = json.dumps([number, node.id, draw(100000, 999999), age_s]).encode()
@@ -259,10 +318,10 @@ class Reading:
                 self._expires = not self._expires  # The store may have room for a plain key.
                 if not self._expires:
                     return
-            self._written_ms = node.events.uptime()
+            self.written_ms = node.events.uptime()
 
-    def _age_ms(self, since_ms: int) -> int:
-        return self._node.events.uptime() - since_ms
+    def elapsed_ms(self, since_ms: int) -> int:
+        return self.node.events.uptime() - since_ms
 
 
 async def _follow(node: "Node") -> None:

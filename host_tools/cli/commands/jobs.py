@@ -247,7 +247,7 @@ def _notes(job: Job, is_any_busy: bool) -> Iterator[str]:
     elif not (job.holder or job.is_free or job.skips_next and not job.is_schedule):
         yield f"no board reports holding it{why}: see `raftctl status`"
     elif job.problem == schedules.WAITING:
-        yield f"{schedules.REMARKS[job.problem]}{why}: it starts when the output is free"
+        yield f"{schedules.REMARKS[job.problem]}{why}: it starts by itself afterwards"
     elif job.problem == schedules.LOCK_PAUSED:
         yield f"{schedules.REMARKS[job.problem]}: its runs are skipped meanwhile"
     elif job.reason and not job.problem:

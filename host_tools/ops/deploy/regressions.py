@@ -63,7 +63,11 @@ def problems(status: Status) -> list[Problem]:
             found.append(Problem("failed", name, job.reason))
         if job.trouble in SUBJECTS:
             found.append(Problem(job.trouble, name))
-    found += [Problem(state, name) for name, state in summary.sensors if state == "silent"]
+    # Earlier versions report both states as "silent", so an upgrade makes neither a new problem.
+    causes = {"silent": "", "no_number": f"it {PHRASES['no_number']}"}
+    found += [
+        Problem("silent", name, causes[state]) for name, state in summary.sensors if state in causes
+    ]
     if summary.machines and summary.machines[1]:
         found.append(Problem("machine", APP))
     # On trial, `last_failure` may still be that of the version before.

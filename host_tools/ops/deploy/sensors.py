@@ -4,7 +4,7 @@ import ast
 
 from host_tools.toolchain.analysis.outputs import Declared
 
-MAX_WAIT_S = 600.0  # Jobs wait no longer for a reading either.
+MAX_WAIT_S = 600.0  # Scheduled runs wait no longer for a reading either.
 DEFAULT_AGE_S = 120  # of `Node.reading`
 JOB_METHODS = {"exclusive", "schedule", "leader_only", "lock"}
 

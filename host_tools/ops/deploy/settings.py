@@ -49,3 +49,7 @@ def tidy(described: Cluster, deployed: Mapping[int, Declared | None]) -> None:
                 match = re.fullmatch(prefix + settings.PAGE_NUMBERS, key)
                 if match and int(match[1]) in boards and is_record(key, client.get(key) or b""):
                     client.delete(key)
+        if not client.keys(reading.PAGES):
+            for key in client.keys(reading.SENSORS):
+                if readings.is_record(key, client.get(key) or b""):
+                    client.delete(key)

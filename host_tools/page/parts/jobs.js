@@ -15,7 +15,7 @@ const PROBLEMS = {
   time: "It waits, because the boards don't know the time of day.",
   setting: "It is stopped by a setting that isn't allowed.",
   overdue: "Its run takes longer than planned.",
-  waiting: "A run waits for its output.",
+  waiting: "A run waits for its output or a reading.",
   paused: "Its runs are skipped, because the lock that it shares is paused.",
 };
 

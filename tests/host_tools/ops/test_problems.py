@@ -35,6 +35,7 @@ CASES = {
     "app_failed": {2: {"app": "failed"}},
     "no_sensor": {2: {"sensors": {"air": "starting"}}},
     "silent": {2: {"sensors": {"air": "silent"}}},
+    "no_number": {2: {"sensors": {"air": "no_number"}}},
     "differs": {2: {"sensors": {"air": "differs"}}},
     "last_index": {1: {"last": limits.LAST_INDEX}},
     "unreachable": {2: None},

@@ -1,0 +1,42 @@
+"""Decides whether a run may still wait for a reading. Loaded only during such a wait."""
+
+from raft.interpreter import MAY_USE_CLOCK
+from raft.loader import keep
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.schedules.daily import Daily
+    from raft.schedules.schedule import Schedule
+
+MARGIN_S = 10  # to take a shared lock, and to record the start
+
+
+def can_wait(schedule: "Schedule") -> bool:
+    """Whether waiting costs no run, of this schedule or of one that queues behind it."""
+    keep(__name__)
+    queue, margin_s = (schedule,), MARGIN_S
+    if schedule.shared:
+        lock = schedule.shared.job
+        queue = lock.sharers
+        margin_s += max([0] + [output.rest_ms for output in lock.outputs]) // 1000
+    return not any([0 <= left_s <= margin_s for one in queue for left_s in _deadlines(one)])
+
+
+def _deadlines(schedule: "Schedule") -> list:
+    """The seconds until each moment at which a run would be lost; negative if that has passed."""
+    record, view, timing = schedule.record, schedule.view, schedule.timing
+    due_s = timing.due_in_ms(record, view) // 1000
+    if record.result == "running":
+        rest_s = (timing.age_s(record, view) + due_s) // 2  # Half of the gap is left for the run.
+        late_s = timing.late_s + record.booked_s - timing.age_s(record, view)
+        return [max(0, due_s - rest_s), late_s] if record.booked_s else []
+    if due_s > 1:
+        return []
+    if MAY_USE_CLOCK and timing.IS_DAILY:
+        daily: Daily = timing  # type: ignore[assignment]
+        if not (view.utc and record.next_due):
+            return []
+        # Only its holder has the timetable. After half of the gap, rule 2 skips the next run.
+        gap_s = daily.after(record.next_due) - record.next_due if daily.timetable else -2
+        return [due_s + max(timing.late_s, MARGIN_S // 2), due_s + gap_s // 2, due_s + gap_s]
+    return [(due_s - 2) % record.every_s] if record.every_s else []

@@ -1,0 +1,93 @@
+"""Sensors that contradict each other: the majority is used, and the others are named."""
+
+from contextlib import contextmanager, suppress
+
+import pytest
+
+from host_tools.client import NotCommitted
+from host_tools.ops import restore
+from tests.product.scenes import running, until
+
+MAX_AGE_S = 20
+PROGRAM = f"""
+    node.sample = 35
+    node.air = node.reading("air", max_age_s={MAX_AGE_S}, tolerance=5, measure=lambda: node.sample)
+"""
+
+
+@contextmanager
+def sensors(folder, nodes=3, has_client=False, seed=1):
+    """Yields the cluster, and its boards with the source first."""
+    with running(folder, PROGRAM, nodes, has_client, seed=seed) as pump:
+        pump.simulation.run(15)
+        yield pump, sorted(pump.boards, key=lambda board: not board.node.air.is_source())
+
+
+def measure(boards, *samples):
+    for board, sample in zip(boards, samples, strict=True):
+        board.node.sample = sample
+
+
+def named(boards):
+    return [n for n, one in enumerate(boards) if one.node.about["sensors"]["air"] == "differs"]
+
+
+@pytest.mark.parametrize(
+    ("samples", "value", "faulty"),
+    [
+        ((0, 35, 35), 35, [0]),
+        ((35, 0, 35), 35, [1]),
+        ((0, 35, 70), 0, [1, 2]),
+        ((0, 4, 8), 0, [2]),
+        ((35, 35, 0, 0), 35, [2, 3]),
+        ((35, 35, 35, 0, 0), 35, [3, 4]),
+        ((0, 0, 35, 35, 35), 35, [0, 1]),
+    ],
+)
+def test_the_majority_is_used_and_never_blamed(tmp_path, samples, value, faulty):
+    with sensors(tmp_path, len(samples) - 1, True) as (pump, boards):
+        measure(boards, *samples)
+        for second in range(50):
+            pump.simulation.run(1)
+            assert {*named(boards)} <= {*faulty}
+            assert boards[0].node.air.value in ([35, samples[0]] if second < 30 else [value])
+
+        assert named(boards) == faulty
+
+
+@pytest.mark.parametrize("stuck", [0, 1])
+def test_an_outvoted_sensor_is_not_used_until_it_agrees_again(tmp_path, stuck):
+    with sensors(tmp_path) as (pump, boards):
+        boards.insert(0, boards.pop(stuck))
+        air = boards[0].node.air
+        measure(boards, 0, 35, 35)
+        until(pump, lambda: air.is_outvoted and air.value == 35)
+        measure(boards, 0, None, None)
+        assert not pump.simulation.run(30, lambda: air.value == 0) and air.value is None
+
+        measure(boards, 33, 35, None)
+        until(pump, lambda: not named(boards))
+        measure(boards, 33, None, None)
+        until(pump, lambda: air.value == 33)
+
+
+def test_sensors_vote_in_a_full_store_and_no_backup_has_their_key(tmp_path):
+    with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
+        assert client.keys("_sensors/") and not restore.exported(client, b"").entries
+        for size in 1000, 100, 0:
+            with suppress(NotCommitted):
+                for number in range(1000):
+                    client.put(f"{size}/{number}", "x" * size)
+        assert number < 999
+        measure(boards, 0, 35, 35)
+
+        until(pump, lambda: named(boards) == [0] and boards[0].node.air.value == 35)
+
+
+def test_a_key_of_the_user_with_the_same_name_is_left_alone(tmp_path):
+    with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
+        client.put("_sensors/air", "mine")
+        measure(boards, 0, 35, 35)
+        until(pump, lambda: named(boards))
+
+        assert client.get("_sensors/air") == b"mine"
