@@ -256,3 +256,30 @@ def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_repeats_no_ru
 
         # By the chip, the last run was an hour ago, so rule 2 skips the one in four hours.
         assert (doses(pump), record(pump).next) == (1, SIX + 2 * DAY_S)
+
+
+@pytest.mark.parametrize("server_late_s", [0, 10])
+def test_a_stopped_chip_gives_a_new_cluster_with_a_server_no_time(tmp_path, server_late_s):
+    program = f"""{dosing()}
+    @node.task
+    async def read_chip():
+        while True:
+            node.set_time({SIX - 12 * DAY_S})
+            await asyncio.sleep(20)
+    """
+    with running(tmp_path, program, 1, date=SIX - 50) as pump:
+        pump.simulation.time_server.is_on = False
+        pump.simulation.run(server_late_s)
+        pump.simulation.time_server.is_on = True
+        pump.simulation.run(60)
+
+        assert (doses(pump), record(pump).missed) == (1, 0)
+
+
+def test_a_running_chip_gives_a_new_cluster_the_time_while_its_server_is_silent(tmp_path):
+    with running(tmp_path, dosing(), 1, date=SIX - 20) as pump:
+        pump.simulation.time_server.is_on = False
+        pump.simulation.run(3)
+        read_chip(pump, 0, 2)
+
+        assert doses(pump) == 1

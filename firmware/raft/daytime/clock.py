@@ -86,10 +86,11 @@ class Clock(Timekeeper):
 
     def correct(self, utc_ms: int, source: str) -> bool:
         """Take a reading of one of this board's sources. Returns whether it is believed."""
-        from raft.daytime.readings import take_reading
+        from raft.daytime.readings import settle, take_reading
 
         is_believed = take_reading(self, utc_ms, source)
-        self.is_settled |= is_believed and self._is_first
+        if is_believed and self._is_first and not self.is_settled:
+            settle(self, 0)
         return is_believed
 
     def adopt(self, utc_ms: int, set_at: int, source: str) -> None:

@@ -85,6 +85,8 @@ def settle(clock, last_set_at: int) -> None:
     is_believed = clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S
     node, against = clock.node, "before the outage"
     if clock.source == CHIP and "server" in node.clock_config and node.events.uptime() < ROUTER_MS:
+        if not (last_set_at or clock.is_confirmed):
+            return  # No earlier time can show that the chip has stopped, but a second reading will.
         is_believed = -JUMP_S <= step_s <= SHORT_OUTAGE_S
         against += " (no reply from sntp yet)"
     if is_believed:
