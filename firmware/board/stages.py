@@ -86,6 +86,8 @@ def _start_parts(board: "Board", node: "Node") -> list:
     node.events = board.events
     node.facts.append(lives.facts)
     node.about["deployed"] = board.config.get("deployed", "")
+    if "source" in board.config:
+        node.about["source"] = board.config["source"]
     if board.gone_back:
         node.about["gone_back"] = board.gone_back
     if lives.trial:

@@ -27,7 +27,8 @@ The node reads `raft-node.json`, or failing that `config.json`, from its working
 - app: `name` of an app in `apps/`; other keys become `node.settings`. Default: none.
 - clock: `zone` (raft/daytime/timetable.py) and `server` (host and port, for SNTP). Default: none.
 - entry: the module that runs the app. Default: `apps.NAME`.
-- shared: what the board shares with the app: `wifi`, `rtc`, `files`. Default: none.
+- shared: what the board shares with the app: `wifi`, `rtc`, `files`, `timer`. Default: none.
+- source: identifies the app and its code, for the verdict (manual/protocol.md). Default: none.
 - floats: `inf` and `nan` settings, which JSON lacks: pairs of a path in `app` and that string.
   Default: none.
 - deployed: the deployment's mark, reported by the `board` event. Default: empty.

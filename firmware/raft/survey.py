@@ -4,7 +4,15 @@ import asyncio
 import json
 
 from raft import requests
-from raft.interpreter import IS_CLIENT, SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
+from raft.interpreter import (
+    IS_CLIENT,
+    MAY_USE_ESPNOW,
+    SMALL_HEAP,
+    draw,
+    sleep_ms,
+    ticks_diff,
+    ticks_ms,
+)
 from raft.limits import CLIENT_CODE_BYTES
 from raft.requests import NotCommitted
 from raft.schedules.ledger import PREFIX, Record
@@ -23,7 +31,11 @@ from raft.values.summaries import (
 )
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
-from raft.wire.udp import Endpoint
+from raft.wire.udp import SHORT_BYTES, Endpoint
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
 
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
 WAIT_MS = 500  # for the reply to one of them
@@ -103,7 +115,7 @@ async def _all_statuses(node, members: list) -> dict:
 
 
 def _add_heard(core, summaries: dict) -> None:
-    """A member can take part without sending a status: by ESP-NOW, or while it is short of heap."""
+    """A member can take part without sending a status, as one of 0.6.0 does by ESP-NOW."""
     if core.leading:
         for member, peer in core.peers.items():
             if member not in summaries and not peer.silent and (peer.match or peer.doubts):
@@ -143,15 +155,22 @@ async def _page(node, member: int, request: bytes):
 
         return status(node)
     address = node.clients.get(member)
-    return address and await _request(node, member, address, request)
+    reply = address and await _request(node, member, address, request)
+    if MAY_USE_ESPNOW and not reply and member in getattr(node.endpoint, "macs", ()):
+        reply = await _request(node, member, None, request)
+    return reply
 
 
 async def _request(node, member: int, address, request: bytes):
+    """address: None for ESP-NOW (board/radio/link.py)."""
     if node not in _callers:
         _callers[node] = caller_of(node)
     caller, number = _callers[node], draw(2, MAX_NUMBER)
-    endpoint = Endpoint(None, node.codec.buf)  # that buffer is free whenever a task runs
-    endpoint.joins = False  # the length field of a reply may include a pace
+    if MAY_USE_ESPNOW and not address:
+        endpoint: Any = _ByRadio(node.endpoint, member, node.codec.view)
+    else:
+        endpoint = Endpoint(None, node.codec.buf)  # that buffer is free whenever a task runs
+        endpoint.joins = False  # the length field of a reply may include a pace
     try:
         for _ in range(ATTEMPTS):
             endpoint.send(caller.frame(caller.request(member, STATUS, number, request)), address)
@@ -168,6 +187,35 @@ async def _request(node, member: int, address, request: bytes):
                 return _fault_in(reply[4])
     finally:
         endpoint.close()
+
+
+class _ByRadio:
+    """As much of an Endpoint as `_request` needs, to one member by ESP-NOW."""
+
+    _chunks: "list | tuple" = ()  # of the reply, since a small heap may have no block of its size
+
+    def __init__(self, link: "Any", member: int, buffer: memoryview) -> None:
+        self._link, self._member, self._buffer = link, member, buffer
+        link.callers += (self,)
+
+    def send(self, data: memoryview, address: None) -> None:
+        self._link.radio.send(data, address, self._link.macs[self._member])
+
+    def take_reply(self, frame: memoryview) -> None:
+        if frame[2] == self._member:
+            starts = range(0, len(frame), SHORT_BYTES)
+            self._chunks = [bytes(frame[at : at + SHORT_BYTES]) for at in starts]
+
+    def receive(self) -> "memoryview | None":
+        end = 0
+        for chunk in self._chunks:
+            self._buffer[end : end + len(chunk)] = chunk
+            end += len(chunk)
+        self._chunks = ()
+        return self._buffer[:end] if end else None
+
+    def close(self) -> None:
+        self._link.callers = tuple([one for one in self._link.callers if one is not self])
 
 
 def _fault_in(short_status: bytes) -> str:

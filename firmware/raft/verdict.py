@@ -28,6 +28,7 @@ PHRASES = {
     "lagging": "doesn't keep up",
     "app_failed": "has an app that has failed",
     "disabled": "has disabled its app or a task",
+    "rolled_back": "has fallen back to another version than the other boards run",
     "machine": "has a faulty state machine",
     "inconsistent": "differ in their keys and values",
     "diverged": "differ in their state machines",
@@ -46,6 +47,7 @@ PHRASES = {
     "clock": "disagree",
     "misfit": "has a value that its app doesn't allow",
     "failing": "keeps failing",
+    "ended": "has ended with an exception",
     "no_value": "has no current value",
     "no_sensor": "has no sensor that has delivered a sample yet",
     "silent": "delivers no samples",
@@ -88,6 +90,8 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
         else:
             sound.append((subject, one))
         problems += _board_problems(subject, one)
+        if one.gone_back and any([_is_left_behind(one, other) for other in summaries.values()]):
+            problems.append((subject, "rolled_back"))
     problems += _non_members(ids, listed, summaries) + _replica_problems(summaries)
     needed = len(voters) // 2 + 1
     if voting < needed or not leader or runs is None:
@@ -121,6 +125,19 @@ def _board_problems(board: str, one: "Summary") -> list:
     return problems
 
 
+def _is_left_behind(one: "Summary", other: "Summary") -> bool:
+    """Whether the other board runs the update that this one has rolled back.
+
+    An update that has failed on its first board has reached no other, and leaves no problem.
+    """
+    if not other.running or other.running[0] == one.running[0]:
+        return False
+    # Boards with options of their own never share a mark, so their code is compared too.
+    mark, version, app, checksum = other.running
+    has_other_app = app == one.running[2] and checksum != one.running[3]
+    return bool(mark == one.gone_back or version != one.running[1] or has_other_app)
+
+
 def _non_members(ids: list, listed, summaries: dict) -> list:
     types = {board: "no_member" for board in listed if ids}
     for one in summaries.values():
@@ -131,7 +148,7 @@ def _non_members(ids: list, listed, summaries: dict) -> list:
 
 def _fewest_able(everyone: list, sound: list) -> int:
     """The number of boards that can serve the job or the reading that has the fewest."""
-    able = [one for _, one in sound if not one.app_fault]
+    able = [one for _, one in sound if not (one.app_fault or one.ended)]
     fewest = len(able)
     for one in everyone:
         for name in one.uses:
@@ -182,6 +199,7 @@ def _app_problems(sound: list, is_time_named: bool) -> list:
     has_started: dict = {}  # by reading: whether any of its sensors has
     for board, one in sound:
         problems += [("task %s on %s" % (name, board), "failing") for name in one.failing]
+        problems += [("%s on %s" % (name, board), "ended") for name in one.ended]
         if one.no_values is not None:
             readers.append((board, one.uptime_ms, ["reading " + name for name in one.no_values]))
         if one.has_time is not None and not is_time_named:

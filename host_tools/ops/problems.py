@@ -37,6 +37,7 @@ TABLE = {
         "or check the network's MTU",
         "app_failed": "`raftctl logs BOARD` shows the traceback; the board retries by itself",
         "disabled": "see why with `raftctl logs BOARD`",
+        "rolled_back": "upgrade it with `raftctl deploy`, which shows why if that fails again",
         "machine": f"correct what its event `machine_fault` names {MACHINE_MANUAL}",
     },
     "two nodes": {
@@ -65,7 +66,11 @@ TABLE = {
         "ignores_pause": "that board's version is too old for this pause: upgrade it, or switch "
         "it off",
     },
-    "task": {"failing": "`raftctl logs BOARD` shows the traceback"},
+    "task": {
+        "failing": "`raftctl logs BOARD` shows the traceback",
+        "ended": "`raftctl logs BOARD` shows the traceback; catch that exception, or use "
+        "`@node.task`, which starts a task again",
+    },
     "setting": {"misfit": "`put` a value that `raftctl settings` shows as allowed"},
     "reading": {
         "no_value": "check its sensor and board, its range, and that the store has room",

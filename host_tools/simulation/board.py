@@ -133,7 +133,7 @@ class Board:
         running = now.read_text("utf-8").split("\n")[0] if now.exists() else ""
         folder = VERSIONS[running == VERSIONS[0]]
         self._install(folder, config, app, firmware)
-        now.write_bytes(f"{folder}\n{NEW}\n{running}\nupdate".encode())
+        now.write_bytes(f"{folder}\n{NEW}\n{running}\n{self._deployments}".encode())
         if self.node and self.boot and self.boot.can_stop():
             self.boot.loop.call_soon(self.boot.stop_and_reset)
         else:
@@ -149,6 +149,7 @@ class Board:
             _copy_app(app.parent, root)
             self.app_module = f"apps.{app.stem}"
             config = {**config, "app": {**config.get("app", {}), "name": app.stem}}
+            config |= {"source": app_folder.source_id(app, None)}
         if server := config.get("clock", {}).get("server"):
             self._time_server.listen(*server)
         self._deployments += 1

@@ -139,7 +139,8 @@ class Loop:
         return self._is_closed
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        if not self._is_closed and "exception" in context:
+        is_reported = self.on_task_error and isinstance(context.get("future"), KeptTask)
+        if not (self._is_closed or is_reported) and "exception" in context:
             self._on_error(context["exception"])
 
     # What the simulation calls

@@ -203,9 +203,7 @@ class Observer:
         if _is_unread(task):
             finding = self._as_finding(board, task._exception)
             earlier = self._failed_tasks.get(finding.subject)
-            if earlier and _is_unread(earlier[0]):
-                task.exception()  # or it would be printed again when it is freed
-            else:
+            if not (earlier and _is_unread(earlier[0])):
                 self._failed_tasks[finding.subject] = task, finding
             self.print_error(board, task._exception, "raises")
 

@@ -36,7 +36,7 @@ CALM_MS = 5000
 class Site:
     """Boards, and the access points in their range. lost: per mille of all frames.
 
-    expected: texts of those problems that a test causes on purpose.
+    expected: parts of the texts of those problems that a test causes on purpose.
     """
 
     expected = ()
@@ -78,7 +78,9 @@ class Site:
         if not board.log.exists():
             return
         watched.look()
-        problems = [one for one in watched.problems if one not in self.expected]
+        problems = [
+            one for one in watched.problems if not any(text in one for text in self.expected)
+        ]
         assert not problems, (problems, watched.last_words())
         with board.log.open("rb") as log:
             log.seek(self._read[board.id])

@@ -12,7 +12,7 @@ RADIO = 10  # as in micropython/on_air.py
 LOOK, CONNECT, DISCONNECT, TUNE = range(4)
 # As in micropython/espnow.py
 PORT, HEAD_BYTES, EVERYBODY, FRAME_US, BYTE_US = 7400, 13, b"\xff" * 6, 700, 8
-RING_BYTES, RING_HEAD_BYTES = 1392, 13  # as the firmware configures it; what each frame adds
+RING_BYTES, RING_HEAD_BYTES = 1456, 13  # as the firmware configures it; what each frame adds
 RETRIES_US = 60_000  # for a frame that no radio acknowledges, as on emulated chips
 STUBS_KB = 3  # of the interpreter's memory, for what stands in for the radio
 

@@ -73,6 +73,8 @@ def share(settings, events, tasks) -> None:
         install = getattr(sys.modules["board.app.app_" + name], "install")  # noqa: B009
         if name == "rtc":
             install(lives.record, RECORD_BYTES, lambda: lives.note_running(lives.running))
+        elif name == "timer":
+            install(tasks.dead_code(), tasks.keep_failure)
         elif name == "wifi":
             install(settings["wifi"], events, lambda: not tasks.parts)
         else:

@@ -15,7 +15,7 @@ from raft.wire.messages import MARK, MAX_DATAGRAM
 
 PIECE_BYTES = 250
 EVERYBODY = b"\xff" * 6
-RING_BYTES = 1392  # of heap, for frames that wait: the longest datagram of a small heap fits
+RING_BYTES = 1456  # of heap, for frames that wait: the longest datagram, a status, fits
 MAX_PEERS = 20  # of ESP-IDF; others get broadcasts
 MAX_PENDING = 20  # frames that the driver holds; with 32, `send` would block for up to 2 s
 LOST_MS = 3000  # without a send callback, which is longer than a scan: then none will come

@@ -13,13 +13,14 @@ from board.supervision.tasks import STEP_MS
 from raft.interpreter import MAY_JOIN, sleep_ms, ticks_diff
 from raft.limits import REVIEW_BYTES
 from raft.wire.handshake import Greeter
-from raft.wire.messages import CHANNEL, HELLO, heads_of
+from raft.wire.messages import CHANNEL, HELLO, HIDDEN, REPLY, STATUS, heads_of
 from raft.wire.udp import Endpoint
 
 NOWHERE = "espnow", 0  # the address of a peer that has no IP address yet
 DOUBT_STEPS = 16  # longer than an election
 START_STEPS = 64  # more after a start, when the heap has least room
 MAX_UNICASTS = 2  # to a peer that doesn't answer; then broadcasts, and UDP too
+MAX_REQUESTS = 3  # for the status, that wait; their senders repeat any others
 MAX_READS = 16  # of frames that complete no datagram, before the node has its turn again
 
 
@@ -42,6 +43,8 @@ class Link(Endpoint):
     NAME = "link"
     EVERY = 1  # step
     home = 0  # the channel that NVS has, unless `roaming` knows a newer one
+    callers: tuple = ()  # of raft/survey.py, which await a peer's status
+    _requests: tuple = ()  # for the status, each as (frame, MAC)
 
     def __init__(self, node, port: int, wifi) -> None:
         node.endpoint.close()
@@ -125,6 +128,14 @@ class Link(Endpoint):
             elif self.macs.get(peer) == self.radio.sender:
                 self._doubts = DOUBT_STEPS  # the peer repeats it
             return True
+        if frame[1] & ~HIDDEN == REPLY:
+            for caller in self.callers:
+                caller.take_reply(frame)
+            return True
+        if frame[1] & ~HIDDEN == STATUS:  # Its reply has to wait until the buffer is free.
+            if len(self._requests) < MAX_REQUESTS and self.radio.sender in self.macs.values():
+                self._requests += ((bytes(frame), self.radio.sender),)
+            return True
         was_asked = peer in asked
         if frame[1] != HELLO or not self.greeter.hear(bytes(frame), NOWHERE):
             return False
@@ -149,6 +160,11 @@ class Link(Endpoint):
         if MAY_JOIN:
             self._watch_network(core)
         self.greeter.step(STEP_MS)
+        if self._requests:
+            request, self._requests = self._requests[0], self._requests[1:]
+            from board.radio.statuses import reply_by_radio
+
+            reply_by_radio(node, self.radio, *request)
 
     def lacks_udp(self) -> bool:
         """Whether the board has a network, but reaches no peer there (board/radio/health.py)."""

@@ -51,15 +51,19 @@ class Tasks(Runner):
             self._untold = 0
             if self.lives.trial and not self.lives.trial.excuses(name, error):
                 return self.lives.trial.fail(error)
-            from board.supervision.failure import keep
-
-            keep(self, name, error)
+            self.keep_failure(name, error)
         except Exception:
             gc.collect()  # whoever failed has left it
             self._untold += 1
             if self._untold == UNTOLD and self.node:
                 # A program that has taken all memory gives it back by a new start alone.
                 self.node.failed(name, error)
+
+    def keep_failure(self, name: str, error: BaseException) -> None:
+        """Let `raftctl status` and `raftctl logs` show that exception."""
+        from board.supervision.failure import keep
+
+        keep(self, name, error)
 
     async def beat(self):
         """What its parts do, for ever."""

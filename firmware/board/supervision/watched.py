@@ -53,6 +53,26 @@ class Watched:
             report(node, self._tasks.lives.facts, self._mark, ms)
 
 
+class OwnTask(Watched):
+    """A task that the app has created. Nothing starts it again, so the verdict reports its end."""
+
+    is_of_job = False
+
+    def send(self, value: object, error: "BaseException | None" = None) -> object:
+        try:
+            return super().send(value, error)
+        except StopIteration:
+            raise
+        except Exception as e:
+            try:
+                from board.supervision.dead_tasks import note_dead_task
+
+                note_dead_task(self._tasks, self._mark[len(OWN) :].decode(), e, self.is_of_job)
+            except MemoryError:
+                pass  # The task's own exception must reach whoever awaits it.
+            raise e
+
+
 if IS_CPYTHON:
     from collections.abc import Coroutine
 
@@ -70,7 +90,13 @@ def watch_own_tasks(board, tasks) -> None:
         # MicroPython has a coroutine's name only in its text: <generator object 'name' at ...>
         words = repr(coroutine).split("'")
         name = getattr(coroutine, "__name__", words[len(words) > 1])
-        return Watched(tasks, OWN + name, coroutine)
+        if tasks.dead:
+            tasks.dead.pop("task " + name, None)
+        task = OwnTask(tasks, OWN + name, coroutine)
+        for job in (getattr(tasks.node, "known_jobs", None) or {}).values():
+            if job.task and job.task is asyncio.current_task():
+                task.is_of_job = True
+        return task
 
     if IS_CPYTHON:
         method = asyncio.BaseEventLoop.create_task

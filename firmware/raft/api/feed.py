@@ -18,6 +18,8 @@ class Feed:
     remembers (changes.py), it reports the keys whose values differ from those reported last.
     """
 
+    _subject = ""  # by which the verdict names its callback, while the last call has failed
+
     def __init__(self, node, prefix: bytes, decoded) -> None:
         self._node = node
         self._decoded = decoded
@@ -60,9 +62,18 @@ class Feed:
 
     async def call_each(self, call) -> None:
         async for key, value in self:
-            result = call(key, value)
-            if hasattr(result, "send"):  # a coroutine
-                await result
+            try:
+                result = call(key, value)
+                if hasattr(result, "send"):  # a coroutine
+                    await result
+            except Exception as e:  # The task starts again, but the app has lost this change.
+                if not getattr(e, "is_outage", False):
+                    self._subject = "on_change of " + self._prefix[:-1].decode()
+                    self._node.runner.dead_code()[self._subject] = None
+                raise
+            if self._subject:
+                self._node.runner.dead_code().pop(self._subject, None)
+                self._subject = ""
 
     def _changes(self):
         if IS_CLIENT:

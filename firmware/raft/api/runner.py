@@ -18,6 +18,7 @@ class Runner:
     node = on_stop = after_stop = None
     is_stopped = has_failures = False
     excused_ms = 0
+    dead: "dict | tuple" = ()  # see `dead_code`
 
     def __init__(self, events) -> None:
         self._events = events
@@ -62,6 +63,15 @@ class Runner:
             except Exception:  # such as no memory: it must not hide why the node stops
                 pass
         await sleep_ms(LET_GO_MS)
+
+    def dead_code(self) -> dict:
+        """The app's tasks and callbacks that an exception has ended, until they run again.
+
+        Each key is a subject for the verdict. Its value is the task, or None for a callback.
+        """
+        if self.dead == ():
+            self.dead = {}
+        return self.dead  # type: ignore[return-value]
 
     def failed(self, name: str, error) -> None:
         """Report what a task has raised."""

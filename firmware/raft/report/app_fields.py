@@ -21,7 +21,7 @@ def app_fields(node: "Node") -> dict:
             fields.update(declared.status_fields())
     if getattr(node, "readings", None):
         fields["uses"] = [reading.row[0] for reading in node.readings]
-    if runner and runner.has_failures:
+    if runner and (runner.has_failures or runner.dead):
         from raft.report.task_fields import task_fields
 
         fields.update(task_fields(node))

@@ -17,10 +17,12 @@ ORDER = (
     " machines checksum left_out unshown readings no_values failing troubles doubted idf_taken ",
     " settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s ",
     " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
-    " sensors uses locks ",
+    " sensors uses locks ended source ",
 )
 # These grow with the app, so a later page may end in the middle of one.
-DIVISIBLE = " unshown readings failing troubles settings outputs jobs active sensors uses locks "
+DIVISIBLE = (
+    " unshown readings failing troubles settings outputs jobs active sensors uses locks ended "
+)
 ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
 TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
 

@@ -1,4 +1,6 @@
-"""Names the tasks that keep failing, for a status. Loaded only after a task has failed."""
+"""Names the app's failing and dead code, for a status. Loaded only after an exception."""
+
+from raft.interpreter import IS_CPYTHON
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -6,7 +8,7 @@ if TYPE_CHECKING:
 
 WITHIN_MS = 3600000  # for three failures
 SLACK_MS = 30000
-NAME_CHARACTERS = 20
+NAME_CHARACTERS, SUBJECT_CHARACTERS = 20, 50
 
 
 def task_fields(node: "Node") -> dict:
@@ -17,7 +19,19 @@ def task_fields(node: "Node") -> dict:
             # A job's task has the job's key among its arguments, and job_fields.py reports on it.
             if not [key for key in args if type(key) is bytes and key in (node.known_jobs or ())]:
                 names.append(name[:NAME_CHARACTERS])
-    return {"failing": sorted(set(names))} if names else {}
+    fields = {"failing": sorted(set(names))} if names else {}
+    dead = dict(node.runner.dead)  # type: ignore[union-attr] # A timer may change it meanwhile.
+    if ended := [one[:SUBJECT_CHARACTERS] for one in sorted(dead) if is_unretrieved(dead[one])]:
+        fields["ended"] = ended
+    return fields
+
+
+def is_unretrieved(task: object) -> bool:
+    """Whether nobody has awaited that failed task. None stands for a callback."""
+    # Neither interpreter has a public way to ask that doesn't also retrieve the exception.
+    if IS_CPYTHON:
+        return getattr(task, "_log_traceback", True)
+    return getattr(task, "state", None) is None
 
 
 def _keeps_failing(now_ms: int, first: int, second: int, third: int) -> bool:

@@ -184,14 +184,14 @@ class Service:
             if 0 <= ticks_diff(node.now, self._short_since) < SHORTAGE_MS:
                 return  # The client sends its request again.
             if not drop_history_for(node, MIN_STATUS_BYTES):
-                return self.reply(request, messages.BUSY, self._short_status())
+                return self.reply(request, messages.BUSY, self.short_status())
         from raft.report import status
 
         self.reply(request, messages.OK, status.result_for(node, kind, payload))
         node.pass_time()
         self.told = (node.now, request.number) + recent
 
-    def _short_status(self) -> bytes:
+    def short_status(self) -> bytes:
         node, core = self.node, self._core
         return struct.pack(
             messages.SHORT_STATUS, core.role, core.term, core.commit, node.applied, core.log.last,

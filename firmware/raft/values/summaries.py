@@ -21,6 +21,10 @@ class Summary:
     misfits: "Sequence[str]" = ()  # the settings whose values don't fit
     doubted: "Sequence[str]" = ()  # two sources of time that disagree
     failing: "Sequence[str]" = ()  # tasks
+    ended: "Sequence[str]" = ()  # the tasks and callbacks that an exception has ended
+    # Its deployment's mark, its firmware's version, and the two parts of `source`; () on trial
+    running: "Sequence" = ()
+    gone_back = ""  # the mark of the update that it has rolled back
     uses: "Sequence[str]" = ()  # the readings that it declares
     no_values: "Sequence[str] | None" = None  # the readings that it lacks; None if it has none
     sensors: "Sequence[tuple]" = ()  # (reading, state)
@@ -99,6 +103,12 @@ def summary(status: "Mapping") -> Summary:
     one.misfits, one.doubted = status.get("settings", ())[1:], status.get("doubted", ())[:2]
     one.uptime_ms, one.checksum = status.get("uptime_ms", 0), status.get("checksum", ())
     one.sensors = sorted(status.get("sensors", {}).items())
+    if "ended" in status:
+        one.ended = status["ended"]
+    if status.get("deployed") and "trial" not in status:
+        app, _, checksum = status.get("source", "").partition(":")
+        one.running = status["deployed"], status.get("version"), app, checksum
+        one.gone_back = status.get("gone_back", "")
     if "uses" in status:
         one.uses, bits = status["uses"], status.get("no_values", -1)
         one.no_values = [name for number, name in enumerate(one.uses) if bits >> number & 1]

@@ -24,7 +24,7 @@ from host_tools.ui import tables
 
 ABOUT_JOBS = (
     *problems.TABLE["job"], *problems.TABLE["reading"], *problems.TABLE["sensor"],
-    "app_failed", "incomplete", "failing", "misfit", "no_time", "clock",
+    "app_failed", "incomplete", "failing", "ended", "misfit", "no_time", "clock",
 )  # fmt: skip
 UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 PART = r"(\d{1,9}(?:\.\d+)?) ?(s|min|m|h|d|w) ?"

@@ -27,7 +27,7 @@ from host_tools.raftlib import CLIENT
 from host_tools.toolchain import archive, building, symbols
 from host_tools.toolchain.analysis import tls
 from host_tools.toolchain.analysis.outputs import Output
-from host_tools.toolchain.apps import libraries
+from host_tools.toolchain.apps import app_folder, libraries
 from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
@@ -119,6 +119,9 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         if page_server.KEY in config["board"]:
             config["app"][page.SETTING] = page.config(described, member, secrets, made.entry)
             config["entry"] = page_server.MODULE
+        if app["name"]:
+            main = building.main_file(app["name"], described.folder)
+            config["source"] = app_folder.source_id(main, described.app)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:
@@ -160,7 +163,8 @@ def mark(config: Mapping[str, Any], micropython: str, project: Path) -> str:
 
     micropython: the version that it runs on.
     """
-    public = {key: value for key, value in config.items() if key not in ("id", "wifi", "deployed")}
+    unmarked = "id", "wifi", "deployed", "source"
+    public = {key: value for key, value in config.items() if key not in unmarked}
     public["ssid"] = config.get("wifi", {}).get("ssid")
     public["keys"] = [keys.number(key, config["cluster"]) for key in config["keys"]]
     if "credential" in config:

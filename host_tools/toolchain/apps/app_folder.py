@@ -3,6 +3,7 @@
 import hashlib
 import os
 from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from host_tools.config import tomlfile
@@ -104,6 +105,19 @@ def source(path: Path) -> bytes:
         if b"\0" in data or code.decode(errors="ignore").encode() != code:
             raise BuildError(str(e)) from e
         return data
+
+
+def source_id(main: Path, options: object) -> str:
+    """Identifies an app's code and common options on every kind of board. Raises BuildError.
+
+    It is a hash of the app's name, a colon, and a hash of the rest.
+    """
+    digest = hashlib.sha256(repr(options).encode())
+    for path, file in files(main.parent).items():
+        if path.endswith(CODE):
+            with suppress(BuildError):  # The build reports that, if the app needs the file.
+                digest.update(source(file) if path.endswith(".py") else read(file))
+    return f"{hashlib.sha256(main.stem.encode()).hexdigest()[:4]}:{digest.hexdigest()[:6]}"
 
 
 def too_many(sizes: dict[str, int], needed: Collection[str]) -> list[str]:

@@ -1,4 +1,4 @@
-"""The modules by which a board shares its radio, RTC memory and files with an app.
+"""The modules by which a board shares its radio, RTC memory, timers and files with an app.
 
 Each takes the place of a built-in module (board/app/app_*.py). They cost heap, so a board gets
 only those that its app is seen to need.
@@ -13,7 +13,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.mpy import compiler
 
-WIFI, RTC, FILES = ALL = "wifi", "rtc", "files"
+WIFI, RTC, FILES, TIMER = ALL = "wifi", "rtc", "files", "timer"
 CHANGING_THE_LINK = {"active", "connect", "disconnect", "config"}
 OFFERING_FILES = {"listdir", "ilistdir", "start_server", "listen"}
 
@@ -27,14 +27,16 @@ def needed(usage: Usage, has_unknown_modules: bool, board: Collection[str]) -> t
     wanted = {
         WIFI: uses_link and "offline" not in board,
         RTC: {"RTC", "memory"} <= named,
+        TIMER: {"Timer", "callback"} <= named | usage.texts,
         FILES: has_unknown_modules or reads_files and bool(OFFERING_FILES & named),
     }
     return tuple(name for name in ALL if wanted[name])
 
 
 def on_a_desk(sources: Mapping[str, Path]) -> list[str]:
-    """The same for an app that runs from its sources. Only the RTC's memory matters there."""
-    return [RTC] * _mentions(sources, ".memory(")
+    """The same for an app that runs from its sources. It has its own radio and files there."""
+    has_timers = all(_mentions(sources, word) for word in ("machine", "Timer", "callback"))
+    return [RTC] * _mentions(sources, ".memory(") + [TIMER] * has_timers
 
 
 def simulated(sources: Mapping[str, Path]) -> list[str]:

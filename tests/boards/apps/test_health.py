@@ -90,7 +90,7 @@ def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
         until_all_say(project, HEALTHY)
 
 
-def test_over_esp_now_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_path):
+def test_without_statuses_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_path):
     file = projects.make(tmp_path, ASKING) / "cluster.toml"
     file.write_text(file.read_text().replace("[cluster]", '[cluster]\nlink = "both"'))
     with Project(tmp_path) as project:

@@ -55,6 +55,8 @@ CASES = {
     "clock": {2: {"doubted": ["sntp", "owner", 900]}},
     "misfit": {2: {"settings": [True, "dose"]}},
     "failing": {2: {"failing": ["measure"]}},
+    "ended": {2: {"ended": ["task poll"]}},
+    "rolled_back": {1: {"deployed": "new"}, 2: {"deployed": "old", "gone_back": "new"}},
     "no_value": {2: {"readings": ["air"]}},
     "no_time": {2: {"clock": None}, 3: {"clock": [86400, 0, "sntp"]}},
     **{

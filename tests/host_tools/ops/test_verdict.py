@@ -181,3 +181,22 @@ def test_status_lists_a_voter_that_the_file_lacks(tmp_path):
     first, *_, row, advice = result.stdout.splitlines()
     assert result.exit_code == 0 and "node 3 doesn't answer" in first
     assert row.split() == ["3", "unreachable"] and "`raftctl remove 3`" in advice
+
+
+@pytest.mark.parametrize(
+    ("other", "is_left_behind"),
+    [
+        ({"source": "pump:1"}, False),
+        ({"source": "soil:2"}, False),
+        ({"source": "pump:2", "trial": True}, False),
+        ({"source": "pump:2"}, True),
+        ({"source": "soil:2", "version": "9.0.0"}, True),
+    ],
+)
+def test_a_rollback_among_boards_with_options_of_their_own(other, is_left_behind):
+    fallen = {"deployed": "old", "gone_back": "new", "source": "pump:1"}
+    nodes = statuses(ABLE | fallen, ABLE | {"deployed": "its own"} | other, ABLE)
+
+    found = verdict.judge(nodes, {}, [], {}).problems
+
+    assert found == [("node 1", "rolled_back")] * is_left_behind
