@@ -15,7 +15,7 @@ from host_tools.simulation import Simulation
 from tests.support.release import checked_out
 
 # Earlier releases run only as processes: see tests/processes/test_versions.py.
-RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb"
+RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"
 
 
 class Site:

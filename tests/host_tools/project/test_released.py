@@ -30,7 +30,7 @@ from tests.support.largest import largest
 from tests.support.release import checked_out
 
 # Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0), f0dcf43c (0.3.0),
-# dbdb890e (0.4.0) and 591acdcb (0.5.0)
+# dbdb890e (0.4.0), 591acdcb (0.5.0) and a132bb72 (0.6.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -45,7 +45,7 @@ COMMANDS = {
     "erase": "--backup --port --yes",
     "export": "--cluster --output --timeout -o",
     "firmware": "--cluster --json --version",
-    "flash": "--backup --baud --board --firmware --json --keep-bluetooth --port --release-bluetooth --wipe",
+    "flash": "--backup --baud --board --firmware --json --keep-bluetooth --port --release-bluetooth --wipe --yes",
     "get": "--cluster --json --node --prefix --raw --stale --timeout",
     "import": "--cluster --dry-run --force --lock --prune --timeout",
     "init": "--board --channel --cluster --desk --force --link --name --nodes --port --ssid --starter",
@@ -81,7 +81,7 @@ COMMANDS = {
     "view": "--browser --cluster --desk --interpreter --listen --no-browser --no-listen --nodes --port --record --slow",
     "watch": "--after --cluster --json --timeout",
 }
-TARGETS = "bench boards clean demo deploy doctor erase firmware flash help init lint micropython monitor proof raftctl repl screenshots selftest setup soak status test test-all test-app test-core test-home-assistant test-oldest test-power test-sample test-windows up view"
+TARGETS = "bench boards clean demo demo-boards deploy doctor erase firmware flash help init lint micropython monitor proof raftctl repl screenshots selftest setup sizes soak status test test-all test-app test-core test-home-assistant test-oldest test-power test-sample test-windows up view"
 CLIENT = {
     "Client": "add add_member advice busy_nodes cas close cluster delete get job_history jobs keys leader local lock members pause_job promote put recover remove_member run_job short_statuses statuses stop_job timeout transfer ttls unlock unpause_job watch",
     "Watch": "advice after busy_nodes close cluster leader short_statuses timeout",
@@ -114,7 +114,7 @@ METHODS_FOR_APPS = {
 }
 # Of host_tools.testing: methods with their parameters, and attributes
 TESTING = {
-    "Project": "__init__(path,seed,check,date) cut_router() delete(key) driving(pin,level) get(key,default) jump(seconds,minutes,hours,days) jump_to_run(name,seconds) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) runs(name) set(key,value,ttl_s) wait_for(condition,seconds)",
+    "Project": "__init__(path,seed,check,date) cut_router() delete(key) driving(pin,level) get(key,default) health() jump(seconds,minutes,hours,days) jump_to_run(name,seconds) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) runs(name) set(key,value,ttl_s) wait_for(condition,seconds)",
     "Board": "cut_link() cut_power() fail_sensors() pin(number) restart() restore_link() restore_power() restore_sensors() set_input(pin,level) set_reading(pin,name,value) stall(seconds)",
     "Finding": "__init__(type,subject,message,ms,timeline,detail)",
     "Run": "__init__(name,number,date,result,boards,seconds)",
@@ -123,8 +123,8 @@ PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
-STATUS_KEYS = "applied cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan no_sample old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
+STATUS_KEYS = "app applied checksum cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
 JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc lock_paused_s missed name next_in_s next_utc paused_s problem reason result runs"
 DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
 
@@ -198,7 +198,7 @@ def public_names(body):
                 yield name, node
 
 
-@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb"])
+@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"])
 def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path, commit):
     lost = []
     for file in (checked_out(tmp_path, commit) / "firmware" / "raft").glob("[a-z]*.py"):
@@ -272,7 +272,7 @@ def test_a_simulation_is_reported_with_its_released_keys(starter):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e", "591acdcb"])
+@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"])
 def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path, commit):
     release, project = checked_out(tmp_path / "release", commit), tmp_path / "project"
     project.mkdir()
