@@ -6,7 +6,7 @@ from typing import NamedTuple
 from tests.product.comparison.intended import INTENDED, Change
 from tests.product.comparison.scenario import BOARD_FAULTS, Scenario
 from tests.product.comparison.seeds import repetition
-from tests.product.comparison.versions import NAMES, Version
+from tests.product.comparison.versions import Version
 
 # Each quantity has a tolerance for a calm run, and an addition for each fault of a board.
 TOLERANCES = {
@@ -42,8 +42,7 @@ def compare(
     scenario: Scenario, old: Version, new: Version, table: Sequence[Change] = INTENDED
 ) -> list[Difference]:
     """Return the differences that the table lists, and the others that every repetition shows."""
-    between = NAMES[NAMES.index(old.name) + 1 : NAMES.index(new.name) + 1]
-    changes = [one for one in table if one.version in between and one.applies_to(scenario)]
+    changes = [c for c in table if c.separates(old.name, new.name) and c.applies_to(scenario)]
     listed, unlisted = [], []
     for difference in _in_one_run(scenario, old, new):
         change = next((one for one in changes if one.allows(difference.effect)), None)

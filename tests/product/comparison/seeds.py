@@ -10,6 +10,7 @@ from tests.product.generated import apps as generated_apps
 SHAPES = (1, 0), (1, 1), (3, 0), (3, 0), (3, 0)  # The numbers of nodes and of client boards.
 LAST_LINE = "\nnode.run()\n"
 AFTERMATH_S = 65  # The time after the last fault allows for a takeover, a run and an alarm.
+REST_S = 60  # A job that has exceeded `max_on_s` runs again only after this time.
 JITTER_S = 2
 
 
@@ -45,6 +46,8 @@ def scenario_of(seed: int) -> Scenario:
     faults = _board_faults(scenario, random)
     events = sorted([*scenario.events, *_defects(scenario, random), *faults])
     end_s = max([30, *(fault.at_s for fault in faults)]) + AFTERMATH_S
+    if scenario.has("max_on_s below two runs"):
+        end_s += REST_S
     return replace(scenario, source=scenario.source + LAST_LINE, events=events, end_s=end_s)
 
 

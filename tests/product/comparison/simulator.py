@@ -192,8 +192,6 @@ def measure(scenario: Scenario, is_traced: bool) -> Measurements:
     config = replace(config, heartbeat_ms=200, election_ms=(600, 1200))
     if scenario.has_sntp:
         config = replace(config, clock=Clock(server=("time.example", 123)))
-    else:
-        config = replace(config, clock=Clock())
     with Simulation(config, scenario.seed) as simulation:
         return Site(simulation, scenario, is_traced).play()
 
