@@ -1,15 +1,31 @@
-"""Finds damage to a log in files that NOR flash's rule would take for a torn write.
+"""Tells damage at the end of a log in files from a torn write.
 
-A disk rewrites whole blocks, so a power cut can also destroy what was acknowledged before.
+NOR flash's rule takes any broken end for a torn write. A disk rewrites whole blocks, so it can also
+destroy what was acknowledged before. But its torn writes have a shape: any of their blocks, or all
+bytes from some point on, still have the old contents. Anything else is damage.
 """
 
-from raft.interpreter import IS_CPYTHON
+from binascii import crc32
+
 from raft.storage.recovery import _VOTE_UNKNOWN, journal_in
 from raft.storage.repair import _flipped_bit
-from raft.storage.sector import BLANK, HEADER_BYTES, RECORD_BYTES, SECTOR_BYTES
+from raft.storage.sector import (
+    BLANK,
+    ENTRY,
+    FIRST,
+    HEADER_BYTES,
+    JOURNAL_MAGIC,
+    MAGIC,
+    MAX_RECORD_BYTES,
+    RECORD_BYTES,
+    SECTOR_BYTES,
+    SNAPSHOT,
+    Reader,
+)
 from raft.storage.store import Store
 
-CARD_BLOCK_BYTES = 512
+BLOCK_BYTES = 512  # Every disk's blocks are a multiple of this.
+CRC_BYTES = 4
 
 
 def damaged_sectors(store: Store, reached: int = -1) -> list:
@@ -18,25 +34,69 @@ def damaged_sectors(store: Store, reached: int = -1) -> list:
         return []  # An interrupted start was rewriting sectors, and this one will finish that.
     if store.torn and not _has_lost_nothing(store):
         return [store.newest % store.sectors]
-    reader, following = store.reader, (store.newest + 1) % store.sectors
-    reader.open(following)
-    is_sound = reader.has_header() or reader.buf[:HEADER_BYTES] == BLANK * HEADER_BYTES
-    # A journal clears the first four bytes of a sector before it erases that.
-    is_sound = is_sound or not any(reader.buf[:4]) and any(reader.buf[4:HEADER_BYTES])
-    return [] if is_sound and reached <= store.newest else [following]
+    following = (store.newest + 1) % store.sectors
+    store.reader.open(following, store.newest + 1)
+    return [following] if reached > store.newest or _has_damaged_header(store.reader) else []
+
+
+def _has_damaged_header(reader: Reader) -> bool:
+    """Whether the sector behind the log's end may have been a part of the log."""
+    if reader.has_header():
+        return False
+    header = bytes(reader.buf[:HEADER_BYTES])
+    written = header.rstrip(BLANK)
+    # An erase was cut short, or the clearing of four bytes with which a journal prepares one.
+    if header[0] in (0, 0xFF) and header[3] in (0, 0xFF, MAGIC[3]):
+        return not any(header[4:])
+    starts_well = MAGIC.startswith(written[:4]) or written.startswith(JOURNAL_MAGIC)
+    return not starts_well or len(written) == HEADER_BYTES or reader.is_record(HEADER_BYTES)
 
 
 def _has_lost_nothing(store: Store) -> bool:
-    """Whether the broken record at the end can be repaired, or was never written to its end."""
+    """Whether the broken record at the end can be repaired, or was never written completely."""
     reader, at = store.reader, store.ends[store.newest % store.sectors]
     if at + RECORD_BYTES > SECTOR_BYTES:
         return True  # No record fits there.
     store.opens(store.newest)
-    # MicroPython's FAT writes block by block, while an operating system writes a page at once.
-    last = at + RECORD_BYTES + reader.data_bytes(at) - 1
-    if not IS_CPYTHON and last < SECTOR_BYTES and reader.is_blank(last - last % CARD_BLOCK_BYTES):
-        return True
-    return _flipped_bit(reader, at) >= 0
+    return _is_torn(reader, at, store.newest) or _flipped_bit(reader, at) >= 0
+
+
+def _is_torn(reader: Reader, at: int, sequence: int) -> bool:
+    size = RECORD_BYTES + reader.data_bytes(at)
+    longest = min(MAX_RECORD_BYTES, SECTOR_BYTES - at)
+    written = _read(reader, at, min(_first_gap(reader, at) - at, longest))
+    if written and not ENTRY <= written[0] & ~FIRST <= SNAPSHOT:
+        return False
+    if len(written) < 4:
+        return True  # Even the length is incomplete.
+    if not len(written) < size <= longest:
+        return False
+    # A whole record looks cut short if its length is damaged, or if its CRC ends like blank bytes.
+    if len(written) >= RECORD_BYTES:
+        length = (len(written) - RECORD_BYTES).to_bytes(2, "little")
+        if written.endswith(_crc(written[:2] + length + written[4:-CRC_BYTES], sequence)):
+            return False
+    return _crc(written[: size - CRC_BYTES], sequence).startswith(written[size - CRC_BYTES :])
+
+
+def _first_gap(reader: Reader, at: int) -> int:
+    """The offset, from `at` on, of the first blank block or of the sector's blank end."""
+    while at < SECTOR_BYTES:
+        block = _read(reader, at, BLOCK_BYTES - at % BLOCK_BYTES)
+        written = len(block.rstrip(BLANK))
+        if not written or reader.is_blank(at + len(block)):
+            return at + written
+        at += len(block)
+    return at
+
+
+def _read(reader: Reader, at: int, size: int) -> bytes:
+    start = reader.see(at, size)
+    return bytes(reader.view[start : start + size])
+
+
+def _crc(data: bytes, sequence: int) -> bytes:
+    return crc32(data, sequence).to_bytes(CRC_BYTES, "little")
 
 
 def record_damage(store: Store) -> None:

@@ -49,7 +49,8 @@ class FileDevice:
         self._file: Any = None
         try:
             with open(path + "/" + NEWEST_FILE, "rb") as file:
-                self.reached = -1 if self.is_new else int(file.read(10))
+                first, second = file.read(10), file.read(10)
+            self.reached = -1 if self.is_new else min(int(first), int(second or first))
         except (OSError, ValueError):
             self.reached = -1
 
@@ -85,7 +86,8 @@ class FileDevice:
     def _save_reached(self, sequence: int) -> None:
         self.reached, path = sequence, self.path + "/" + NEWEST_FILE
         with open(path, "r+b" if exists(path) else "wb") as file:
-            file.write(b"%10d" % sequence)
+            # A torn write can turn 19 into 29 on its way to 20, but only in one of two copies.
+            file.write(b"%10d%10d" % (sequence, sequence))
             sync(file)
 
     def short_files(self) -> list:

@@ -167,6 +167,20 @@ def test_a_newest_file_that_was_overwritten_is_damage():
                 assert Store(opened(folder, SECTORS), 1).doubt == Store.ALL
 
 
+def test_a_torn_note_of_the_newest_sector_names_no_later_one():
+    with Folder() as folder:
+        device = written(folder)
+        for old, new in (9, 10), (19, 20), (-1, 20), (199, -1):
+            device._save_reached(new)
+            with open(folder + "/raft.newest", "rb") as file:
+                data = file.read()
+            for size in range(len(data) + 1):
+                device._save_reached(old)
+                overwrite(folder + "/raft.newest", 0, data[:size])
+                assert opened(folder, SECTORS).reached <= max(old, new)
+            assert opened(folder, SECTORS).reached == new
+
+
 def test_a_flipped_bit_and_an_erase_by_the_node_are_no_damage():
     with Folder() as folder:
         device = written(folder)
