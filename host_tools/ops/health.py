@@ -72,7 +72,7 @@ def _node(node: int, status: Mapping[str, Any]) -> Iterator[Trouble]:
     where, behind, taken = f"node {node}", status.get("behind"), status.get("idf_taken")
     if doubt := status.get("doubt"):
         why = "its flash was wiped, replaced or damaged, and may have lost a vote"
-        until = "all other nodes have answered a leader"
+        until = "a leader has brought it up to date"
         if doubt != Store.ALL:
             why = f"it is new or its flash was damaged: it needs entries up to {doubt}"
             until = f"these are committed, or {until}"

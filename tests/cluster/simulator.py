@@ -423,8 +423,9 @@ class World:
         return board if self._may_lose(board) else None
 
     def _may_anybody_lose(self) -> bool:
-        """Whether all are sound: all others must be, when one loses something."""
-        return all(is_sound(board) for board in self.boards)
+        """Whether a majority stays sound if one more node loses something."""
+        unsound = sum(not is_sound(board) for board in self.boards)
+        return not unsound or 2 * (unsound + 1) < len(self.boards)
 
     def _may_lose(self, board: Board) -> bool:
         """Whether this one may be the one."""

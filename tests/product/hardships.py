@@ -122,12 +122,13 @@ def _write_until(run, is_done):
 
 
 def damage(run):
-    """One bit flips on any number of nodes, or a few bytes are garbled on one of three or more."""
+    """One bit flips on any number of nodes, or a few bytes are garbled on a minority."""
     random, nodes = run.simulation.random, run.nodes()
     if not run.wait(10, lambda: all(b.node and not b.node.core.doubt for b in nodes)):
         return
+    minority = max(1, min((len(b.node.core.members.voters) - 1) // 2 for b in nodes))
     is_garbled = len(nodes) >= 3 and random.random() < 0.5
-    victims = random.sample(nodes, 1 if is_garbled else random.randint(1, len(nodes)))
+    victims = random.sample(nodes, minority if is_garbled else random.randint(1, len(nodes)))
     for board in victims:
         if (at := _place_to_damage(board.node.store, random)) is not None:
             run.note(f"node {board.id}: byte {at} is {'garbled' if is_garbled else 'flipped'}")

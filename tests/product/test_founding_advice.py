@@ -12,7 +12,8 @@ from host_tools.ops.deploy.outcome import DeployError
 from host_tools.ops.ota import Reached
 from host_tools.ops.salvage import replay
 from host_tools.ops.survey import Survey
-from tests.product.test_foundings import begin_afresh, grow, site_of
+from tests.product.sites import site_of
+from tests.product.test_foundings import begin_afresh, grow
 
 
 def remedy_of(site):

@@ -151,6 +151,12 @@ class Voting(State):
             return m.log_term > self.log.last_term
         return m.index >= self.log.last
 
+    def _may_elect(self, m):
+        if self.doubt and m.src == self.partner:
+            # Entries that the partner lacks aren't committed, unless they have removed it.
+            return m.src in self.members.voters or self._up_to_date(m)
+        return self._up_to_date(m) and self._has_vote()
+
     def _handle_pre_vote(self, m):
         if self.leader != NOBODY and m.src not in self.members.ids:
             if 0 < self.members_index <= self.commit:
@@ -158,7 +164,7 @@ class Voting(State):
                 return
         if self._hears_leader(m.src):
             return
-        granted = m.term > self.term and self._up_to_date(m) and self._has_vote()
+        granted = m.term > self.term and self._may_elect(m)
         reply = self.new(self.after, PRE_VOTE_REPLY, m.src)
         reply.term = m.term if granted else self.term
         reply.index = 1 if granted else 0
@@ -170,7 +176,7 @@ class Voting(State):
             self._draw_timeout()
 
     def _handle_vote(self, m):
-        granted = self.vote in (NOBODY, m.src) and self._up_to_date(m) and self._has_vote()
+        granted = self.vote in (NOBODY, m.src) and self._may_elect(m)
         granted = granted and self.leader == NOBODY  # nobody can win a term that has a leader
         # The term may have come by another way, and the leader before it have a lease.
         granted = granted and (m.ctx or not self._hears_leader(m.src))

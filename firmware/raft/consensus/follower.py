@@ -154,8 +154,10 @@ class Following(Voting):
     def _know_commit(self, index):
         self.commit = index
         # A leader that has had so much committed without a node in doubt holds all that it may
-        # ever have acknowledged.
-        if index >= self.doubt:
+        # ever have acknowledged. So does a partner's log, up to its own term and its commit index.
+        if index >= self.doubt or (
+            self.partner and index >= self._told_commit and self.log.last_term == self.term
+        ):
             self.doubt = 0
 
     def _handle_snapshot(self, m):
@@ -214,6 +216,7 @@ class Following(Voting):
         As after damage to the flash, the node has no vote until it has caught up (write_out.py).
         """
         self.doubt = self._saved_doubt = doubt
+        self.partner = NOBODY
         self._doubt_number = self._draw(1, MAX_NUMBER)
         self.log.restart_behind(self.log.snapshot())
         self.members_index = 0
@@ -228,6 +231,7 @@ class Following(Voting):
     def distrust_log(self) -> None:
         """The log is an older copy, so the node may have lost any vote and any entry."""
         self.doubt = MAX_NUMBER
+        self.partner = NOBODY
         self._doubt_number = self._draw(1, MAX_NUMBER)
         self._follow(self.term, NOBODY)
 
@@ -247,9 +251,8 @@ class Following(Voting):
         reply.ctx = m.ctx
 
     def _handle_trust(self, m):
-        # All other voters were in this term when this doubt was there, so it can't have voted
-        # or acknowledged anything in a later one; and what it may have acknowledged before, it
-        # holds by now.
+        # The leader has made sure that no lost vote can count (`Leading._vouch`), and `m.index`
+        # covers every entry that this node may have acknowledged.
         if not self.doubt or m.ctx != self._doubt_number:
             return
         if m.src == self.leader and m.index <= self.log.durable:

@@ -242,26 +242,26 @@ class Leading(Reconfiguring):
             self.others_wait = True
 
     def _vouch(self, peer, m):
-        """A node in doubt holds `m.index`: trust it once all voters have been heard since."""
+        """Trust a node in doubt, which holds `m.index`, once no vote that it has lost can count.
+
+        That is so when a later entry is committed without it, or when all other voters have
+        replied since. manual/storage.md, "Why that is safe", has the argument.
+        """
+        last = peer.doubt_last
         # What it has promised may matter in the last configuration, as long as that isn't settled.
-        if m.index < peer.doubt_last or self.changes():
+        if m.index < last or self.changes():
             return
-        for voter in self._voters:
+        for voter in self._voters if self.core.commit <= last else ():
             if voter != m.src and self._answered(voter) <= peer.doubt_round:
-                is_missing = self._checked_ms and not self.peers[voter].steady
-                if is_missing and self.log.last == peer.doubt_last:
-                    self._log_nothing()
+                if self._checked_ms and not self.peers[voter].steady and self.log.last == last:
+                    try:
+                        self.propose(NOOP, b"")  # A quiet cluster would commit nothing.
+                    except Refused:
+                        pass  # The node's next reply brings another attempt.
                 return
         trust = self.core.new(self.core.after, TRUST, m.src)
-        trust.index = peer.doubt_last
+        trust.index = last
         trust.ctx = peer.doubt_number
-
-    def _log_nothing(self) -> None:
-        """A late founder that not all voters can vouch for waits for one more commit."""
-        try:
-            self.propose(NOOP, b"")
-        except Refused:
-            pass  # again at its next reply
 
     def _learn_commit(self, src, commit):
         """Take over a higher commit index that another node knows. Returns whether it can be true.

@@ -70,7 +70,7 @@ class State:
     configuration; without any it waits until a leader counts it in. log: see memory_log.py. term,
     vote: as they are durable. draw(low, high): a random int, both ends included. doubt: an index
     up to which the node may have acknowledged entries that its flash has lost, as it is durable.
-    Until it knows of a commit that reaches there, or all others vouch for it, it doesn't vote or
+    Until it knows of a commit that reaches there, or a leader vouches for it, it doesn't vote or
     stand, and its answers don't count. lease: whether a leader may answer reads by it; the same
     on all nodes. remove_dead_ms: as a leader, take the vote from whom it hasn't heard for so
     long, but leave `least_voters`; 0: never.
@@ -81,6 +81,9 @@ class State:
     # snapshot of its own, and that one from its leader may take instead.
     overfull_sectors = 0
     admit = None  # or called with the data of each command before it is proposed; raises Refused
+    # The only other member, if that has an intact log and so every committed entry. A node in doubt
+    # votes for its partner and counts for it, since the two have no majority otherwise.
+    partner = NOBODY
 
     def __init__(
         self, node, founders, log, term, vote, draw, heartbeat_ms=HEARTBEAT_MS,
@@ -204,7 +207,7 @@ class State:
 
     def _answer(self, dst, kind, doubt_kind):
         """An answer to a leader, of the one kind or, of a node in doubt, of the other."""
-        if not self.doubt:
+        if not self.doubt or dst == self.partner:
             return self.new(self.after, kind, dst)
         reply = self.new(self.after, doubt_kind, dst)
         reply.commit = self._doubt_number

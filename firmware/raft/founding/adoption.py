@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from raft.runtime.wiring import Wiring
 
 MAX_STEP = 1 << 16  # by which an id falls when founders begin again
+MAX_LEFT_IDS = 6
 
 
 def consider(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
@@ -46,9 +47,14 @@ def _join(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     members, replies = node.core.members, node.greeter.replies
     is_founder = LATE < own.stage < WRITTEN
     has_waited = replies.get(peer) == NOT_MET
-    replies[peer] = NOT_MET if is_founder and node.id in theirs.absent else MET
+    # A founding that this very log has left for another has met no log that is lost.
+    has_lost_nothing = node.id in theirs.absent or theirs.id in node.greeter.left_ids
+    replies[peer] = NOT_MET if is_founder and has_lost_nothing else MET
     heard = [id for id in members.voters if replies.get(id, AWAITED) != AWAITED]
-    if is_founder and theirs.vouches == PARTNER and heard == [peer] and len(members.ids) == 2:
+    is_pair = theirs.vouches == PARTNER and heard == [peer] and len(members.ids) == 2
+    if is_pair and node.core.doubt:
+        _adopt(node, theirs, LATE)
+    elif is_pair and is_founder:
         # Of two members, each has every acknowledged write. A leader still counts on the lost
         # log, but soon steps down without this node.
         if theirs.stage != LEADING:
@@ -78,6 +84,8 @@ def _agree(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """
     if (theirs.stage, -theirs.id) <= (own.stage, -own.id):
         return
+    if own.id != UNMARKED:
+        node.greeter.left_ids = (own.id,) + node.greeter.left_ids[: MAX_LEFT_IDS - 1]
     if theirs.stage == VOTING or theirs.id == UNMARKED or node.id in theirs.absent:
         _adopt(node, theirs, theirs.stage)
     elif peer in node.core.members.ids:
@@ -96,6 +104,8 @@ def refound(node: "Wiring") -> None:
 
 def _adopt(node: "Wiring", claim: Claim, stage: int) -> None:
     """A new incarnation ends all sessions, so each peer is checked against the new id."""
+    if stage not in (FRESH, VOTING):
+        node.greeter.left_ids = ()
     claim.absent = [id for id in claim.absent if id != node.id]
     save(node, claim, stage)
     if not node.core.log.last:

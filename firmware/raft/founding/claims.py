@@ -85,6 +85,7 @@ def is_familiar(node: "Wiring", peer: int, claim: bytes) -> bool:
         record_of(own, WRITTEN) == record_of(theirs, WRITTEN)
         and has_joined(node, own, peer)
         and peer not in node.greeter.foreign
+        and not (core.doubt and theirs.vouches == PARTNER)
         and (core.term, core.log.last) >= (theirs.term, theirs.index)
     )
     keep(__name__, not is_same)  # Otherwise meeting.py would load a second copy.

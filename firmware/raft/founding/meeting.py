@@ -4,6 +4,7 @@ from raft.founding.claims import (
     FRESH,
     LATE,
     LEADING,
+    PARTNER,
     UNMARKED,
     VOTING,
     WRITTEN,
@@ -39,6 +40,8 @@ def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
             node.greeter.replies[peer] = EMPTY
         note_present(node, own, peer, theirs)
         _check_age(node, peer, theirs)
+        if node.core.doubt and _is_partner(node, peer, theirs):
+            node.core.partner = peer
     will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
     is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
     note_foreign(node, peer, theirs.stage if is_foreign else 0)
@@ -71,6 +74,15 @@ def note_foreign(node: "Wiring", peer: int, stage: int) -> None:
     if stage:
         foreign[peer] = has_led or stage == LEADING
         node.greeter.foreign_checks = FOREIGN_CHECKS
+
+
+def _is_partner(node: "Wiring", peer: int, theirs: Claim) -> bool:
+    """Whether the peer is the only other member, and so has every committed entry.
+
+    One that leads may still count on the lost entries, but soon steps down. One that the
+    configuration doesn't list may have been removed by a lost entry.
+    """
+    return theirs.vouches == PARTNER and theirs.stage != LEADING and peer in node.greeter._places
 
 
 def _check_age(node: "Wiring", peer: int, theirs: Claim) -> None:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 # What a node with an empty log has learnt from a peer, in `Greeter.replies`
 AWAITED = 0  # The cluster exists, so this voter has to reply before it can be founded afresh.
 EMPTY = 1  # The peer knows of no entries that this node could have lost.
-NOT_MET = 2  # Its founding has entries, and this node is a founder that it has never met.
+NOT_MET = 2  # Its founding has entries, and has never met an earlier log of this founder.
 MET = 3  # Its founding may have entries, and may have relied on a log of this node.
 
 

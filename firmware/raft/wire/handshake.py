@@ -60,6 +60,7 @@ class Greeter:
     foreign: for each peer with entries of another founding, whether it leads (raft/founding/).
     foreign_checks: for how many more checks of who is silent such a peer counts as running.
     replies: what a node with an empty log has learnt from each peer (raft/founding/voting.py).
+    left_ids: the latest foundings that it has left with an empty log (raft/founding/adoption.py).
     """
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
@@ -67,6 +68,7 @@ class Greeter:
         self.forged = self.refused = self.foreign_checks = 0
         self.foreign = {}
         self.replies = {}
+        self.left_ids = ()
         self._node = node
         self._seal = seal
         self._endpoint = endpoint

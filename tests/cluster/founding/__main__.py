@@ -1,10 +1,11 @@
-"""Search all states of a founding: `python -m tests.cluster.founding`."""
+"""Search and walk the states of a founding: `python -m tests.cluster.founding`."""
 
 import argparse
 import sys
 from pathlib import Path
 
-from tests.cluster.founding.search import LARGE, QUICK, search
+from tests.cluster.founding.search import LARGE, QUICK, Broken, search
+from tests.cluster.founding.walk import SIZES, walks
 from tests.support.options import write_figures
 
 
@@ -20,6 +21,13 @@ def main():
         print(f"{name}: {bounds}: {result.states:,} states", flush=True)
         if result.broken:
             print(f"{result.broken}:", *result.script, sep="\n  ")
+            return 1
+    seeds = range(20 if chosen.quick else 2000)
+    for size in SIZES:
+        try:
+            print(f"{len(seeds):,} walks of {size} nodes: {dict(walks(size, seeds))}", flush=True)
+        except Broken as e:
+            print(f"{e.args[0]}:", *e.args[1], sep="\n  ")
             return 1
     write_figures({"founding.states": total}, chosen.json)
     return 0

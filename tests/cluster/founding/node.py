@@ -34,6 +34,7 @@ class State(NamedTuple):
     admitted: frozenset = frozenset()
     foreign: tuple = ()
     replies: tuple = ()
+    left_ids: tuple = ()
 
     @property
     def claim(self):
@@ -61,8 +62,9 @@ class Node:
         self.store = SimpleNamespace(founding=state.founding, save_founding=self._save)
         self.seal = SimpleNamespace(begin=self._end_sessions)
         self.greeter = SimpleNamespace(
-            foreign=dict(state.foreign), replies=dict(state.replies), look=lambda: None
-        )
+            foreign=dict(state.foreign), replies=dict(state.replies), look=lambda: None,
+            left_ids=state.left_ids, _places=peers,
+        )  # fmt: skip
 
     def draw(self, low, high):
         return low + ID_GAP * self.rank if (low, high) == (first_id.MIN_ID, MAX_ID) else low
@@ -105,6 +107,7 @@ class Node:
         return State(
             self.id, self.project, core.term, core.vote, core.doubt, tuple(self.entries),
             self.store.founding, core._is_new, frozenset(self.admitted), *heard,
+            greeter.left_ids * is_undecided,
         )  # fmt: skip
 
 

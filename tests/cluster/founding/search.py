@@ -17,7 +17,10 @@ NO_LEADER = "a running majority elects no leader"
 
 
 class Bounds(NamedTuple):
-    """nodes: the first `founders` of them found the cluster. elections: terms that begin."""
+    """nodes: the first `founders` of them found the cluster. elections: terms that begin.
+
+    first_term: if not 0, the search starts after all nodes have met and that many have committed.
+    """
 
     nodes: int
     founders: int
@@ -25,6 +28,7 @@ class Bounds(NamedTuple):
     erasures: int = 0
     restarts: int = 0
     changes: int = 0
+    first_term: int = 0
 
 
 QUICK = {
@@ -32,6 +36,7 @@ QUICK = {
     "afresh": Bounds(3, founders=0, elections=1),
     "a pair": Bounds(2, founders=2, elections=2, erasures=1, restarts=1),
     "a lone founder grows": Bounds(3, founders=1, elections=2, erasures=1, changes=1),
+    "one of three is erased": Bounds(3, founders=3, elections=0, erasures=1, restarts=1, first_term=2),
 }
 LARGE = {
     "power cut": Bounds(3, founders=3, elections=1, restarts=1),
@@ -65,6 +70,8 @@ def search(bounds):
     first = World(
         tuple(started(State(id, project), project, 10 + id) for id in ids), project, bounds
     )
+    if bounds.first_term:
+        first = _after_first_term(first, bounds.first_term)
     parents, queue = {first: None}, deque([first])
     try:
         while queue:
@@ -84,6 +91,15 @@ def search(bounds):
         for memo in steps.hello, steps.term, steps.elects, _voters:
             memo.cache_clear()
     return Result(len(parents))
+
+
+def _after_first_term(world, count):
+    for asker, peer in list(permutations(range(len(world.nodes)), 2)) * 3:
+        world = _with(world, steps.hello(world.nodes[asker], world.nodes[peer]))
+    allowed = world._replace(left=world.left._replace(elections=1))
+    *_, (_, after) = _terms(allowed, world.nodes[:count], world.nodes[0], 0)
+    assert after.committed
+    return after._replace(left=world.left)
 
 
 def recorded(project, members):
@@ -168,6 +184,9 @@ def _with(world, states, restarted=0):
                 witnesses = [world.nodes[one.id - 1].claim for one in states if one is not state]
                 if any(claim.id == new and state.id in claim.absent for claim in witnesses):
                     lost |= {(state.id, "unnoticed")}
+    # An id that no node has any more can't come back, and would only multiply the states.
+    ids = {node.claim.id for node in nodes} if any(node.left_ids for node in nodes) else ()
+    nodes = [n._replace(left_ids=tuple(id for id in n.left_ids if id in ids)) for n in nodes]
     return world._replace(nodes=tuple(nodes), lost=lost)
 
 

@@ -26,7 +26,8 @@ Why each is safe:
   overlap (dissertation 4.1, and Ongaro's 2015 correction).
 - recovery from damage (`doubt`): A node that may have lost acknowledged state doesn't vote,
   campaign or count towards a majority. That ends when all it may have acknowledged is committed
-  without it, or when the leader has since heard from all other voters and the node has caught up.
+  without it, or when it has caught up and the leader has since committed a new entry or heard from
+  all other voters. The vote of a damaged node for its only partner isn't modelled.
 - other messages: They affect the state only through a newer term (`UpdateTerm`).
 """
 
@@ -313,7 +314,8 @@ class Extended(Raft):
         require(m.mterm == self.currentTerm[i], "m.mterm = currentTerm[i]")
         require(self.leaders.get(m.mterm) == m.msource, "m.msource leads the term")
         require(m.facts[0] <= len(self.log[i]), "m.index <= Len(log[i])")
-        for j in self.voters(m.msource):
+        is_outvoted = len(self.committed) > m.facts[0]  # by a majority that has a later entry
+        for j in () if is_outvoted else self.voters(m.msource):
             if j != i and not self.doubt[j]:
                 require(self.currentTerm[j] >= m.mterm, "all other voters are in the term", j)
         self.doubt[i] = 0

@@ -381,26 +381,61 @@ def test_when_all_others_vouch_for_it_a_node_is_trusted_again() -> None:
         assert group.elect(count).core.role == LEADER
 
 
-def test_no_trust_is_given_while_one_of_the_others_is_silent() -> None:
-    for count in (3, 5):
-        for silent in range(2, count):
-            group = settled_group(count)
-            lost = damage(group, count)
-            group.crash(silent)
+def test_no_trust_is_given_without_an_intact_majority() -> None:
+    for count, silent in (3, (2,)), (4, (2,)), (5, (2, 3)):
+        group = settled_group(count)
+        lost = damage(group, count)
+        for node in silent:
+            group.crash(node)
 
-            if count == 3:  # the leader has no quorum, and must not take this one for it
-                for _ in range(3):
-                    group.beat(1)
-            else:
-                group.run(3 * HIGH_MS)
-                assert lost.applied == group.committed
-            assert lost.core.doubt == ALL
+        group.run(4 * HIGH_MS)
+        assert lost.core.doubt == ALL
 
-            group.restart(silent)
-            leader = group.leader() or group.elect(1)
-            for _ in range(4):
-                group.beat(leader.node)
-            assert lost.core.doubt == 0
+        group.restart(2)
+        group.run(10 * HIGH_MS)
+        assert lost.core.doubt == 0
+
+
+def test_two_damaged_nodes_of_five_are_trusted_again() -> None:
+    group = settled_group(5)
+    lost = [damage(group, node) for node in (4, 5)]
+
+    group.run(4 * HIGH_MS)
+
+    assert [durable_doubt(node) for node in lost] == [0, 0]
+
+
+def test_a_majority_vouches_only_by_committing_a_later_entry() -> None:
+    """Node 5 may hold the lost vote, and can win one of node 3 or 4 until they have that entry."""
+    node = settled_leader(FIVE)
+    propose(node, b"before")
+    node.hear(DOUBT_REPLY, 2, 1, index=2, ctx=1)
+    ctx = next_round(node)
+    for peer in 3, 4:
+        node.hear(APPEND_REPLY, peer, 1, index=2, ctx=ctx)
+    ctx = propose(node, b"later")
+
+    for peer, is_trusted in (3, False), (4, True):
+        node.hear(APPEND_REPLY, peer, 1, index=3, ctx=ctx)
+        sent = node.hear(DOUBT_REPLY, 2, 1, index=3, ctx=ctx)
+        assert (TRUST in [m.kind for m in sent]) == is_trusted
+
+
+def test_a_node_elects_only_its_partner_and_stays_in_doubt_until_it_has_caught_up() -> None:
+    node = doubter(ALL, 1, 1)
+    node.core.partner = 2
+
+    assert node.stand() == []
+    assert node.hear(VOTE, 3, 3, index=900, log_term=2)[0].index == 0
+    assert node.hear(VOTE, 2, 3, index=1, log_term=1)[0].index == GRANTED
+    for prev, prev_term, term, commit, doubt in (
+        (2, 1, 1, 3, ALL),
+        (3, 1, 3, 5, ALL),
+        (4, 3, 3, 5, 0),
+    ):
+        added = entries(prev + 1, term)
+        (reply,) = node.hear(APPEND, 2, 3, prev, prev_term, commit=commit, entries=added)
+        assert (reply.kind, durable_doubt(node)) == (APPEND_REPLY, doubt)
 
 
 def test_what_the_others_answered_before_does_not_vouch() -> None:
