@@ -57,7 +57,7 @@ ON_DEMAND = (
     "raft.api.opening raft.api.session raft.api.unapplied "
     "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
-    "raft.consensus.upkeep "
+    "raft.consensus.trust raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.checksum raft.fsm.contract raft.fsm.expiry "
     "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
     "raft.founding.screening raft.founding.voting "

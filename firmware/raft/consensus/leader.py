@@ -214,8 +214,10 @@ class Leading(Reconfiguring):
                 self.advance_commit()
                 if m.src == self.successor:
                     self._hand_over()
-            if doubts:
-                self._vouch(peer, m)
+            if doubts and m.index >= peer.doubt_last:
+                from raft.consensus.trust import consider
+
+                consider(self, peer, m)
         if peer.next <= self.log.last:
             self._wants_more(peer)
 
@@ -242,14 +244,14 @@ class Leading(Reconfiguring):
             self.others_wait = True
 
     def _vouch(self, peer, m):
-        """Trust a node in doubt, which holds `m.index`, once no vote that it has lost can count.
+        """Trust a node in doubt, which has caught up, once no vote that it has lost can count.
 
         That is so when a later entry is committed without it, or when all other voters have
         replied since. manual/storage.md, "Why that is safe", has the argument.
         """
         last = peer.doubt_last
         # What it has promised may matter in the last configuration, as long as that isn't settled.
-        if m.index < last or self.changes():
+        if self.changes():
             return
         for voter in self._voters if self.core.commit <= last else ():
             if voter != m.src and self._answered(voter) <= peer.doubt_round:

@@ -36,7 +36,9 @@ QUICK = {
     "afresh": Bounds(3, founders=0, elections=1),
     "a pair": Bounds(2, founders=2, elections=2, erasures=1, restarts=1),
     "a lone founder grows": Bounds(3, founders=1, elections=2, erasures=1, changes=1),
-    "one of three is erased": Bounds(3, founders=3, elections=0, erasures=1, restarts=1, first_term=2),
+    "one of three is erased": Bounds(
+        3, founders=3, elections=0, erasures=1, restarts=1, first_term=2
+    ),
 }
 LARGE = {
     "power cut": Bounds(3, founders=3, elections=1, restarts=1),
