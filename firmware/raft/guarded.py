@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
     from raft._hints import Buffer
     from raft._types import StateMachine
-    from raft.fsm.checksum import Checksum
     from raft.node import Node
 
     T = TypeVar("T")
@@ -44,7 +43,7 @@ class Guarded:
     """Has the interface of a state machine, and calls `machine`. Raises TypeError if it is none.
 
     problem: why this node takes no commands for the machine, or "". used: the bytes of its
-    snapshot when that was last measured.
+    snapshot when that was last measured. slow_calls: kept for report/machine_fields.py.
     """
 
     def __init__(self, node: "Node", name: str, machine: "StateMachine") -> None:
@@ -54,42 +53,42 @@ class Guarded:
         self.machine = machine
         self.max_bytes = machine.max_bytes
         self.problem = self._reported = ""
-        self.used = self._unmeasured = 0
-        self._restored_sum: Checksum | None = None
-        self._node, self._name = node, name
+        self.used = self._unmeasured = self._restored_bytes = 0
+        self.slow_calls: dict = {}
+        self._node, self.machine_name = node, name
         self._is_halted = False  # This copy lacks a part of the state, until it is restored again.
 
     def is_valid(self, payload: "Buffer") -> bool:
-        return bool(self._call("is_valid", lambda: _truth(self.machine.is_valid(bytes(payload)))))
+        return bool(self.attempt("is_valid", lambda: _truth(self.machine.is_valid(bytes(payload)))))
 
     def room_for(self, payload: "Buffer") -> bool:
         if self.problem:
             self.measure()
         return not self.problem and bool(
-            self._call("room_for", lambda: _truth(self.machine.room_for(bytes(payload))))
+            self.attempt("room_for", lambda: _truth(self.machine.room_for(bytes(payload))))
         )
 
     def query(self, payload: "Buffer") -> "bytes | None":
         if self._is_halted:
             return None
-        return self._call("query", lambda: _reply(self.machine.query(bytes(payload))))  # type: ignore[attr-defined]
+        return self.attempt("query", lambda: _reply(self.machine.query(bytes(payload))))  # type: ignore[attr-defined]
 
     def apply(self, payload: "Buffer", now: int) -> bytes:
         if self._is_halted:
             return FAILED
-        if self._restored_sum:
+        if self._restored_bytes:
             self.measure()
         try:
             # The machine gets a copy, because the node reuses its buffer.
             result = _reply(self.machine.apply(memoryview(bytes(payload)), now)) or b""
             if len(result) > MAX_RESULT:
-                self._report("apply", ValueError("a result has at most 16 bytes"))
+                self.report("apply", ValueError("a result has at most 16 bytes"))
                 result = result if len(result) <= MAX_CARRIED_RESULT else FAILED
         except (MemoryError, OSError, ImportError) as e:  # Other nodes may well have succeeded.
             self._halt("apply", e)
             return FAILED
         except _ERRORS as e:  # Deterministic code has failed at the same line on every node.
-            self._report("apply", e)
+            self.report("apply", e)
             result = FAILED
         self._unmeasured += len(payload) + CHUNK_OVERHEAD
         if self._unmeasured * MEASURE_SHARE >= max(self.max_bytes, self.used):
@@ -99,12 +98,12 @@ class Guarded:
     def snapshot(self) -> "Iterator[bytes]":
         """All chunks are taken at once, before the next command. Raises Busy if that fails."""
         chunks: list = []
-        if self.measure(chunks) is None:
+        if not self.measure(chunks):
             raise Busy
         return iter(chunks)
 
     def reset(self) -> None:
-        self._is_halted, self.problem, self._restored_sum = False, "", None
+        self._is_halted, self.problem, self._restored_bytes = False, "", 0
         try:
             _truth(self.machine.reset())
         except _ERRORS as e:
@@ -114,27 +113,25 @@ class Guarded:
         if not self._is_halted:
             try:
                 _truth(self.machine.restore(bytes(chunk)))
-                self._restored_sum = self._restored_sum or _checksum()
-                self._restored_sum.add_chunk(bytes(chunk))
+                self._restored_bytes += len(chunk) + CHUNK_OVERHEAD
             except _ERRORS as e:
                 self._halt("restore", e)
 
-    def measure(self, chunks: "list[bytes] | None" = None, is_summed: bool = False) -> "int | None":
-        """Take a snapshot, and add it to `chunks` if given. Returns None if that fails.
-
-        is_summed: whether the result must be its checksum, which is too slow for a write's path.
-        """
+    def measure(self, chunks: "list[bytes] | None" = None) -> bool:
+        """Take a snapshot, and add it to `chunks` if given. Returns whether that succeeded."""
         node = self._node
         if self._is_halted or not node.compaction.restored:
-            return None
-        expected = self._restored_sum.sum_of_chunks() if self._restored_sum else 0
-        self._restored_sum, self._unmeasured = None, 0
-        checksum = self._call("snapshot", lambda: self._read(chunks, is_summed or expected > 0))
-        self.problem = self._reported if checksum is None else ""
-        if checksum is not None and expected and checksum != expected:
-            self._report("restore", ValueError("snapshot() differs from what was restored"))
-        if checksum is not None and self.used > self.max_bytes:
-            self._report("snapshot", ValueError("the state exceeds max_bytes"))
+            return False
+        restored, self._restored_bytes, self._unmeasured = self._restored_bytes, 0, 0
+        size = self.attempt("snapshot", lambda: self._read(chunks))
+        if size is None:
+            self.problem = self._reported
+            return False
+        self.problem, self.used = "", size
+        if restored and 2 * size <= restored:  # Snapshots of equal states may differ somewhat.
+            self.report("restore", ValueError("snapshot() gives at most half of what was restored"))
+        if size > self.max_bytes:
+            self.report("snapshot", ValueError("the state exceeds max_bytes"))
             sizes = [
                 max(one.max_bytes, getattr(one, "used", 0)) for one in node.sessions.machine.each()
             ]
@@ -143,10 +140,10 @@ class Guarded:
                 self.problem = self._reported
             else:
                 node.compaction.reserve(total)
-        return checksum
+        return True
 
-    def _read(self, chunks: "list[bytes] | None", is_summed: bool) -> int:
-        size, checksum = 0, _checksum() if is_summed else None
+    def _read(self, chunks: "list[bytes] | None") -> int:
+        size = 0
         store = self._node.store
         taken = self.machine.snapshot()
         if isinstance(taken, (str, dict)):  # Either would pass for a list, and lose the state.
@@ -158,29 +155,26 @@ class Guarded:
             # The second condition ends an endless iterator.
             if len(chunk) > MAX_CARRIED_CHUNK or sectors_needed(size // 2) > store.sectors:
                 raise ValueError("a chunk or the snapshot is too long")
-            if checksum:
-                checksum.add_chunk(chunk)
             if chunks is not None:
                 chunks.append(chunk)
-        self.used = size
-        return checksum.sum_of_chunks() if checksum else 0
+        return size
 
-    def _call(self, method: str, call: "Callable[[], T]") -> "T | None":  # type: ignore[return]
+    def attempt(self, method: str, call: "Callable[[], T]") -> "T | None":  # type: ignore[return]
         """Returns None if the call fails."""
         try:
             return call()
         except _ERRORS as e:
-            self._report(method, e)
+            self.report(method, e)
 
     def _halt(self, method: str, error: BaseException) -> None:
         # A restart frees the heap, and a version that fails on trial is rolled back.
         if isinstance(error, MemoryError) or "trial" in self._node.about:
             raise error
         self._is_halted = True
-        self._report(method, error)
+        self.report(method, error)
         self.problem = self._reported
 
-    def _report(self, method: str, error: BaseException) -> None:
+    def report(self, method: str, error: BaseException) -> None:
         text = "%s() of the state machine has failed: %.80r" % (method, error)
         if text != self._reported:
             self._reported = text
@@ -188,13 +182,9 @@ class Guarded:
                 logger.exception("%s", text, exc_info=error)
             else:
                 print_exception(error)
-            self._node.events("machine_fault", name=self._name, call=method, error="%.80r" % error)
-
-
-def _checksum() -> "Checksum":
-    from raft.fsm.checksum import Checksum
-
-    return Checksum()
+            self._node.events(
+                "machine_fault", name=self.machine_name, call=method, error="%.80r" % error
+            )
 
 
 def _reply(value: object) -> "bytes | None":

@@ -32,7 +32,7 @@ Queries, and their answers:
 from binascii import crc32
 from hashlib import sha256
 
-from raft.interpreter import IS_CLIENT, IS_CPYTHON
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
 from raft.values.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
 from raft.values.records import (
     ADD,
@@ -51,6 +51,9 @@ from raft.values.records import (
     records_in,
 )
 from raft.version import STATE_VERSION
+
+if not SMALL_HEAP:
+    from raft.values.sorted_keys import SortedKeys
 
 MAX_KEY = 64  # bytes
 MAX_VALUE = 1024  # bytes
@@ -90,6 +93,7 @@ class KeyValue:
     a member that has it, if that is below this node's (table.py).
     locks: the heads that a LOCK or UNLOCK has used since they were last written otherwise, each
     with the cluster time until which it is held (counters.py).
+    key_order, lock_order: in a large heap, all keys and those of the locks, for listings.
     """
 
     def __init__(self, max_bytes):
@@ -104,6 +108,8 @@ class KeyValue:
         self._buckets = [()] * (min(max_bytes // BUCKET_BYTES, MAX_BUCKETS) + 6 | 1)
         self.locks = {}
         self._restores_locks = 0
+        if not SMALL_HEAP:
+            self.key_order, self.lock_order = SortedKeys(), SortedKeys()
 
     def counted(self, flash_bytes: int) -> int:
         """The bytes of RAM that a member needs which has that much flash for long values."""
@@ -223,6 +229,8 @@ class KeyValue:
 
     def change(self, head: bytes, record) -> None:
         """Store the record with that head; None removes it."""
+        if not SMALL_HEAP and head in self.locks:
+            self.lock_order.remove(head[1:])
         self.locks.pop(head, None)
         self._store(head, record)
         if self.expiry:
@@ -241,6 +249,11 @@ class KeyValue:
         if record:
             self._count(record, 1)
             bucket += (record,)
+        if not SMALL_HEAP and len(bucket) != len(self._buckets[at]):
+            if record:
+                self.key_order.add(head[1:])
+            else:
+                self.key_order.remove(head[1:])
         self._buckets[at] = bucket
 
     def _count(self, record, sign: int) -> None:
@@ -263,6 +276,8 @@ class KeyValue:
             self._buckets[at] = ()
         self.locks.clear()
         self.used = self.outside = self._restores_locks = 0
+        if not SMALL_HEAP:
+            self.key_order, self.lock_order = SortedKeys(), SortedKeys()
 
     def restore(self, chunk):
         """Take in one chunk of a snapshot."""
@@ -286,7 +301,7 @@ class KeyValue:
             return None
         from raft.values.listing import page  # here: few clusters are asked for their keys
 
-        return page(records_in(self._buckets) if payload[0] == KEYS else self.locks, payload)
+        return page(self, payload)
 
 
 def outside_of(value_bytes: int) -> int:

@@ -58,7 +58,7 @@ ON_DEMAND = (
     "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.trust raft.consensus.upkeep "
-    "raft.fsm.changes raft.fsm.checksum raft.fsm.contract raft.fsm.expiry "
+    "raft.fsm.changes raft.fsm.contract raft.fsm.expiry "
     "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
     "raft.founding.screening raft.founding.voting "
     "raft.daytime.readings raft.daytime.sntp_query raft.daytime.spelling "
@@ -76,7 +76,7 @@ ON_DEMAND = (
     "raft.settings.form raft.settings.publish raft.settings.reading_form raft.settings.sensors "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.write_out "
-    "raft.values.json_text raft.values.listing raft.verdict "
+    "raft.values.json_text raft.values.listing raft.values.local_keys raft.verdict "
     "raft.wire.client_codec raft.wire.hellos "
 )
 

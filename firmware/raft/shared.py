@@ -46,12 +46,14 @@ class Dict:
         return self.local(key, self) is not self
 
     def __iter__(self):
-        from raft.values.listing import texts  # few programs want it
+        from raft.values.local_keys import texts  # few programs want it
 
         return texts(self._node, self._prefix)
 
     def __len__(self):
-        return len(list(iter(self)))
+        from raft.values.local_keys import count_texts
+
+        return count_texts(self._node, self._prefix)
 
     def keys(self):
         return list(iter(self))

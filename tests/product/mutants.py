@@ -214,6 +214,7 @@ MUTANTS = {
                 "if key > after and key.startswith(prefix)",
                 "if key and key >= after and key.startswith(prefix)",
             ),
+            ("raft.values.listing", ".above(after, prefix)", ".above(after[:-1], prefix)"),
         ),
     ),
     "restored-session-result-has-an-extra-byte": Mutant(

@@ -82,6 +82,19 @@ def test_the_verdict_shows_a_node_that_applies_differently(tmp_path, wrong, prob
         assert problems(scene) == {problem}
 
 
+def test_the_verdict_shows_swapped_values_but_not_the_order_of_a_dict(tmp_path):
+    with voting(tmp_path) as scene:
+        until(scene, lambda: counts(scene) == [b"3"] * 3)
+        scene.simulation.run(1)  # All nodes reach the same index.
+        states = [b.node.sessions.machine._named[b"votes"].machine for b in scene.boards]
+        for state in states:
+            state.counts = {b"a": 1, b"b": 2}
+        states[0].counts = {b"b": 2, b"a": 1}
+        assert not problems(scene)
+        states[0].counts = {b"a": 2, b"b": 1}
+        assert problems(scene) == {"diverged"}
+
+
 def test_the_log_stays_while_there_is_no_snapshot(tmp_path):
     with voting(tmp_path, 'b"%d " % count + name', "count") as scene:
         until(scene, lambda: len(said(scene, "call=snapshot")) == 3)

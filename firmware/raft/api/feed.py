@@ -4,11 +4,13 @@ from binascii import crc32
 
 from raft.consensus.rpc import MAX_NUMBER
 from raft.fsm.changes import has_prefix
-from raft.interpreter import IS_CLIENT, SMALL_HEAP, sleep_ms
+from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP, sleep_ms
 from raft.requests import require_running
 
 LOOK_MS = 50  # between two looks for changes
 START_LOOKS = 60  # in which a starting node may catch up, before its stale copy is reported
+# In a large heap, the node gets a turn after so many keys were searched or reported.
+STEP_KEYS = 500 if IS_CPYTHON else 50
 
 
 class Feed:
@@ -28,6 +30,8 @@ class Feed:
         self._looks = 0
         self._reported = {}  # key -> a checksum of the value that it was last reported with
         self._found = []
+        if not SMALL_HEAP:
+            self._paused: tuple = ()  # or the state of `_find_all` between two steps
         if IS_CLIENT:
             self._store = None  # of the cache, which gets another one whenever it is reloaded
         else:
@@ -38,7 +42,13 @@ class Feed:
 
     async def __anext__(self):
         while True:
+            if not SMALL_HEAP:
+                while self._paused:
+                    await sleep_ms(1)
+                    self._find_all(self._paused[0])
             while self._found:
+                if not SMALL_HEAP and len(self._found) % STEP_KEYS == 0:
+                    await sleep_ms(1)
                 change = self._changes().read(self._found.pop(0))
                 if not change:  # the app was so slow that the value has left the flash
                     self._after = -1
@@ -55,7 +65,7 @@ class Feed:
                     pass  # another client's key: those of a dict are text
             self._found = []
             self._look()
-            if not self._found:
+            if not self._found and (SMALL_HEAP or not self._paused):
                 if not SMALL_HEAP:
                     require_running(self._node)
                 await sleep_ms(LOOK_MS)
@@ -110,16 +120,27 @@ class Feed:
             self._after = cache.index
 
     def _find_all(self, even_unchanged: bool) -> None:
-        found = {key: (-1, bytes((len(key),)) + key) for key in self._reported}
-        for record in (
-            self._store if IS_CLIENT else self._node.sessions.machine.default
-        ).snapshot():
+        if not SMALL_HEAP and self._paused:
+            _, found, records = self._paused
+            self._paused = ()
+        else:
+            found = {key: (-1, bytes((len(key),)) + key) for key in self._reported}
+            records = (self._store if IS_CLIENT else self._node.sessions.machine.default).snapshot()
+        if not SMALL_HEAP:
+            left, records = STEP_KEYS, iter(records)
+        for record in records:
             if has_prefix(record, self._prefix):
                 _, key, value = self._changes().read((1, record))
                 found[key] = 1, record  # no copy of the whole store
                 is_known = not even_unchanged and self._reported.get(key) == _checksum(value)
                 if is_known or self._node._is_outdated(key):
                     del found[key]
+            if not SMALL_HEAP:
+                left -= 1
+                # A node that caught up during a pause would no longer hide the outdated records.
+                if not left and (IS_CLIENT or self._node.applied >= self._node._started_with):
+                    self._paused = even_unchanged, found, records
+                    return
         self._found = [found[key] for key in sorted(found)]
 
 

@@ -17,10 +17,14 @@ Any other change of the key removes its deadline. Below, a head is a key with it
 
 import struct
 
+from raft.interpreter import SMALL_HEAP
 from raft.kv import KEY_RAM_BYTES, MAX_EXPIRY_S, KeyValue
 from raft.refusals import Refused
 from raft.values.records import BROKEN, DELETE, MAX_ANSWER, PUT
 from raft.version import WITH_EXPIRY
+
+if not SMALL_HEAP:
+    from raft.values.sorted_keys import SortedKeys
 
 # Counted as contents of the store, so that they fit on the smallest member:
 CODE_BYTES = 3072  # this module and reaper.py, while any key expires
@@ -42,6 +46,8 @@ class Expiry:
 
     def __init__(self, kv, machines: dict, name: bytes) -> None:
         self.deadlines = {}
+        if not SMALL_HEAP:
+            self._head_order = SortedKeys()
         self.idle_ticks = self.checked_at = self.proposed = 0
         self._kv = kv
         self._machines = machines
@@ -91,15 +97,19 @@ class Expiry:
     def _keep(self, head: bytes, record: bytes) -> None:
         self._kv.used += _cost(head, not self.deadlines)
         self.deadlines[head] = record
+        if not SMALL_HEAP:
+            self._head_order.add(head)
 
     def discard(self, head: bytes) -> None:
         """The store has changed that key."""
         if self.deadlines.pop(head, None):
             self._kv.used -= _cost(head, not self.deadlines)
+            if not SMALL_HEAP:
+                self._head_order.remove(head)
 
     def query(self, payload) -> bytes:
         answer, after = bytearray(1), bytes(payload)
-        for head in sorted(self.deadlines):
+        for head in sorted(self.deadlines) if SMALL_HEAP else self._head_order.above(after):
             if len(answer) >= MAX_ANSWER:
                 answer[0] = 1
                 break
@@ -112,6 +122,8 @@ class Expiry:
 
     def reset(self) -> None:
         self.deadlines.clear()
+        if not SMALL_HEAP:
+            self._head_order = SortedKeys()
 
     def restore(self, chunk: bytes) -> None:
         self._keep(chunk[:-RECORD_BYTES], chunk[-RECORD_BYTES:])

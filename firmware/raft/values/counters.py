@@ -13,6 +13,7 @@ A setting can look like a lock, so the store also remembers which keys are locks
 
 import struct
 
+from raft.interpreter import SMALL_HEAP
 from raft.values.records import ADD, BROKEN, LOCK, NO_TABLE, TABLE, head_in, records_in
 
 _MAX_DIGITS = 19  # of a number of 64 bits
@@ -41,6 +42,8 @@ def mark_lock(kv, head: bytes) -> None:
     parsed = parse_lock(kv.get(head))
     if parsed:
         kv.locks[head] = parsed[2]
+        if not SMALL_HEAP:
+            kv.lock_order.add(head[1:])
 
 
 def with_locks_last(buckets: list, locks: dict, table):

@@ -6,6 +6,10 @@ and accepts much that isn't JSON. It loads this module only for such values (sha
 
 import json
 
+from raft.interpreter import IS_CPYTHON
+
+PLAIN_DEPTH = 100  # No parser runs out of stack at this nesting under CPython.
+
 
 def write_value(value: object) -> bytes:
     """Raises TypeError for what JSON can't say, and ValueError for bytes that are no text."""
@@ -49,6 +53,11 @@ def read_value(data: bytes) -> object:
         default = data
     if data.strip() in (b"NaN", b"nan", b"Infinity", b"inf", b"-inf"):
         return default
+    if IS_CPYTHON and default is not data and data.count(b"[") + data.count(b"{") < PLAIN_DEPTH:
+        try:
+            return json.loads(str(default))  # It is much faster, and agrees on all that it accepts.
+        except ValueError:
+            pass
     try:
         value, end = _value(data, 0)
         return value if end == len(data) else default

@@ -1,24 +1,44 @@
 """Lists the keys of the store that begin alike: query and reply. kv.py describes the bytes."""
 
+from raft.interpreter import SMALL_HEAP
 from raft.loader import keep
-from raft.values.records import KEYS, MAX_ANSWER, NO_NAME
+from raft.values.records import KEYS, MAX_ANSWER, NO_NAME, records_in
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Iterable
 
 
 def keys_query(prefix, after=b"", kind=KEYS):
     return bytes((NO_NAME, kind, len(prefix))) + prefix + after
 
 
-def page(records, query):
-    """The reply to a KEYS or LOCKS query about those records; None if the query is malformed."""
+def page(kv, query):
+    """The reply to a KEYS or LOCKS query about that store; None if the query is malformed."""
     keep(__name__)  # an app may iterate over a dict in a loop
     end = 2 + query[1]
     if len(query) < end:
         return None
     prefix, after = bytes(query[2:end]), bytes(query[end:])
-    # One pass that keeps a page in order: to sort thousands of keys would cost an election.
+    if SMALL_HEAP:
+        return _scanned(records_in(kv._buckets) if query[0] == KEYS else kv.locks, prefix, after)
+    answer = bytearray(1)
+    for key in (kv.key_order if query[0] == KEYS else kv.lock_order).above(after, prefix):
+        if len(answer) + 1 + len(key) > MAX_ANSWER:
+            answer[0] = 1
+            break
+        answer.append(len(key))
+        answer.extend(key)
+    return bytes(answer)
+
+
+def _scanned(records: "Iterable", prefix: bytes, after: bytes) -> bytes:
+    """Make the page in one pass over records that are in no order."""
     # It holds the records themselves, since a small heap has no room for keys beside them.
     found, size, beyond = [], 1, b""
     for record in records:
+        if not record.startswith(prefix, 1):
+            continue
         key = _key(record)
         if key > after and key.startswith(prefix) and not (beyond and key > beyond):
             low, high = 0, len(found)
@@ -52,18 +72,3 @@ def keys_answer(answer):
         keys.append(bytes(answer[at + 1 : end]))
         at = end
     return keys, answer[0] != 0
-
-
-def texts(node, prefix):
-    """Those in the node's own copy that begin with `prefix` (str), without it and in order."""
-    start = prefix.encode()
-    after, goes_on = b"", True
-    while goes_on:
-        found, goes_on = keys_answer(node.local(keys_query(start, after)))
-        for after in found:
-            try:
-                key = after[len(start) :].decode()
-            except UnicodeError:
-                continue  # somebody else's: a dict has none that is no text
-            if not node._is_outdated(after):
-                yield key

@@ -60,7 +60,10 @@ PARTS = {
     ),
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`
-MACHINE = ("apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes")
+MACHINE = (
+    "apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes",
+    "checksum",
+)  # fmt: skip
 # The objects that a node consists of. They are no API, but an app that names one gets what it asks.
 INSIDE = {
     "codec", "compaction", "core", "endpoint", "gate", "greeter", "seal", "service", "sessions",

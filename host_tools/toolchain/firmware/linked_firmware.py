@@ -55,7 +55,7 @@ FOR_PROGRAMS = (
 READABLE = (
     *FOR_PROGRAMS, PROGRAM, "raft.api.opening", DRIVER, "raft.remote.connection",
     "raft.remote.cache", "raft.fsm.expiry", "raft.server.vetoes", "board.memory.no_bluetooth",
-    "raft.survey", "raft.guarded", "raft.fsm.checksum", "raft.fsm.contract",
+    "raft.survey", "raft.guarded", "raft.report.machine_fields", "raft.fsm.contract",
     "raft.values.json_text",
 )  # fmt: skip
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load

@@ -486,6 +486,7 @@ API = {
             def is_valid(self, payload): return payload.startswith(b"a")
             def room_for(self, payload): return True
             def snapshot(self): yield self.kept
+            def checksum(self): return self.kept
             def reset(self): self.kept = b""
             def restore(self, chunk): self.kept = chunk
         last, d = node.machine("last", Last()), node.dict("d")
@@ -498,7 +499,7 @@ API = {
         node.run()
         """,
         """
-        b'' 204079871
+        b'' 56321060
         True
         """,
     ),

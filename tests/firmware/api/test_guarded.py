@@ -6,6 +6,7 @@ from raft.api.logged import LoggedEvents
 from raft.fsm.machines import Machines
 from raft.guarded import Guarded
 from raft.refusals import Busy
+from raft.report.machine_fields import machine_fields
 from raft.values.records import FAILED
 from tests.support.asserts import raises
 
@@ -40,9 +41,10 @@ class Host:
     """The parts of a node that the guard uses."""
 
     restored, sectors, own_flash_bytes = True, 64, 0
+    applied, overfull_sectors, heartbeat_ms = 0, 0, 60000
 
     def __init__(self, notes):
-        self.compaction = self.store = self.sessions = self
+        self.compaction = self.store = self.sessions = self.core = self
         self.about, self.reports = {}, 0
         self.guard = Guarded(self, "notes", notes)
         self.machine = Machines(self.guard)
@@ -149,3 +151,83 @@ def test_a_snapshot_copies_the_chunks_that_the_app_may_change() -> None:
     notes.notes[0][0] = 0
 
     assert list(chunks) == [b"a"]
+
+
+def status_with(checksum=None):
+    """The status field of a machine with that member, and the number of reports."""
+
+    class Custom(Notes):
+        pass
+
+    if checksum:
+        Custom.checksum = checksum
+    host = Host(Custom())
+    host.guard.apply(b"a", 0)
+    machine_fields(host)
+    return machine_fields(host)["machines"], host.reports
+
+
+def test_a_machines_own_checksum_is_compared_exactly() -> None:
+    def field(value):
+        return status_with(lambda self: value)[0]
+
+    for one, other in (0, 1 << 64), (12, 21), (-1, 1), ("ab", "ba"), (b"", b"\0"):
+        assert field(one) == field(one) != field(other)
+        assert field(one)[:2] == field(other)[:2] and field(one)[2] is not None
+
+
+def test_snapshots_are_not_compared_and_another_use_of_the_name_is_no_fault() -> None:
+    plain = status_with()
+    assert plain[0][2] is None and not plain[1]
+    for member in 7, property(lambda self: 7), lambda self, data: 7, lambda self: None:
+        assert status_with(member) == plain
+
+
+def test_a_checksum_that_fails_is_reported_once_and_stops_nothing() -> None:
+    for method in lambda self: self.typo, lambda self: len(1), lambda self: {1}, Notes.snapshot:
+        assert status_with(method) == (status_with()[0], 1)
+
+
+def test_checksums_of_other_machines_or_releases_have_another_scope() -> None:
+    class Summed(Notes):
+        def checksum(self):
+            return 1
+
+    scopes = []
+    for second in Notes(), Summed():
+        host = Host(Summed())
+        host.machine.add_machine(b"second", Guarded(host, "second", second))
+        scopes.append(machine_fields(host)["machines"][1])
+    assert scopes[0] != scopes[1] and scopes[0].partition("/")[2] not in ("", "2")
+
+
+def test_a_status_takes_a_large_snapshot_only_once_and_on_trial() -> None:
+    class Large(Notes):
+        max_bytes, snapshots = 100000, 0
+
+        def snapshot(self):
+            self.snapshots += 1
+            return [b"state"]
+
+    large = Large()
+    host = Host(large)
+    for expected in 0, 1, 1:
+        machine_fields(host)
+        assert large.snapshots == expected
+        host.about["trial"] = True
+
+
+def test_statuses_give_up_on_a_checksum_that_is_always_slow() -> None:
+    class Slow(Notes):
+        max_bytes, calls = 100000, 0
+
+        def checksum(self):
+            self.calls += 1
+            return 1
+
+    slow = Slow()
+    host, known = Host(slow), []
+    for index, is_slow in (1, 1), (1, 1), (2, 0), (3, 1), (4, 1), (5, 1), (6, 1):
+        host.applied, host.heartbeat_ms = index, -1 if is_slow else 60000
+        known.append(machine_fields(host)["machines"][2] is not None)
+    assert known == [True] * 6 + [False] and slow.calls == 5 and host.reports == 1

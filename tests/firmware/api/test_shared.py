@@ -18,8 +18,11 @@ ROOM = 100_000
 class Cluster:
     """A node and its client in one: its own copy has all at once."""
 
+    applied, _started_with, hidden = 0, 0, b""
+
     def __init__(self):
-        self.store = Machines(KeyValue(ROOM))
+        self.store = self.machine = Machines(KeyValue(ROOM))
+        self.sessions = self
 
     # A node
 
@@ -30,7 +33,7 @@ class Cluster:
         return self.store.query(query)
 
     def _is_outdated(self, key):
-        return False
+        return key == self.hidden
 
     # A client
 
@@ -232,3 +235,14 @@ def test_bytes_that_are_no_text_can_be_replaced_but_not_stored() -> None:
 
     assert "UTF-8" in str(raises(ValueError, done, settings.cas("a", b"\xff", b"\xff")))
     assert done(settings.cas("a", b"\xff", 1))
+
+
+def test_len_and_iteration_agree_on_many_keys() -> None:
+    names = sorted([str(number) for number in range(150)])
+    shared, cluster = dict_of(**{name: "1" for name in names})
+    for key in b"settings/5\xff", b"settings", b"settings0":
+        cluster.put(key, b"/")
+    assert shared.keys() == names and len(shared) == 150
+
+    cluster._started_with, cluster.hidden = 1, b"settings/0"
+    assert shared.keys() == names[1:] and len(shared) == 149

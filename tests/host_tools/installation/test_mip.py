@@ -79,6 +79,8 @@ def test_the_client_alone_serves_a_program_with_its_own_loop(interpreter, addres
     place = {"cwd": tmp_path, "env": {**os.environ, "MICROPYPATH": ".frozen:lib"}, "text": True}
     install = f"import mip; mip.install('{address}', target='lib')"
     subprocess.run([*interpreter.argv, "-c", install], check=True, capture_output=True, **place)
+    large = [*interpreter.argv, "-X", "heapsize=2m", "-c", "import raft.remote.blocking"]
+    subprocess.run(large, check=True, **place)  # A large heap imports more modules.
     command = [*interpreter.argv, "-X", "heapsize=120k", "-c", PLAIN_PROGRAM]
 
     with Processes(described, "cpython", lambda node, line: None) as nodes:
