@@ -10,6 +10,8 @@ Its orders stand behind the byte UPDATE in an ADMIN frame, as all of raft/wire/b
 
 An answer begins with "+", or is BUSY. Numbers count within a stream, which is drawn when the first
 reader comes. Reading removes nothing, so a request may be repeated, and several may read.
+
+The oldest lines are dropped first, but those of an election are set aside until they are read.
 """
 
 import builtins
@@ -26,6 +28,9 @@ LINE_BYTES = 200  # a longer line is cut
 AROUND_BYTES = 24  # of heap for each line, beside its text
 IDLE_MS = 10000  # without an order: then nobody reads any more
 GAP_MS = 30  # between two answers, at least
+ELECTION = b" precandidate candidate leader follower voted vote_refused no_winner "
+MAX_SAVED = 8  # lines of elections
+MIN_FREE_BYTES = 4096  # With less heap, even those are dropped.
 
 _print = print
 
@@ -59,15 +64,27 @@ class Log:
         self._lines: list = []
         self._first = self._bytes = 0  # the number of the oldest line, and the heap of all
         self._half = b""  # of a line without an end
+        self._saved: list = []  # (number, line) of unread election lines before the oldest
+        self._position = 0  # of the latest request
         self._asked = ticks_ms()
         node = tasks.node
         self._write = node.events.write
-        node.events.write, node.evict = self._take_event, self.close
+        node.events.write, node.evict = self._take_event, self._give_way
         builtins.print = self._take_print  # type: ignore[assignment, unused-ignore]
         tasks.parts.append(self)
 
     def step(self) -> None:
         if ticks_diff(ticks_ms(), self._asked) > IDLE_MS:
+            self.close()
+
+    def _give_way(self) -> None:
+        """The heap is short. An election is when that happens, and when the lines matter most."""
+        try:
+            self._drop_to(0)
+        except MemoryError:
+            return self.close()
+        gc.collect()
+        if self._tasks.node.core.leader and not self._saved or free_heap() < MIN_FREE_BYTES:
             self.close()
 
     def close(self) -> None:
@@ -113,9 +130,16 @@ class Log:
         self._lines.append(self._half)
         self._bytes += len(self._half) + AROUND_BYTES
         self._half = b""
-        while self._bytes > LOG_BYTES:
-            self._bytes -= len(self._lines.pop(0)) + AROUND_BYTES
+        self._drop_to(LOG_BYTES)
+
+    def _drop_to(self, max_bytes: int) -> None:
+        while self._bytes > max_bytes:
+            line = self._lines.pop(0)
+            self._bytes -= len(line) + AROUND_BYTES
             self._first += 1
+            words = line.split(b" ", 4) if self._first > self._position else []
+            if len(words) > 4 and words[0] == b"[raft]" and b" " + words[3] + b" " in ELECTION:
+                self._saved = self._saved[1 - MAX_SAVED :] + [(self._first - 1, line)]
 
     def answer(self, order: bytes):
         is_early = self.has_reader and 0 <= ticks_diff(ticks_ms(), self._asked) < GAP_MS
@@ -127,12 +151,16 @@ class Log:
 
     def _lines_from(self, number: int) -> bytes:
         node, end = self._tasks.node, self._first + len(self._lines)
-        if not self._first <= number <= end:
-            number = self._first
+        self._position = number if number <= end else 0
+        self._saved = [saved for saved in self._saved if saved[0] >= self._position]
+        number = max(self._position, self._first)
+        lines = self._lines[number - self._first :]
+        if self._saved:  # The lines of one reply have consecutive numbers.
+            number, lines = self._saved[0][0], [self._saved[0][1]]
         uptime = node.events.uptime() & 0xFFFFFFFF
         result = b"+" + struct.pack("<IIII", self._stream, number, end, uptime)
         result += node.about["deployed"].encode() + b"\n"
-        for line in self._lines[number - self._first :]:
+        for line in lines:
             if len(result) + len(line) >= LOG_ANSWER_BYTES:
                 break
             result += line + b"\n"

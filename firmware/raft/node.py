@@ -64,6 +64,7 @@ class Node(Lifecycle):
 
     def _pass_tick(self):
         self._take_in()  # after a stall, what has waited in the socket goes first
+        self._reporter.before_tick()
         self.core.tick()
         self._propose_due()
         self._drive()
@@ -119,6 +120,8 @@ class Node(Lifecycle):
                     if len(frame) == EMPTY_BYTES and self.core.hears_again(m):
                         self._answer(frame, m)
                         continue
+                elif m.kind <= messages.VOTE and m.kind != messages.PRE_VOTE_REPLY:
+                    self._reporter.on_vote_request(m)
                 if SMALL_HEAP and m.kind == messages.SNAPSHOT and not self.core.log.coming:
                     self.make_room()
                 if self.core.step(m) or self.applied < self.core.commit:

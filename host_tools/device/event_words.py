@@ -11,8 +11,14 @@ from host_tools.device import app_failures, healing
 # For each event, the first sentence whose fields it has is used. "It" is the board.
 NEWS = {
     "follower": ("it follows node {leader} in term {term}", "it waits for a leader in term {term}"),
-    "precandidate": "it hears no leader in term {term}, and asks who would vote for it",
+    "precandidate": (
+        "it hears no leader for {timeout_ms} ms, and asks who would vote for it",
+        "it hears no leader in term {term}, and asks who would vote for it",
+    ),
     "candidate": "it stands for election in term {term}",
+    "voted": "it votes for node {candidate} in term {term}",
+    "vote_refused": "it refuses node {candidate} its vote for term {term}: {reason}",
+    "no_winner": "term {term} ended without a leader, as far as it knows",
     "leader": "it leads in term {term}",
     "stat": (
         "{role} in term {term}, committed up to entry {commit}",
@@ -96,6 +102,13 @@ VALUES = {
         "no_proof": "gives no proof that it runs",
         "stuck": "runs, though no board drives it",
         "none": "follows its output again",
+    },
+    "reason": {
+        "old term": "it knows of a later term than that node",
+        "already voted": "it has voted already",
+        "has leader": "it still counts on a leader",
+        "older log": "that node's log is older than its own",
+        "no vote": "it has no vote until it has caught up",
     },
     "source": {"sntp": "the SNTP server", "app": "an app", "computer": "a computer"},
     "cause": {"log_full": "its log is full", "no_commit": "its entries reach no majority"},

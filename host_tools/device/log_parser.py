@@ -42,6 +42,7 @@ REASONS = {
 ROUTINE_EVENTS = (
     "stat", "start", "boot", "recovered", "members", "found", "address", "follower", "precandidate",
     "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed", "reclaimed",
+    "voted", "vote_refused", "no_winner",
 )  # fmt: skip
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 UNPRINTABLE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")
@@ -64,6 +65,7 @@ class Item:
     facts: dict[str, Any] = field(default_factory=dict)
     ms: int | None = None  # board time of an event
     raw: bytes = b""
+    words: str = ""  # an event's sentence, if that depends on other events
 
     @property
     def what(self) -> str:

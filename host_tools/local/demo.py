@@ -29,7 +29,6 @@ WRITE_KEYS = 64  # written in turn
 WRITE_TIMEOUT_S = 5.0
 MINORITY_WRITE_S = 1.0  # how long a write to a minority is tried
 LEADER_KILLS = 3  # before the majority is lost
-REPORT_VOTES = {"RAFT_DESK_VOTES": "1"}  # see virtual/votes.py
 POLL_S = 0.2  # between two looks at all nodes, and the longest wait for an answer
 STEADY_S = 1.0  # of undisturbed work before each thing that happens
 ROUND_S = 4.0  # what one round of the demonstration takes, about
@@ -229,7 +228,7 @@ class Demo:
 
     def _start(self, nodes: list[int], remark: str) -> None:
         for node in nodes:
-            self._processes.start(node, REPORT_VOTES)
+            self._processes.start(node)
         self._say(f"started {text.nodes(nodes)}{remark}")
 
     def _show_election(self) -> None:
@@ -347,7 +346,7 @@ class Demo:
             self._screen.say(Line(now, node, f"| {line}"))
             return
         with self._elections_lock:
-            self._elections.take(event, now)
+            self._elections.take(event.node, event.what, event.facts, now)
         if event.what == "recovered":
             self._recovered[node] = int(event.facts["last"])
         if self._is_raw and event.what != "stat":

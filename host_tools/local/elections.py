@@ -1,12 +1,14 @@
 """Puts elections together from the events of all nodes, which arrive in any order."""
 
 from collections import defaultdict
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from host_tools import text
 from host_tools.device.event_words import sentence
-from host_tools.device.log_parser import Event
+
+MAX_TERMS = 64  # that are remembered
 
 
 class Line(NamedTuple):
@@ -29,29 +31,46 @@ class _Term:
 
 
 class Elections:
-    """Describes an election in at most five lines, however many nodes took part."""
+    """Counts the votes of each term, for the demo and the monitor."""
 
     def __init__(self, voters: int) -> None:
         self.count = 0  # that were won
-        self._voters = voters
+        self.voters = voters  # Each candidate reports their present number.
         self._terms: defaultdict[int, _Term] = defaultdict(_Term)
         self._described = 0  # the last term that was
 
-    def take(self, event: Event, at: float) -> None:
-        if event.what == "voted":
-            votes = self._terms[int(event.facts["term"])].votes
-            votes[int(event.facts["candidate"])][event.node] = at
-        elif event.what in ("precandidate", "candidate", "leader"):
+    def take(self, node: int, event: str, fields: Mapping[str, Any], at: float) -> None:
+        """An app's own event of the same name is ignored, and so is a garbled one."""
+        numbers = {name: int(value) for name, value in fields.items() if str(value).isdecimal()}
+        if "term" not in numbers:
+            return
+        if event == "voted" and "candidate" in numbers:
+            self._terms[numbers["term"]].votes[numbers["candidate"]][node] = at
+        elif event in ("precandidate", "candidate", "leader"):
             # A pre-candidate asks about the term after its own.
-            term = self._terms[int(event.facts["term"]) + (event.what == "precandidate")]
-            words = sentence(event.what, event.facts)
-            term.steps[event.node, event.what] = Line(at, event.node, words, event.what)
-            if event.what == "leader":
-                term.leader = event.node
+            term = self._terms[numbers["term"] + (event == "precandidate")]
+            term.steps[node, event] = Line(at, node, sentence(event, fields), event)
+            self.voters = numbers.get("voters", self.voters)
+            if event == "leader":
+                term.leader = node
                 self.count += 1
+        if len(self._terms) > MAX_TERMS:
+            del self._terms[next(iter(self._terms))]
+
+    def tally(self, term: int, candidate: int) -> str:
+        """A sentence on the votes that have arrived for that candidate; empty if none has."""
+        votes = self._terms.get(term, _Term()).votes[candidate]
+        if not votes:
+            return ""
+        return (
+            f"{text.nodes(sorted(votes))} vote{'s' * (len(votes) == 1)} for node {candidate}, "
+            f"which now has {len(votes) + 1} of {self.voters} votes"
+        )
 
     def describe(self, since: float = 0) -> list[Line]:
-        """The newest election that was won, once. Empty until a majority's votes have arrived.
+        """The newest election that was won, once, in at most five lines.
+
+        It is empty until a majority's votes have arrived.
 
         since: earlier steps are left out. A node that keeps asking for votes reports that once.
         """
@@ -60,14 +79,11 @@ class Elections:
             return []
         number, term = won[-1], self._terms[won[-1]]
         votes = term.votes[term.leader]
-        if 2 * (len(votes) + 1) <= self._voters:
+        if 2 * (len(votes) + 1) <= self.voters:
             return []
         keys = (term.leader, "precandidate"), (term.leader, "candidate")
         victory = term.steps[term.leader, "leader"]
-        tally = (
-            f"{text.nodes(sorted(votes))} vote{'s' * (len(votes) == 1)} for node {term.leader}, "
-            f"which now has {len(votes) + 1} of {self._voters} votes"
-        )
+        tally = self.tally(number, term.leader)
         lines = [step for key in keys if (step := term.steps.get(key)) and step.at >= since]
         lines += [Line(min(max(votes.values()), victory.at), None, tally, "voted"), victory]
         if skipped := number - self._described - 1:

@@ -22,6 +22,7 @@ from host_tools.client.status import leader_of
 from host_tools.device import app_failures, event_words, healing, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER
+from host_tools.local.elections import Elections
 from host_tools.raftlib import ROLES
 from host_tools.toolchain import symbols
 from host_tools.ui import tables
@@ -34,6 +35,8 @@ SILENT_S = 5.0  # A board reports every 2 s, so by then it has missed two report
 REPORTS = (*ROLES, "stat")  # the events that state a board's role
 OWN = "--"  # in the place of a board's time: said by the monitor itself
 NUMBERS = "term", "heap", "restarts", "blocked_ms"  # fields that the table computes with
+# The `cause` of the first isn't that of a blamed task, and the others name an election's term.
+NOT_OF_BOARD = "heal", "voted", "vote_refused", "no_winner"
 NODE_STYLES = ("cyan", "magenta", "blue", "yellow", "green", "bright_red")
 KIND_STYLES = {"traceback": "red", "reset": "yellow"}
 PORT_STYLES = {"open": "bold", "gone": "bold red", "absent": "bold red"}
@@ -214,7 +217,8 @@ class Glance:
         elif item.what in ROLES:
             row.role = item.what
             row.facts["leader"] = item.node if item.what == "leader" else 0
-        if item.what != "heal":  # its `cause` isn't that of a blamed task
+        _note_vote(row, item)
+        if item.what not in NOT_OF_BOARD:
             row.facts |= {
                 name: value
                 for name, value in item.facts.items()
@@ -222,6 +226,33 @@ class Glance:
             }
         if row.role == "leader" and before != (row.role, row.facts.get("term")):
             self._depose(row.facts.get("term", 0))
+
+
+def _note_vote(row: tables.Row, item: Item) -> None:
+    """Follow the board's vote between two `stat` events. Call it before the row gets the fields."""
+    is_same_term = item.facts.get("term") == row.facts.get("term")
+    if item.what in ("candidate", "leader"):
+        row.facts["vote"] = item.node
+    elif item.what == "voted" and is_same_term:
+        row.facts["vote"] = item.facts.get("candidate")
+    elif item.what in REPORTS and "term" in item.facts and not is_same_term:
+        row.facts.pop("vote", None)
+
+
+class Tallies:
+    """Words each vote as the demo does, with the candidate's count so far."""
+
+    def __init__(self, watched: int) -> None:
+        self._watched = watched
+        self._elections = Elections(0)
+
+    def worded(self, item: Item) -> Item:
+        self._elections.take(item.node or 0, item.what, item.facts, item.at)
+        # A count would mislead unless every voter is watched.
+        if item.what != "voted" or not 0 < self._elections.voters <= self._watched:
+            return item
+        term, candidate = item.facts.get("term", 0), item.facts.get("candidate", 0)
+        return replace(item, words=self._elections.tally(term, candidate))
 
 
 class Lines:
@@ -283,10 +314,11 @@ class Terminal(Screenful):
         rows = self._glance.rows()
         leader = self._glance.leader()
         title = f"{len(rows)} boards, leader: {leader or 'none'}"
+        table = tables.glance([replace(row, port=tables.short(row.port)) for row in rows])
         return Group(
             Text(title, "bold", end=""),
             Text("   Ctrl-] quits\n"),
-            tables.glance([replace(row, port=tables.short(row.port)) for row in rows]),
+            tables.narrowed(table, self._console, ("commit", "heap", "RSSI", "restarts")),
             *[Text(sentence, "yellow") for sentence in self._glance.troubles()],
             Text(""),
         )
@@ -370,7 +402,7 @@ def prefix(item: Item, width: int) -> str:
 def shown(item: Item, in_words: bool) -> list[str]:
     """Its lines. in_words: an event becomes a sentence, in place of its name and fields."""
     if in_words and item.kind == "event":
-        return [event_words.sentence(item.what, item.facts)]
+        return [item.words or event_words.sentence(item.what, item.facts)]
     return [marked(item, line) for line in item.text.split("\n")]
 
 

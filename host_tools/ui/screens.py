@@ -29,7 +29,7 @@ STYLES = {
     "blamed": "red",
     **dict.fromkeys(("out", "swapped", "wiped", "foreign", "old_copy"), "red"),
     "killed": "bold red",  # said by the demo
-    "voted": "yellow",
+    **dict.fromkeys(("voted", "vote_refused", "no_winner"), "yellow"),
 }
 
 

@@ -88,10 +88,10 @@ def table(
     return made
 
 
-def narrowed(made: Table, screen: Console) -> Table:
-    """Without as many of the columns SPARABLE as it takes for the others to fit uncut."""
+def narrowed(made: Table, screen: Console, sparable: Sequence[str] = SPARABLE) -> Table:
+    """Without as many of the sparable columns as it takes for the others to fit uncut."""
     unbounded = screen.options.update_width(10 * PIPE_WIDTH)
-    for name in SPARABLE:
+    for name in sparable:
         if screen.measure(made, options=unbounded).maximum > screen.width:
             made = _without(made, name)
     return made
@@ -145,11 +145,13 @@ def flash_table(
 
 def glance(rows: Sequence[Row]) -> Table:
     """One line per board, of what it has said on its serial line."""
-    names = ("node", "role", "term", "leader", "commit", "heap", "RSSI", "restarts", "port")
+    names = ["node", "role", "term", "voted for", "leader", "commit", "heap", "RSSI", "restarts"]
     links = ["link"] if any(link(row.facts) for row in rows) else []
-    made = plain_table(*names, *links, left=("role", "port", *links))
+    made = plain_table(*names, "port", *links, left=("role", "port", *links))
     for row in rows:
-        facts = [str(row.facts.get(name) or UNTOLD) for name in ("term", "leader", "commit")]
+        facts = [
+            str(row.facts.get(name) or UNTOLD) for name in ("term", "vote", "leader", "commit")
+        ]
         heap, rssi = row.facts.get("heap"), row.facts.get("rssi")
         made.add_row(
             UNTOLD if row.node is None else str(row.node),

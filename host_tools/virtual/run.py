@@ -56,12 +56,7 @@ def main():
     import raft.node
     from host_tools.virtual.node import DeskNode
 
-    node_class = tracing.kind(DeskNode)
-    if os.getenv("RAFT_DESK_VOTES"):
-        from host_tools.virtual import votes
-
-        node_class = votes.reporting(node_class)
-    raft.node.Node = node_class  # type: ignore[misc] # for main.py and programs
+    raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
     path = firmware + "/main.py"
     with open(path) as f:

@@ -112,7 +112,7 @@ def monitor() -> None:
             text = camera.until(r"leader: \d", *(rf"^ +{node} (leader|foll)" for node in (1, 2, 3)))
             leader = int(text.split("leader: ")[1][0])
             boards[leader - 1].unplug()
-            camera.until(rf"^ +{leader} gone", rf"^ +\d follower +\d+ +[^{leader} ]")
+            camera.until(rf"^ +{leader} gone", rf"^ +\d follower +\d+ +\d +[^{leader} -]", "votes")
             camera.take("monitor", "raftctl monitor")
 
 

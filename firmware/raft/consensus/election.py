@@ -14,6 +14,10 @@ from raft.consensus.state import (
     State,
 )
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.consensus.rpc import Message
+
 
 class Voting(State):
     """A node with a vote, if it has one."""
@@ -23,6 +27,10 @@ class Voting(State):
     def _patience(self):
         # A leader sends to those without a vote so many times more seldom.
         return self._timeout + self.delay_ms if self._is_voter() else self._timeout * OTHERS_BEATS
+
+    def waited_ms(self) -> int:
+        """For how long the election timer has been running."""
+        return self._elapsed
 
     def put_off_campaign(self, ms: int) -> None:
         """Start the election timeout again, after that long."""
@@ -157,6 +165,22 @@ class Voting(State):
             return m.src in self.members.voters or self._up_to_date(m)
         return self._up_to_date(m) and self._has_vote()
 
+    def refusal(self, m: "Message") -> str:
+        """Why this node refuses that VOTE or PRE_VOTE; empty if it grants it. Nothing changes."""
+        is_vote = m.kind == VOTE
+        if m.term < self.term + (not is_vote):
+            return "old_term"
+        is_same_term = m.term == self.term
+        if is_same_term and self.vote not in (NOBODY, m.src):
+            return "already_voted"
+        # Nobody can win a term that has a leader. An earlier leader may still have a lease, unless
+        # it has sent this candidate (`ctx`).
+        if is_same_term and self.leader or not (is_vote and m.ctx) and self._hears_leader(m.src):
+            return "has_leader"
+        if self._may_elect(m):
+            return ""
+        return "no_vote" if self._up_to_date(m) else "older_log"
+
     def _handle_pre_vote(self, m):
         if self.leader != NOBODY and m.src not in self.members.ids:
             if 0 < self.members_index <= self.commit:
@@ -164,7 +188,7 @@ class Voting(State):
                 return
         if self._hears_leader(m.src):
             return
-        granted = m.term > self.term and self._may_elect(m)
+        granted = not self.refusal(m)
         reply = self.new(self.after, PRE_VOTE_REPLY, m.src)
         reply.term = m.term if granted else self.term
         reply.index = 1 if granted else 0
@@ -176,10 +200,7 @@ class Voting(State):
             self._draw_timeout()
 
     def _handle_vote(self, m):
-        granted = self.vote in (NOBODY, m.src) and self._may_elect(m)
-        granted = granted and self.leader == NOBODY  # nobody can win a term that has a leader
-        # The term may have come by another way, and the leader before it have a lease.
-        granted = granted and (m.ctx or not self._hears_leader(m.src))
+        granted = not self.refusal(m)
         if granted:
             self.vote = m.src
             self.role = FOLLOWER  # a pre-candidate that went on would unseat whom it votes for

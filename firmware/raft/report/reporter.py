@@ -1,12 +1,14 @@
 """Notices what has changed in the core and the flash log, and reports it by events."""
 
 from raft import interpreter
-from raft.consensus.state import LEADER, ROLES
+from raft.consensus.rpc import VOTE
+from raft.consensus.state import CANDIDATE, LEADER, PRE_CANDIDATE, ROLES
 from raft.interpreter import HAS_PSRAM
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft.consensus.core import Core
+    from raft.consensus.rpc import Message
     from raft.runtime.wiring import Wiring
 
 
@@ -20,12 +22,31 @@ class Reporter:
         self._is_out = False
         self._faults = 0
         self._doubt = node.core.doubt
+        self._waited_ms = 0
+        self._replies: tuple = ()  # to report, each as (candidate, term, the reason for a refusal)
+        self._progress: dict[int, int] = {}  # by candidate: how far its last reported request got
+
+    def before_tick(self) -> None:
+        """A tick that starts an election also resets the timer."""
+        self._waited_ms = self._node.core.waited_ms()
+
+    def on_vote_request(self, m: "Message") -> None:
+        """Call it before the core's step. The report waits until the reply is durable and sent."""
+        reason = self._node.core.refusal(m)
+        # Within a term, a candidate can get from a refused pre-vote to a refused vote to a vote.
+        # Anything else is a retry.
+        progress = 3 * m.term + (m.kind == VOTE) + (not reason)
+        if (reason or m.kind == VOTE) and progress > self._progress.get(m.src, 0):
+            self._progress[m.src] = progress
+            self._replies += ((m.src, m.term, reason),)
 
     def on_core_stepped(self) -> None:
         node = self._node
         core = node.core
         if core.role != self._role or core.term != self._term or core.leader != self._leader:
             self._report_role(node, core)
+        if self._replies:
+            self._report_replies(node)
         if core.members is not self._members or core.is_out != self._is_out or core.alarm:
             from raft.report.incidents import tell
 
@@ -52,10 +73,20 @@ class Reporter:
         node.events(
             "stat", role=core.role_name(), term=core.term, leader=core.leader,
             commit=core.commit, applied=node.applied, last=core.log.last,
-            heap=interpreter.free_heap() or 0, **more,
+            heap=interpreter.free_heap() or 0, vote=core.vote, **more,
         )  # fmt: skip
 
+    def _report_replies(self, node: "Wiring") -> None:
+        for candidate, term, reason in self._replies:
+            if reason:
+                node.events("vote_refused", candidate=candidate, term=term, reason=reason)
+            else:
+                node.events("voted", candidate=candidate, term=term)
+        self._replies = ()
+
     def _report_role(self, node: "Wiring", core: "Core") -> None:
+        if self._role == CANDIDATE and not (core.leader and core.term == self._term):
+            node.events("no_winner", term=self._term)
         if self._role == LEADER:  # It leads no longer, or in a new term.
             node.service.on_deposed()
         if HAS_PSRAM:
@@ -64,6 +95,10 @@ class Reporter:
         self._term = core.term
         self._leader = core.leader
         fields = {"term": core.term, "last": core.log.last}
-        if core.role != LEADER and core.leader:
+        if core.role == PRE_CANDIDATE:
+            fields["timeout_ms"] = self._waited_ms
+        elif core.role == CANDIDATE:
+            fields["voters"] = len(core.members.voters)
+        elif core.role != LEADER and core.leader:
             fields["leader"] = core.leader
         node.events(ROLES[core.role], **fields)

@@ -24,6 +24,7 @@ from host_tools.ui.monitor import (
     Lines,
     LogError,
     Logs,
+    Tallies,
     Terminal,
     Watcher,
 )
@@ -103,7 +104,7 @@ def watch(
     log_dir: Path | None,
 ) -> None:
     """Until Ctrl-] is pressed."""
-    glance, console = Glance(), tables.console()
+    glance, tallies, console = Glance(), Tallies(len(names)), tables.console()
     with ExitStack() as stack:
         logs = Logs(log_dir) if log_dir else None
         stack.enter_context(watcher)
@@ -118,7 +119,7 @@ def watch(
         else:
             screen = Lines(names, sys.stdout, in_words)
         while not (keyboard and keyboard.pressed(QUIT_KEYS)):
-            items = watcher.items(LOOK_S)
+            items = [tallies.worded(item) for item in watcher.items(LOOK_S)]
             if logs:
                 logs.write(items)
             for item in items:

@@ -150,14 +150,10 @@ def test_monitor_shows_an_election_and_doctor_a_dead_board(desk, client, start):
     for node in "123":
         has(monitor, f"from {node}")
 
-    def shows_as_leader(node):
-        """A short heap gives up its kept lines for a new leader's work, and the monitor says so."""
-        own = "\n".join(line for line in list(monitor.lines) if f" n{node} " in line)
-        return " leader last=" in own or "role=leader" in own.partition("lines were dropped")[2]
-
     desk.boards[leader - 1].unplug()
     try:
-        monitor.until(lambda: any(map(shows_as_leader, {1, 2, 3} - {leader})))
+        for text in " timeout_ms=", " candidate last=", " voted candidate=", " leader last=":
+            has(monitor, text)
         has(monitor, f"network:{leader} doesn't answer")
         examined, silent = desk.run("doctor"), desk.run("logs", str(leader))
     finally:

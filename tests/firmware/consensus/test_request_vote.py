@@ -1,7 +1,7 @@
 """Figure 2, RequestVote RPC, receiver implementation: its two rules."""
 
 from raft.consensus.core import NOBODY
-from raft.wire.messages import APPEND, VOTE, VOTE_REPLY
+from raft.wire.messages import APPEND, PRE_VOTE, VOTE, VOTE_REPLY, Message
 from tests.firmware.consensus.group import HIGH_MS, Member
 
 PORTABLE = True
@@ -77,3 +77,21 @@ def test_a_term_that_has_a_leader_has_no_vote_left() -> None:
 
     assert reply.index == 0
     assert node.hard_state() == (4, NOBODY)
+
+
+def test_a_refusal_has_its_reason() -> None:
+    def reason(kind, term, index=1):
+        m = Message()
+        m.kind, m.src, m.term, m.index, m.log_term = kind, 3, term, index, 1
+        return node.core.refusal(m)
+
+    node = Member(1, VOTERS, terms=(1,), term=4)
+    assert reason(VOTE, 4) == reason(PRE_VOTE, 5) == ""
+    assert reason(VOTE, 3) == reason(PRE_VOTE, 4) == "old_term"
+    assert reason(VOTE, 5, index=0) == "older_log"
+    node.hear(VOTE, 2, term=4, index=1, log_term=1)
+    assert (reason(VOTE, 4), reason(VOTE, 5)) == ("already_voted", "")
+    node.core.doubt = 9
+    assert reason(VOTE, 5) == "no_vote"
+    node.hear(APPEND, 2, term=4, index=1, log_term=1)
+    assert reason(VOTE, 5) == reason(PRE_VOTE, 5) == "has_leader"

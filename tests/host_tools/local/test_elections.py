@@ -9,7 +9,7 @@ def take(elections: Elections, *events: str) -> None:
         node, rest = line.split(" ", 1)
         event = parse(f"[raft] {node} 0000100 {rest}")
         assert event
-        elections.take(event, at)
+        elections.take(event.node, event.what, event.facts, at)
 
 
 def described(elections: Elections) -> list[str]:

@@ -392,7 +392,7 @@ def test_the_glance_follows_what_the_boards_say() -> None:
     with console.capture() as captured:
         console.print(tables.glance([row]))
     assert captured.get().splitlines()[1].split() == (
-        ["2", "leader", "4", "2", "17", "64.0", "KB", "-61", "dBm", "0", "/dev/ttyUSB0"]
+        ["2", "leader", "4", "2", "2", "17", "64.0", "KB", "-61", "dBm", "0", "/dev/ttyUSB0"]
     )
 
     for one in fed(text_of(*BOOT_ESP32, boot)):
@@ -449,7 +449,7 @@ def test_a_board_without_reports_shows_only_how_long_it_has_been_silent(line):
     reported = table.rows()
 
     table.now = 65
-    assert table.rows() == ["2 silent 1m05s - - - - - 0"] and not table.glance.leader()
+    assert table.rows() == ["2 silent 1m05s - - - - - - 0"] and not table.glance.leader()
 
     table.receive(STAT)
     assert table.rows() == reported and table.glance.leader() == 2
@@ -462,7 +462,7 @@ def test_a_port_that_returns_does_not_bring_the_old_role_back():
     for state in "gone", "open":
         table.glance.take(item(state, "port", state=state))
 
-    assert table.rows() == ["2 - - - - - - 0"]
+    assert table.rows() == ["2 - - - - - - - 0"]
 
 
 def test_after_an_election_the_old_leader_has_no_role_until_it_reports_one():
