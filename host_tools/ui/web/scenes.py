@@ -2,7 +2,8 @@
 
 import asyncio
 import itertools
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -133,7 +134,11 @@ async def cut_off_leader(scene: Scene) -> None:
         scene.say(f"Node {successor} leads, and gets the same write: the client asks again.")
         await writing
         await scene.wait(100)
-        scene.say(f"The links are whole: look how node {leader} takes over the others' log.")
+        scene.say(
+            f"The links are whole. Node {leader} has an uncommitted entry that the new leader "
+            "lacks: look how it hands that over, and takes the others' log. The client's session "
+            "keeps the write from being applied twice."
+        )
         stage.set_cuts(set())
         await scene.until(lambda: stage.facts[leader].get("leader") == stage.leader() != 0)
     finally:
@@ -217,6 +222,78 @@ async def earlier_term(scene: Scene) -> None:
         writing.cancel()
 
 
+class TakeOver:
+    """A scene in which the leader dies during a write, and a chosen heir follows it."""
+
+    def __init__(self, scene: Scene, leader: int) -> None:
+        self._scene, self._stage, self.leader = scene, scene.stage, leader
+        self.heir, *self.others = [node for node in scene.voters() if node != leader]
+        self.index = scene.last(leader) + 1  # of the write
+
+    def knows_commit(self, *nodes: int) -> bool:
+        return all(self._stage.facts[node]["commit"] >= self.index for node in nodes)
+
+    async def cut_leader_from(self, *nodes: int) -> None:
+        """The other followers also lose each other, so only the heir can win an election."""
+        cuts = [*itertools.combinations(self.others, 2), *[(self.leader, node) for node in nodes]]
+        self._stage.set_cuts({(min(pair), max(pair)) for pair in cuts})
+        facts = self._stage.facts[self.leader]
+        await self._scene.until(lambda: set(facts.get("cut", ())) == set(nodes))
+
+    @asynccontextmanager
+    async def writing(self) -> AsyncIterator[None]:
+        """The block starts when the heir has the entry."""
+        write = asyncio.create_task(self._stage.put("lamp", "blue"))
+        try:
+            await self._scene.until(lambda: self._scene.last(self.heir) >= self.index)
+            yield
+            await write
+        finally:
+            write.cancel()
+
+    async def finish(self, difference: str, outcome: str) -> None:
+        """Say how the logs differ, kill the leader, and say what the heir does about it."""
+        self._scene.say(f"{difference} Now the leader dies.")
+        self._stage.kill(self.leader)
+        await self._scene.until(lambda: self._stage.leader() == self.heir)
+        self._scene.say(f"Node {self.heir} leads. {outcome}")
+        self._stage.set_cuts(set())
+        await self._scene.until(lambda: self.knows_commit(self.heir, *self.others))
+
+
+async def fewer_committed(scene: Scene) -> None:
+    cast = TakeOver(scene, await scene.begin())
+    await cast.cut_leader_from(*cast.others)
+    async with cast.writing():
+        await cast.cut_leader_from(cast.heir)
+        await scene.until(lambda: cast.knows_commit(*cast.others))
+        await cast.finish(
+            f"Entry {cast.index} is committed. Node {cast.heir} has it, but has missed that news.",
+            "Its voters have told it their commit index, so it commits that entry at once.",
+        )
+
+
+async def more_committed(scene: Scene) -> None:
+    cast = TakeOver(scene, await scene.begin())
+    await cast.cut_leader_from(behind := cast.others[0])
+    async with cast.writing():
+        await scene.until(lambda: cast.knows_commit(cast.heir))
+        await cast.finish(
+            f"Entry {cast.index} is committed, and node {behind} lacks it.",
+            f"It sends that entry to node {behind}, which applies it at once.",
+        )
+
+
+async def more_uncommitted(scene: Scene) -> None:
+    cast = TakeOver(scene, await scene.begin())
+    await cast.cut_leader_from(*cast.others)
+    async with cast.writing():
+        await cast.finish(
+            f"Entry {cast.index} has reached only node {cast.heir}, and isn't committed.",
+            "It sends that entry to the others, and commits it with the first of its own term.",
+        )
+
+
 # name -> title, what to look at, who plays it
 SCENES: dict[str, tuple[str, str, Callable[[Scene], Awaitable[None]]]] = {
     "split_vote": (
@@ -243,6 +320,21 @@ SCENES: dict[str, tuple[str, str, Callable[[Scene], Awaitable[None]]]] = {
         "An earlier term's entry",
         "Figure 3.7 of Ongaro's dissertation: why a majority alone doesn't commit an old entry.",
         earlier_term,
+    ),
+    "fewer_committed": (
+        "A missed commit",
+        "The new leader knows of fewer committed entries than its followers. Look how it learns.",
+        fewer_committed,
+    ),
+    "more_committed": (
+        "A missed entry",
+        "The new leader has more committed entries than a follower. Look what that one gets.",
+        more_committed,
+    ),
+    "more_uncommitted": (
+        "An unfinished write",
+        "The new leader has more uncommitted entries than its followers. Look when they commit.",
+        more_uncommitted,
     ),
 }
 LEAST_VOTERS = 5

@@ -64,9 +64,10 @@ def test_the_other_code_in_the_manual_is_from_the_second_example() -> None:
     assert all(block in source or textwrap.indent(block, "    ") in source for block in blocks)
 
 
-def test_each_rule_of_figure_2_names_functions_that_exist() -> None:
+def test_each_rule_and_point_names_functions_that_exist() -> None:
     section = MANUAL.partition("## Figure 2")[2].partition("\n## ")[0]
     rules = [line for line in section.splitlines() if line.startswith("|")][2:]
+    rules += [line for line in MANUAL.splitlines() if "| `test_" in line]
 
     assert rules
     for rule in rules:
