@@ -115,6 +115,12 @@ INTENDED = (
     ),
     Change(
         CHECKOUT,
+        "a new cluster's stopped clock chip loses to the server",
+        lambda one: one.has("stopped chip") and one.has("SNTP"),
+        ("less alarm_s missed",),
+    ),
+    Change(
+        CHECKOUT,
         "the verdict names a task that has died",
         lambda one: one.has("create_task") and one.has("dead display"),
         ("more alarm_s ended",),

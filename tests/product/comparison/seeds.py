@@ -75,6 +75,8 @@ def _defects(scenario: Scenario, random: Random) -> list[Event]:
     if scenario.has("display") and random.random() < 0.7:
         defects.append(("dead display", random.choice(("holder", "all"))))
     events = [Event(random.uniform(12, 18), *defect) for defect in defects]
+    if events and events[0].action == "stopped chip" and events[0].at_s < 16:
+        events[0] = events[0]._replace(at_s=-JITTER_S)  # It has stopped before the first start.
     if events and random.random() < 0.2:
         events.append(Event(random.uniform(45, 60), "repair", "all"))
     return events

@@ -29,7 +29,7 @@ from tests.product.pump import Pump, cluster
 LEADER_POLL_MS = 250
 STATUS_S = 10
 COLD, STUCK = 10, 35  # In degrees Celsius.
-STOPPED_CHIP_S = 6 * 3600  # A stopped chip shows a time that is this old.
+STOPPED_CHIP_S = 3 * 86400  # A stopped chip shows a time that is this old.
 
 
 class Site(Pump):
