@@ -67,6 +67,38 @@ def test_a_run_does_not_wait_for_a_sensor_that_was_dead_before_the_outage(tmp_pa
         assert first_run(pump, 20) == "None"
 
 
+@pytest.mark.parametrize(("broken", "seen", "within_s"), [("probe", "None", 25), ("mqtt", "5", 50)])
+def test_only_exceptions_of_the_task_that_reports_end_the_wait(tmp_path, broken, seen, within_s):
+    program = f"""
+    air = node.reading("air", max_age_s=600)
+
+    async def work(name):
+        await asyncio.sleep(2)
+        if node.utc() > {SIX - 5} and name == "{broken}":
+            raise OSError(19)
+        await asyncio.sleep(35)
+
+    @node.task
+    async def probe():
+        await work("probe")
+        air.report(5)
+        await asyncio.sleep(99)
+
+    @node.task
+    async def mqtt():
+        await work("mqtt")
+
+    @node.{DAILY}
+    async def look(run):
+        print("it sees", air.value)
+    """
+    with running(tmp_path, program, 1, date=SIX - 55) as pump:
+        pump.simulation.run(45)
+        blink(pump, 10)
+
+        assert first_run(pump, within_s) == seen
+
+
 def test_a_run_waits_again_for_a_sensor_that_has_recovered(tmp_path):
     program = app(DAILY, "5 if now_s > -30 and up_s > 35 else None", 60)
     with running(tmp_path, program, 1, date=SIX - 110) as pump:

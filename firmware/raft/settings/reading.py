@@ -19,6 +19,7 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Awaitable, Callable, Sequence
 
+    from raft.api.runner import Task
     from raft.locks.job import Job
     from raft.program import Node
 
@@ -111,6 +112,7 @@ class Reading:
     ballot: tuple = (0, 0)  # the round in which this board has voted, and its side
     challenged_ms = NEVER_MS  # This board opens no round for `max_age_s` from then on.
     is_outvoted = False
+    sensor_task: "Task | None" = None  # that reports the samples, or did so before this start
 
     def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
         self.node = node
@@ -160,6 +162,8 @@ class Reading:
             if job.taking.holder is self._reporter:
                 self._job = job
         for task in self.node.runner._running if self.node.runner else ():
+            if task.handle is self._reporter:
+                self.sensor_task = task
             if task.handle is self._reporter and task.failed_at:
                 if task.failed_at is self._failures and task.failed_type not in MISTAKES:
                     task.failed_at = ()
@@ -211,7 +215,9 @@ class Reading:
         return bool(self._board == self.node.id)
 
     def _fails_from_start(self) -> bool:
-        return not self.own_sample and self._bad_ms - (self._sensor_ms or 0) >= WARM_UP_MS
+        failures = self.sensor_task.failed_at[1:] if self.sensor_task else ()  # One is a glitch.
+        last_ms: int = max(failures + (self._bad_ms,))
+        return not self.own_sample and last_ms - (self._sensor_ms or 0) >= WARM_UP_MS
 
     def _has_passed_on(self) -> bool:
         """Whether a job or the leader reports the samples, so another board may do it now."""

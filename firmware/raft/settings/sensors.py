@@ -4,13 +4,15 @@ The key `_sensors/NAME` holds the fields below, in FORMAT. Its size is fixed, so
 still replace it, and it is changed only by compare-and-set. It serves three purposes:
 
 - A board that has just started requests a write, because it can't tell the stored value's age.
-- A failure of the reading outlasts a power cut, so that no run waits for a dead sensor.
+- A failure of the reading outlasts a power cut, so that no run waits for a dead sensor. So does
+  the name of its task, whose exceptions then show that the sensor has died meanwhile.
 - The sensors vote when one keeps differing from the source. That one opens a round with its own
   sample, and closes it after VOTE_MS. If the larger side has at least two sensors, those of the
   other side count as failed until they agree with the shared value again.
 """
 
 import struct
+from binascii import crc32
 
 from raft import requests
 from raft.interpreter import sleep_ms
@@ -19,13 +21,14 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft.settings.reading import Reading
 
-FORMAT = "<7Bd"
-BLANK = 1, 0, 0, 0, 0, 0, 0, 0  # The first field is the format's version.
+FORMAT = "<3BH4Bd"
+BLANK = 1, 0, 0, 0, 0, 0, 0, 0, 0  # The first field is the format's version.
 REQUESTS = 1  # counts the requests for a write, modulo 256
 HAS_FAILED = 2
-ROUND, IS_OPEN = 3, 4  # Rounds count from 1 to 255.
-FOR_CLAIM, FOR_SOURCE = 5, 6  # the votes, with those of the challenger and the source
-CLAIM = 7  # the challenger's sample
+TASK = 3  # a checksum of the name of the task that reports on the source
+ROUND, IS_OPEN = 4, 5  # Rounds count from 1 to 255.
+FOR_CLAIM, FOR_SOURCE = 6, 7  # the votes, with those of the challenger and the source
+CLAIM = 8  # the challenger's sample
 
 VOTE_MS = 4000
 GRACE_MS = 5000  # Runs still wait this long for a failed reading, so that a spare can take over.
@@ -76,10 +79,21 @@ async def _update(reading: "Reading", key: bytes, state: tuple, fields: list) ->
             reading.seen_ms = -reading.max_age_ms  # A spare takes over with its first sample.
         elif not reading.coordinated:
             fields[REQUESTS] = (fields[REQUESTS] + 1) % 256
+    _match_task(reading, fields)
     ballot = _vote(reading, fields)
     if stored or has_failed is not None:  # The key must not take the room of the first value.
         await _replace(reading, key, stored, fields)
     reading.ballot = ballot
+
+
+def _match_task(reading: "Reading", fields: list) -> None:
+    """Record the source's task, or find it again on a board that has no sample yet."""
+    for task in reading.node.runner._running:  # type: ignore[union-attr]
+        checksum = crc32(task.task_name.encode()) % 0xFFFF + 1
+        if not reading.own_sample and checksum == fields[TASK]:
+            reading.sensor_task = task
+        elif task is reading.sensor_task and reading.is_source():
+            fields[TASK] = checksum
 
 
 def _vote(reading: "Reading", fields: list) -> tuple:
