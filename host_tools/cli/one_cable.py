@@ -5,10 +5,12 @@ from collections.abc import Collection, Mapping, Sequence
 import click
 
 from host_tools.config.cluster import Cluster
-from host_tools.device import detect, ports
+from host_tools.device import ports, search
 from host_tools.device.detect import Asked, Silent
 from host_tools.ops import ota
 from host_tools.toolchain import symbols
+
+AT_ONCE = " --at-once"
 
 
 def collect(
@@ -25,7 +27,7 @@ def collect(
         count = len(boards)
         if names := named or ports.found():
             click.echo(f"Asking the boards at {', '.join(names)} ...")
-        for board in detect.ask_all(names):
+        for board in search.everything(named, are_new=True) if names else ():
             if isinstance(board, Silent):
                 silent[board.port] = board
                 click.echo(board.problem, err=True)
@@ -42,18 +44,19 @@ def collect(
     return [*boards.values()], [*silent.values()]
 
 
-def first_step(found: Mapping[int, Asked], is_named: bool) -> str:
+def first_step(found: Mapping[int, Asked], is_named: bool, at_once: bool) -> str:
     """The command that follows `init`. is_named: the user has named the boards' ports."""
     # One cable gives its boards the same port, or ports that vanish when it is moved.
     seen = {board.port for board in found.values()}
     present = seen if is_named else seen & {*ports.found()}
     if len(present) == len(found):
-        return "raftctl up"
+        return f"raftctl up{AT_ONCE * at_once}"
     first = min(found)
-    return f"raftctl up {first:<7}  with {found[first].mac} plugged in; it names the next board"
+    arguments = f"{first}{AT_ONCE * at_once}"
+    return f"raftctl up {arguments:<7}  with {found[first].mac} plugged in; it names the next board"
 
 
-def next_step(described: Cluster, found: Sequence[Asked | Silent]) -> str:
+def next_step(described: Cluster, found: Sequence[Asked | Silent], at_once: bool = False) -> str:
     """Name the next board that is neither plugged in nor set up; empty if there is none."""
     plugged_in = {board.mac for board in found if isinstance(board, Asked)}
     last = max((m.id for m in described.everyone.values() if m.mac in plugged_in), default=0)
@@ -72,6 +75,6 @@ def next_step(described: Cluster, found: Sequence[Asked | Silent]) -> str:
         if member.id not in running:
             return (
                 f"Next is {member.title} ({member.mac}): plug it in, and run `raftctl up "
-                f"{member.id}`. Finished boards need only power."
+                f"{member.id}{AT_ONCE * at_once}`. Finished boards need only power."
             )
     return ""

@@ -56,6 +56,11 @@ def held(board: Asked) -> str:
 
 def notice(board: Asked) -> str:
     """For who is about to make it a node."""
+    if board.runs == detect.IN_LOADER:
+        return (
+            f"{board.port} ({board.mac}) waits in its ROM loader, and holds {held(board)}. If it "
+            "was a node and should keep its id, press RESET and start again."
+        )
     return (
         f"{board.port} ({board.mac}) is no node, and holds {held(board)}. `raftctl up` asks "
         "before it overwrites that; to keep it as it is, remove it from cluster.toml."
@@ -74,6 +79,14 @@ def settle(
     def settled(board: Asked | Silent) -> Asked | Silent:
         if not isinstance(board, Asked) or board.mac not in wanted or not is_strange(board):
             return board
+        # A board with our partitions may be a node, and a backup needs MicroPython to run.
+        if board.runs == detect.IN_LOADER and (backup or board.program == detect.UNLISTED):
+            try:
+                board = detect.ask(board.port, is_new=True, may_start=True)
+            except (PortError, ReplError, FlashError) as e:
+                return replace(board, refusal=str(e))
+            if not is_strange(board):
+                return board
         return replace(board, refusal=_refusal(board, yes, backup, file.parent / FOLDER))
 
     return [settled(board) for board in found]

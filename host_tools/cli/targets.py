@@ -7,26 +7,52 @@ from pathlib import Path
 from host_tools.config import cluster
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
-from host_tools.device import detect, ports
+from host_tools.device import last_seen, ports, search
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
+from host_tools.toolchain import symbols
 
 
 def ports_of(names: Iterable[str], file: Path, may_reset: bool = True) -> tuple[str, ...]:
     """Their ports. A node is the board that the cluster's file, if there is one, says it is.
 
-    may_reset: see `attached.ask`. Raises PortError.
+    may_reset: see `detect.ask`. Raises PortError.
     """
     names = tuple(names)
     if not any(name.isdecimal() for name in names):
         return names
-    found = [b for b in detect.ask_all(ports.candidates(), may_reset) if isinstance(b, Asked)]
-    known: dict[int, Member] = {}
-    with suppress(FileError):
-        known = cluster.load(file).everyone
+    nodes = [int(name) for name in names if name.isdecimal()]
+    described = project(file)
+    known = described.everyone if described else {}
+
+    def has_all(boards: search.Found) -> bool:
+        return {board.node for board in boards if isinstance(board, Asked)} >= {*nodes}
+
+    if described and all(node in known and known[node].mac for node in nodes):
+        is_new = are_new(described, nodes)
+        replies = search.members(described, nodes, ports.candidates(), may_reset, is_new)
+    else:
+        replies = search.until(has_all, ports.candidates(), may_reset)
+    found = [board for board in replies if isinstance(board, Asked)]
     return tuple(
         _port_of(int(name), known.get(int(name)), found) if name.isdecimal() else name
         for name in names
+    )
+
+
+def project(file: Path) -> Cluster | None:
+    """The cluster, for a command that also works without a valid file."""
+    with suppress(FileError):
+        return cluster.load(file)
+    return None
+
+
+def are_new(described: Cluster, ids: Iterable[int]) -> bool:
+    """Whether this folder has seen all of these boards on USB, and has deployed to none."""
+    return all(
+        last_seen.load(described.folder, mac) and not symbols.was_deployed(described.folder, id)
+        for id in ids
+        if (mac := described.everyone[id].mac)
     )
 
 

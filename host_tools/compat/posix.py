@@ -11,6 +11,7 @@ import os
 import select
 import signal
 import socket
+import struct
 import subprocess
 import termios
 import time
@@ -18,13 +19,14 @@ import tty
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import NoReturn, Self, TextIO
+from typing import Any, NoReturn, Self, TextIO
 
 from host_tools.compat import posix_guard
 
 MAX_WAIT_S = math.inf  # the longest that a blocking call may take, for Ctrl-C to be noticed
 PYTHON_OPTIONS: tuple[str, ...] = ()  # of a CPython that runs a node
 KEYS_BYTES = 4096  # read at a time
+LSOF_S = 5.0
 
 clock = posix_guard.clock
 
@@ -175,6 +177,32 @@ def on_stop_signals(callback: Callable[[], object]) -> None:
 def create_private(file: Path) -> int:
     """Create a file that no other user can read; its number, open for writing."""
     return os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+
+
+def is_open_elsewhere(device: str) -> bool:
+    """Whether another process has the device open. Only root sees those of other users."""
+    path, own = os.path.realpath(device), str(os.getpid())
+    if not os.path.isdir("/proc/self/fd"):
+        with suppress(OSError, subprocess.TimeoutExpired):
+            command = ["lsof", "-t", "--", path, path.replace("/dev/cu.", "/dev/tty.")]
+            listed = subprocess.run(command, capture_output=True, text=True, timeout=LSOF_S)
+            return bool({*listed.stdout.split()} - {own})
+        return False
+    for process in {*filter(str.isdecimal, os.listdir("/proc"))} - {own}:
+        with suppress(OSError):
+            for number in os.listdir(f"/proc/{process}/fd"):
+                with suppress(FileNotFoundError):
+                    if os.readlink(f"/proc/{process}/fd/{number}") == path:
+                        return True
+    return False
+
+
+def open_with_lines_low(port: Any) -> None:
+    """Open a pyserial port. The kernel raises DTR and RTS, so lower both in one step."""
+    port.open()
+    with suppress(OSError):  # The driver may have no such lines.
+        fcntl.ioctl(port.fileno(), termios.TIOCMSET, struct.pack("I", 0))
+        port.rts = port.dtr = False  # esptool sets DTR again to what pyserial remembers.
 
 
 def file_name(name: str) -> str:

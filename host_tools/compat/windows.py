@@ -313,6 +313,16 @@ def _user() -> str:
     return user
 
 
+def is_open_elsewhere(device: str) -> bool:
+    """Windows gives a port to one process at a time, so only the attempt to open it tells."""
+    return False
+
+
+def open_with_lines_low(port: Any) -> None:
+    port.dtr = port.rts = False
+    port.open()
+
+
 def file_name(name: str) -> str:
     """A colon would write to a hidden stream, and COM3.log to a serial port."""
     name = FORBIDDEN.sub(lambda match: f"%{ord(match[0]):02X}", name)

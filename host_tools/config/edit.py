@@ -3,7 +3,7 @@
 All raise ClusterFileError if it can't be written or could not be used then: it stays as it is.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +24,10 @@ def set_founders(path: Path, founders: Iterable[int]) -> None:
             document["cluster"]["founders"] = wanted
 
     _edit(path, edit)
+
+
+def set_app(path: Path, app: Mapping[str, object]) -> None:
+    _edit(path, lambda document: document.setdefault("app", tomlkit.table()).update(app))
 
 
 def note_cluster_exists(path: Path) -> None:

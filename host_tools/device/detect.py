@@ -2,17 +2,16 @@
 
 A running node replies to Enter and goes on, and a node that starts is waited for. Any other board
 is identified by its ROM loader, which works whatever its flash holds. If it has a prompt, its files
-are listed there first. A program that was stopped for this is started again.
+are listed there first. A program that was stopped for this is started again. A board that waits in
+its ROM loader stays there: its program may hide its USB port, and only a person can bring it back.
 """
 
 import time
-from collections.abc import Iterable
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-import click
 from esptool import CHIP_DEFS
 
 from host_tools.config.boards import ANY_PSRAM, NO_PSRAM, OCTAL, PSRAM_BYTES, QUAD, SPIRAM_OCT
@@ -40,8 +39,9 @@ from host_tools.device.repl import (
     Unstoppable,
 )
 from host_tools.device.stopping import NOTHING_TO_START
+from host_tools.device.workers import Workers
 from host_tools.raftlib import CLIENT, LEARNER, OUT
-from host_tools.terminal import is_somebody_there
+from host_tools.terminal import is_somebody_there, notify
 
 ANSWER_S = 3.0  # for a node to answer; it may be measuring its links, or erasing flash
 PROMPT_S = 0.5  # for a prompt to come
@@ -50,6 +50,7 @@ READ_S = 0.1
 MOST_HEARD = 4096  # bytes that are kept of what a board says
 AT_REPL, OTHER, NOTHING = "REPL", "another program", "no MicroPython"
 STUBBORN = "a program that can't be stopped"
+IN_LOADER = "its ROM loader"  # The flash has MicroPython, whose files can't be listed from there.
 JOINING = "joining"  # a node that waits for its network (firmware/board/serial/console.py)
 UNLISTED = "MicroPython, with files that can't be listed"
 
@@ -117,7 +118,8 @@ class Asked:
 
     chip: as in board.toml. mac: lower case, with colons. micropython: its version; empty if there
     is none. node: its id, if it was deployed. runs: a role, `joining`, or one of AT_REPL, OTHER,
-    STUBBORN, NOTHING. deployed: the mark of what was deployed. address: in its network, if it
+    STUBBORN, IN_LOADER, NOTHING.
+    deployed: the mark of what was deployed. address: in its network, if it
     tells. term: of a node that runs; 0 if it has known none yet, nor any leader. ends: of its node,
     if they have brought it to its REPL. files, program: what somebody has there that isn't ours,
     and would lose; the latter in place of MicroPython. refusal: why nothing may be written to it.
@@ -154,7 +156,7 @@ class Asked:
     @property
     def is_running(self) -> bool:
         """Whether a node of ours runs there."""
-        return self.runs not in (AT_REPL, OTHER, STUBBORN, NOTHING)
+        return self.runs not in (AT_REPL, OTHER, STUBBORN, IN_LOADER, NOTHING)
 
     @property
     def is_blank(self) -> bool:
@@ -218,8 +220,10 @@ class Facts:
         return any(partition.name == RAFT for partition in self.partitions)
 
 
-def ask_all(names: Iterable[str], may_reset: bool = True) -> list[Asked | Silent]:
-    """All at the same time, in the order of the names; may_reset: see `ask`.
+def ask_all(
+    names: Iterable[str], may_reset: bool = True, are_new: bool = False
+) -> list[Asked | Silent]:
+    """All at the same time, in the order of the names; for the options see `ask`.
 
     A board that is at two ports is told once. What tells boards apart is their MACs.
     """
@@ -229,42 +233,67 @@ def ask_all(names: Iterable[str], may_reset: bool = True) -> list[Asked | Silent
 
     def attempt(name: str) -> Asked | Silent:
         try:
-            return ask(name, may_reset)
+            return ask(name, may_reset, are_new)
         except (PortError, ReplError, FlashError) as e:
             return Silent(name, str(e))
 
-    with ThreadPoolExecutor(len(names)) as pool:
-        found = list(pool.map(attempt, names))
+    with Workers() as pool:
+        return each_once(list(pool.map(attempt, names)))
+
+
+def each_once(found: Sequence[Asked | Silent]) -> list[Asked | Silent]:
+    """Drop the second port of a board that has two."""
     first = {board.mac: board for board in reversed(found) if isinstance(board, Asked)}
     return [b for b in found if isinstance(b, Silent) or first[b.mac] is b]
 
 
-def ask(name: str, may_reset: bool = True) -> Asked:
+def listen(names: Sequence[str]) -> tuple[list[Asked], list[str]]:
+    """Send only Enter. Returns the nodes that reply, and the ports of chips without a program."""
+
+    def attempt(name: str) -> Asked | str:
+        try:
+            answer, heard = _greet(name, silence_s=ANSWER_S)
+        except PortError:
+            return ""
+        return _running(name, answer) if answer else name if NOTHING_TO_START.search(heard) else ""
+
+    with Workers() as pool:
+        found = list(filter(None, pool.map(attempt, names)))
+    return [b for b in found if isinstance(b, Asked)], [b for b in found if isinstance(b, str)]
+
+
+def _running(name: str, answer: Event) -> Asked:
+    said = answer.facts
+    failing = [*str(said.get("failing", "")).split(","), "app" * (said.get("app") == "failed")]
+    return Asked(
+        name, chip_of(said["chip"]), with_colons(said["mac"]),
+        said["interpreter"].rpartition("_")[2], answer.node, said["role"], said["deployed"],
+        said.get("ip", ""),
+        int(said.get("term", 0)),
+        # A running node is not suspected of unused PSRAM: a new kind would cost it its log.
+        psram=(QUAD, OCTAL) if int(said.get("heap", 0)) >= PSRAM_BYTES else (NO_PSRAM,),
+        is_released="released" in said, failing=tuple(filter(None, failing)),
+    )  # fmt: skip
+
+
+def ask(name: str, may_reset: bool = True, is_new: bool = False, may_start: bool = False) -> Asked:
     """The board at that port. Raises PortError, ReplError, FlashError.
 
     may_reset: whether a board that isn't ours is reset, to ask its ROM loader.
+    is_new: no node is expected, so silence means factory firmware and not a node that is loading.
+    may_start: a board that waits in its ROM loader is started, to list its files.
     """
     name = usb.pin(name)
-    answer, heard = _greet(name)
+    answer, heard = _greet(name, silence_s=ANSWER_S if is_new else LOAD_S)
     if answer:
-        said = answer.facts
-        failing = [*str(said.get("failing", "")).split(","), "app" * (said.get("app") == "failed")]
-        return Asked(
-            name, chip_of(said["chip"]), with_colons(said["mac"]),
-            said["interpreter"].rpartition("_")[2], answer.node, said["role"], said["deployed"],
-            said.get("ip", ""),
-            int(said.get("term", 0)),
-            # A running node is not suspected of unused PSRAM: a new kind would cost it its log.
-            psram=(QUAD, OCTAL) if int(said.get("heap", 0)) >= PSRAM_BYTES else (NO_PSRAM,),
-            is_released="released" in said, failing=tuple(filter(None, failing)),
-        )  # fmt: skip
-    reset = Resetter(bool(heard))
+        return _running(name, answer)
+    reset = Resetter(bool(heard) or may_start)
     shown = None
     if not NOTHING_TO_START.search(heard):
         try:
             shown = _at_prompt(name, heard.endswith(PROMPT), reset if may_reset else None)
         except (ReplError, PortAbsent):  # the latter: a USB of its own comes and goes with resets
-            if not may_reset or reset.needs_hand:
+            if not may_reset or reset.needs_hand and (reset.board or not is_somebody_there()):
                 raise
     if shown and shown.mac:
         is_ours = not shown.files and (shown.node is not None or not shown.needs_flashing)
@@ -275,11 +304,13 @@ def ask(name: str, may_reset: bool = True) -> Asked:
     if not may_reset:
         raise ReplError(f"{name} has a board without a usable MicroPython: `raftctl up` flashes it")
     board = reset.board or flashing.ask(name, may_ask=bool(heard))
-    is_stubborn = not shown and not NOTHING_TO_START.search(heard) and board.has_micropython
-    runs = shown.runs if shown else STUBBORN if is_stubborn else NOTHING
+    may_have_files = board.has_micropython and not board.is_unformatted
+    is_unlisted = not shown and not NOTHING_TO_START.search(heard) and may_have_files
+    obstacle = IN_LOADER if board.is_waiting else STUBBORN
+    runs = shown.runs if shown else obstacle if is_unlisted else NOTHING
     return Asked(
         usb.current(name), board.chip, board.mac, "", None, runs,
-        files=shown.files if shown else (), program=board.program or UNLISTED * is_stubborn,
+        files=shown.files if shown else (), program=board.program or UNLISTED * is_unlisted,
         psram=board.psram, needs_flashing=True,
     )  # fmt: skip
 
@@ -320,7 +351,8 @@ class Resetter:
     """Resets a board whose program can't be stopped, for `Repl`.
 
     board: what it was then found to be. needs_hand: esptool can't, for the port has no lines for
-    it. is_heard: whether there is any program, as far as is known.
+    it. is_heard: whether there is any program, as far as is known. If not, a board stays in its
+    ROM loader, and a person is prompted to put it there if its port can't.
     """
 
     def __init__(self, is_heard: bool = True) -> None:
@@ -333,7 +365,8 @@ class Resetter:
             return 0  # nobody has come
         was_started = self.board is not None
         try:
-            self.board = flashing.ask(port, start=True)
+            start = self._is_heard or was_started
+            self.board = flashing.ask(port, start, may_ask=not start, is_deaf=True)
         except FlashError:
             if not self._is_heard:
                 raise
@@ -348,14 +381,14 @@ class Resetter:
                 f"{port} waits in its ROM loader",
                 ": press RESET on the board and try again, or flash it with `raftctl flash`",
             )
-        return START_S if self.board.has_micropython else 0
+        return START_S if self.board.has_micropython and not self.board.is_waiting else 0
 
     def _ask_for_reset(self, problem: str, remedy: str) -> float:
         """remedy: the rest of the error if nobody is there."""
         self.needs_hand = True
         if not is_somebody_there():
             raise Unstoppable(problem + remedy)
-        click.echo(f"{problem}: press RESET now", err=True)
+        notify(f"{problem}:\n  press RESET now")
         return PRESS_S
 
 
@@ -364,13 +397,13 @@ def resting(names: Iterable[str]) -> list[Asked]:
 
     def attempt(name: str) -> Asked | None:
         try:
-            _, heard = _greet(name, PROMPT_S, PROMPT_S)
+            _, heard = _greet(name, PROMPT_S, PROMPT_S, PROMPT_S)
             return ask(name, may_reset=False) if heard.endswith(PROMPT) else None
         except (PortError, ReplError):
             return None
 
     names = list(names)
-    with ThreadPoolExecutor(len(names) or 1) as pool:
+    with Workers() as pool:
         return [board for board in pool.map(attempt, names) if board]
 
 
@@ -406,11 +439,12 @@ def with_colons(mac: str) -> str:
 
 
 def _greet(
-    name: str, answer_s: float = ANSWER_S, start_s: float = LOAD_S
+    name: str, answer_s: float = ANSWER_S, start_s: float = LOAD_S, silence_s: float = LOAD_S
 ) -> tuple[Event | None, bytes]:
     """Press Enter: a node's answer, if one comes, and all that has come.
 
-    start_s: how long to wait while it may be a node that starts.
+    start_s: how long to wait while it prints what a starting node does.
+    silence_s: how long to wait if it prints nothing.
     """
     heard, half, may_start = b"", b"", True
     port = ports.open_port(usb.current(name))
@@ -427,8 +461,11 @@ def _greet(
                 event = log_parser.parse(log_parser.split_line(text)[-1])
                 if event and event.what == "board":
                     return event, heard
+                if event and event.what == "start":  # A reset has lost the first Enter.
+                    port.write(b"\r")
             may_start = may_start and all(map(_is_start, lines))
             wait_s = start_s if may_start and _is_start(half) else answer_s
+            wait_s = wait_s if heard else silence_s
     except OSError:
         pass  # it has gone away, and perhaps comes again
     finally:

@@ -42,6 +42,8 @@ class Attached:
     one, as in a blank flash or after a cut cable. program: what is there that was never ours, by
     its own words; empty if nothing is. psram: the types that it may have, by its chip.
     may_wait: it should have started its program, but may be in its loader until RESET is pressed.
+    is_waiting: it was found in its loader, and left there. is_unformatted: it has our partitions
+    but no file system yet, as after interrupted flashing; this is checked only if it is waiting.
     """
 
     chip: str
@@ -52,6 +54,8 @@ class Attached:
     psram: tuple[str, ...] = ANY_PSRAM
     may_wait: bool = False
     warnings: tuple[str, ...] = ()  # from esptool
+    is_waiting: bool = False
+    is_unformatted: bool = False
 
     @property
     def has_other_program(self) -> bool:
@@ -79,18 +83,22 @@ class Flashed:
     released: bool = False
 
 
-def ask(port: str, start: bool = False, may_ask: bool = False) -> Attached:
+def ask(port: str, start: bool = False, may_ask: bool = False, is_deaf: bool = False) -> Attached:
     """Ask the board's ROM loader. Raises PortError, FlashError.
 
     The board is reset, unless it is waiting in its loader. start: then too, if it has MicroPython.
-    may_ask: see Loader.
+    may_ask, is_deaf: see Loader.
     """
-    with Loader(port, may_ask=may_ask) as loader:
+    with Loader(port, may_ask=may_ask, is_deaf=is_deaf) as loader:
         attached = _attached(loader)
         is_wanted = not loader.was_waiting or (start and attached.has_micropython)
         if is_wanted and attached.partitions:
             return replace(attached, may_wait=not loader.start())
-        return attached
+        files = next((p for p in attached.partitions or () if p.name == VFS), None)
+        if files and not attached.has_other_program:
+            is_unformatted = loader.read(files.offset, len(NO_FILES)) == NO_FILES
+            attached = replace(attached, is_unformatted=is_unformatted)
+        return replace(attached, is_waiting=loader.was_waiting)
 
 
 def erase(port: str, mac: str) -> None:

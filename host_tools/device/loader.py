@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Self
 
-import click
 import serial
 from esptool import cmds
 from esptool.loader import DEFAULT_CONNECT_ATTEMPTS, DEFAULT_TIMEOUT
@@ -19,10 +18,12 @@ from esptool.util import FatalError, flash_size_bytes
 
 from host_tools.device import ports, stopping, usb
 from host_tools.device.ports import PortAbsent, PortError
-from host_tools.terminal import is_somebody_there
+from host_tools.device.workers import checkpoint
+from host_tools.terminal import is_somebody_there, notify
 
 BAUD = ports.FLASH_BAUD
 RESETS = DEFAULT_CONNECT_ATTEMPTS  # esptool varies the timing of DTR and RTS between them
+VARIANTS = 4  # esptool has so many timings. A person is prompted after each was tried once.
 RETURNS = 3  # how often a board may leave the bus while it is being reset
 REOPEN_S = 3.0  # a port that has just come back can't be opened at once
 PRESS_S = 30.0  # for a person to press BOOT and RESET
@@ -49,15 +50,19 @@ class Loader:
     Unless `start` is called, the board is left as it was found: in its loader if it was waiting
     there, since it may take a person to get it back in, and else reset.
     may_ask: if the port can't reset the board, a person on the terminal is asked to.
+    is_deaf: Ctrl-C has just been tried in vain, and isn't tried again.
     Raises PortError, FlashError.
     """
 
-    def __init__(self, port: str, baud: int = ports.BAUD, may_ask: bool = False) -> None:
+    def __init__(
+        self, port: str, baud: int = ports.BAUD, may_ask: bool = False, is_deaf: bool = False
+    ) -> None:
         self.port = usb.pin(port)
         self.was_waiting = False  # in its loader, as after BOOT and RESET
         # A raw bridge can't be told another rate.
         self._baud = ports.BAUD if port.startswith("socket://") else baud
-        self._may_ask = may_ask
+        self._may_ask = may_ask and is_somebody_there()
+        self._is_deaf = is_deaf
         self._line: serial.Serial | None = None
         self._esp: Any = None
         self._was_open = False
@@ -71,7 +76,8 @@ class Loader:
     def __enter__(self) -> Self:
         _listener.warnings = self.warnings
         try:
-            self._stop()
+            if not self._is_deaf:
+                self._stop()
             self._connect()
             self._has_stopped = False  # the reset at the end starts it again
             with self._explained():
@@ -156,7 +162,7 @@ class Loader:
         if self.was_waiting:
             return
         for _ in range(RETURNS):
-            if self._sync(slow, resets=RESETS):
+            if self._sync(slow, resets=min(RESETS, VARIANTS) if self._may_ask else RESETS):
                 return
             if not self._is_lost:
                 break
@@ -175,9 +181,9 @@ class Loader:
 
     def _is_pressed(self, baud: int) -> bool:
         """Ask for BOOT and RESET; whether the loader answers in time."""
-        if not self._may_ask or not is_somebody_there():
+        if not self._may_ask:
             return False
-        click.echo(f"{self.port} can't be reset: hold BOOT and press RESET now", err=True)
+        notify(f"{self.port} can't be reset:\n  hold BOOT and press RESET now")
         end = time.monotonic() + PRESS_S
         while time.monotonic() < end:
             if self._sync(baud):
@@ -322,6 +328,7 @@ class _Logger(TemplateLogger):  # type: ignore[misc]
     def progress_bar(
         self, cur_iter: int, total_iters: int, prefix: str = "", *args: object, **kwargs: object
     ) -> None:
+        checkpoint()
         address = re.match(r"Writing at (0x\w+)", prefix)
         if address and _listener.progress:
             _listener.progress(int(address[1], 16))

@@ -13,7 +13,8 @@ import serial
 from serial.tools import list_ports
 from serial.tools.list_ports_common import ListPortInfo
 
-from host_tools.compat import IS_WINDOWS
+from host_tools.compat import IS_WINDOWS, is_open_elsewhere, open_with_lines_low
+from host_tools.device.workers import checkpoint
 
 BAUD = 115_200
 FLASH_BAUD = 460_800
@@ -31,6 +32,13 @@ ESPRESSIF = 0x303A
 # FTDI, Cypress, Exar, Microchip, Prolific, Silicon Labs and WCH, which has two ids.
 ESP32_VENDORS = {ESPRESSIF, 0x0403, 0x04B4, 0x04E2, 0x04D8, 0x067B, SILICON_LABS, 0x1A86, 0x4348}
 NANO_ESP32 = {(0x2341, 0x0070), (0x2341, 0x056B)}  # with an Arduino sketch, and with MicroPython
+# The bridges of FTDI, Prolific, Silicon Labs and WCH pass data whatever DTR and RTS are.
+PLAIN_BRIDGES = {0x0403, 0x067B, SILICON_LABS, 0x1A86, 0x4348}
+CP2102C = 0xEA64  # This bridge always uses its lines for flow control.
+LISTINGS = 3
+
+# The search for other users of a port is too slow to repeat between a reset and the next Ctrl-C.
+_opened_before: set[str] = set()
 
 
 class PortError(Exception):
@@ -48,6 +56,31 @@ class PortInUse(PortError):
 def found() -> list[str]:
     """The USB ports that may have an ESP32. Any other port is opened only if the user names it."""
     return sorted(port.device for port in list_ports.comports() if _may_be_esp32(port))
+
+
+def unused(names: Iterable[str]) -> list[str]:
+    """Those that no other program is known to have open."""
+    return [name for name in names if not is_open_elsewhere(name)]
+
+
+def on_usb() -> list[ListPortInfo]:
+    for _ in range(LISTINGS):
+        try:
+            listed: list[ListPortInfo] = list(list_ports.comports())
+        except (OSError, TypeError):  # pyserial fails if any device leaves while it is being read
+            continue
+        return sorted(device for device in listed if device.vid is not None)
+    return []
+
+
+def has_name(device: ListPortInfo, name: str) -> bool:
+    return len(distinct([name, device.device])) == 1
+
+
+def usb_device(name: str) -> ListPortInfo | None:
+    if "://" in name:
+        return None
+    return next((device for device in on_usb() if has_name(device, name)), None)
 
 
 def left_alone() -> str:
@@ -116,8 +149,17 @@ def distinct(names: Iterable[str]) -> list[str]:
 def open_port(name: str) -> serial.Serial:
     """Open a port (`/dev/...`, `COM3`, `socket://...`, `rfc2217://...`), for us alone.
 
-    Its board goes on with what it does. Raises PortAbsent, PortInUse, PortError.
+    DTR and RTS get levels at which the board runs, however they are wired:
+
+    - Two transistors, as on a DevKit, reset the chip while RTS is raised without DTR. So does
+      USB-Serial/JTAG.
+    - Direct wires, as on an ESP32-CAM's base, hold it in reset while RTS is raised, and start the
+      ROM loader if RTS falls before DTR. So both lines of a bridge are kept low.
+    - A USB console in software prints nothing without DTR, so any other port has both raised.
+
+    Raises PortAbsent, PortInUse, PortError.
     """
+    checkpoint()
     end = time.monotonic() + LET_GO_S
     while True:
         try:
@@ -129,37 +171,26 @@ def open_port(name: str) -> serial.Serial:
 
 
 def _opened(name: str) -> serial.Serial:
+    device = usb_device(name)
+    if device and name not in _opened_before and is_open_elsewhere(name):
+        raise _explained(name, OSError(errno.EBUSY, "it is open without a lock"))
     try:
         port = serial.serial_for_url(plain(name), BAUD, timeout=0, exclusive=True, do_not_open=True)
-        # RTS without DTR resets a board (esptool does just that). Linux raises both with the
-        # opening, so both stay: to lower them one after the other would pass through that state.
-        # USB CDC boards print nothing without DTR.
-        is_staggered = _staggers_lines(name)
-        port.dtr = port.rts = not is_staggered
-        port.open()
-        if is_staggered:
-            port.dtr = True
-            port.rts = True
+        port.dtr = port.rts = True
+        if "://" not in name:  # pyserial has no such limit for a URL.
+            port.write_timeout = WRITE_S
+        if device and device.vid in PLAIN_BRIDGES:
+            open_with_lines_low(port)
+            if device.pid == CP2102C:
+                port.dtr = True
+                port.rts = True
+        else:
+            port.open()
     except (OSError, ValueError) as e:
         raise _explained(name, e) from e
-    limit(port)
+    if device:
+        _opened_before.add(name)
     return port
-
-
-def _staggers_lines(name: str) -> bool:
-    """Whether its driver would raise RTS and DTR one after the other, and so reset the board.
-
-    That of CP210x on Windows does, at the first opening after power-on (see mpremote).
-    """
-    return IS_WINDOWS and any(
-        port.device == plain(name) and port.vid == SILICON_LABS for port in list_ports.comports()
-    )
-
-
-def limit(port: serial.Serial) -> None:
-    """From now on, to write to a board that takes nothing is a SerialTimeoutException."""
-    if "://" not in str(port.port):  # there pyserial has no such limit
-        port.write_timeout = WRITE_S
 
 
 def read(port: serial.Serial, wait_s: float) -> bytes:
@@ -167,6 +198,7 @@ def read(port: serial.Serial, wait_s: float) -> bytes:
 
     Raises OSError when the port has gone.
     """
+    checkpoint()
     try:
         select.select([port], [], [], wait_s)
     except io.UnsupportedOperation:  # rfc2217, and all ports of Windows

@@ -6,7 +6,6 @@ after the other measures its links, so that none measures another's probes.
 
 import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Self
@@ -19,6 +18,7 @@ from host_tools.device.detect import ANSWER_S, AT_REPL, Asked
 from host_tools.device.log_parser import Item
 from host_tools.device.ports import PortError
 from host_tools.device.repl import BoardFailed, Repl, ReplError
+from host_tools.device.workers import Workers
 
 ENTER, LINKS = b"\r", b"l"
 LINKS_S = 6.0  # for it to measure its links: 2 s, and more if it is slow
@@ -107,7 +107,7 @@ def examine(found: Sequence[Asked], report: Report) -> list[Probed]:
     """All of them, in that order. report: is told what is being done."""
     with ExitStack() as stack:
         lines = [stack.enter_context(_Line(board)) for board in found if board.is_running]
-        with ThreadPoolExecutor(len(found) or 1) as pool:
+        with Workers() as pool:
             list(pool.map(_Line.look, lines))
             for line in lines:
                 report(f"node {line.asked.node} measures its links")
@@ -118,7 +118,7 @@ def examine(found: Sequence[Asked], report: Report) -> list[Probed]:
     return [examined[board.port] for board in found]
 
 
-def _look_last(lines: Sequence["_Line"], pool: ThreadPoolExecutor, report: Report) -> None:
+def _look_last(lines: Sequence["_Line"], pool: Workers, report: Report) -> None:
     """When some time has gone by; then again, for as long as no leader is known."""
     if not lines:
         return
@@ -231,7 +231,8 @@ class _Line:
         if self._is_lost or not self._port:
             return []
         heard: list[Item] = []
-        end = time.monotonic() + wait_s
+        began = time.monotonic()
+        end = began + wait_s
         try:
             self._port.write(key)
             while time.monotonic() < end:
@@ -239,6 +240,9 @@ class _Line:
                     heard.append(item)
                     if item.what == what:
                         return heard
+                    if item.what == "start" and not self._answers:  # Opening can reset a board.
+                        end = began + detect.LOAD_S
+                        self._port.write(key)
         except OSError:
             pass  # the port has gone: no answer comes
         self._is_lost = True

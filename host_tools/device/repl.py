@@ -17,6 +17,7 @@ from mpremote.transport import TransportError, TransportExecError
 from mpremote.transport_serial import SerialTransport
 
 from host_tools.device import ports, usb
+from host_tools.device.workers import checkpoint
 
 STOP_S = 1.5  # for what runs to end after Ctrl-C
 # What a board prints before it waits for a look-up (firmware/board/supervision/halt.py)
@@ -83,6 +84,13 @@ class _Transport(SerialTransport):  # type: ignore[misc]
 
     is_fresh = False
 
+    def __init__(self, line: serial.Serial) -> None:
+        # mpremote takes no open port, and would raise RTS on the one that it opens.
+        super().__init__("loop://")
+        self.serial = line
+        with suppress(OSError):  # The first read reports a port that has gone.
+            line.timeout = READ_S
+
     def exec_raw_no_follow(self, command: str) -> None:
         super().exec_raw_no_follow(command if self.is_fresh else ISOLATED.format(command))
 
@@ -131,7 +139,7 @@ class Repl:
 
     def _open(self, stop: Callable[[], None]) -> None:
         self.port = usb.current(self.port)
-        self._transport = _opened(self.port)
+        self._transport = _Transport(ports.open_port(self.port))
         try:
             self._call(stop)
             self._call(self._transport.enter_raw_repl, False, ENTER_S)
@@ -181,6 +189,7 @@ class Repl:
         size: the bytes of flash that the code works on, for which it gets more time; 0 for an
         empty file.
         """
+        checkpoint()
         wait_s = READ_S if size is None else COMPACTING * READ_S + size / SLOW_BYTES_PER_S
         printed: bytes = self._call(self._execute, code, wait_s)
         return printed.decode(errors="replace")
@@ -257,6 +266,7 @@ class Repl:
         """Ctrl-C again and again, until there is a prompt."""
         end = time.monotonic() + seconds
         while not self._sees_prompt(STORM, ports.POLL_S):
+            checkpoint()
             if time.monotonic() > end:
                 raise self._unanswered()
         # It answers all that is under way; but a timer of the program may go on printing.
@@ -310,13 +320,3 @@ class Repl:
                 f"{self.port} has gone away: check the cable, plug the board in again, and try "
                 "again"
             ) from e
-
-
-def _opened(name: str) -> _Transport:
-    try:
-        transport = _Transport(ports.plain(name), timeout=READ_S)
-    except TransportError as e:
-        ports.close(ports.open_port(name))  # which says why, unless the reason has gone
-        raise ReplError(f"{name} could not be opened a moment ago: try again") from e
-    ports.limit(transport.serial)
-    return transport

@@ -7,7 +7,6 @@ another port name, even one that a neighbouring board had a moment ago. The sock
 import time
 from collections.abc import Callable
 
-from serial.tools import list_ports
 from serial.tools.list_ports_common import ListPortInfo
 
 from host_tools.device import ports
@@ -16,7 +15,6 @@ from host_tools.device.ports import ESPRESSIF
 MAC_DIGITS = 12
 RETURN_S = 10.0  # for a board to come back; Windows installs a driver the first time
 POLL_S = 0.05
-LISTINGS = 3
 
 
 class Pinned(str):
@@ -27,9 +25,9 @@ class Pinned(str):
 
 def pin(name: str) -> str:
     """The same name, for `current` to follow. A port that isn't listed on USB stays as it is."""
-    if isinstance(name, Pinned) or "://" in name:
+    if isinstance(name, Pinned):
         return name
-    device = next((device for device in _listed() if _has_name(device, name)), None)
+    device = ports.usb_device(name)
     return _pinned(name, device) if device and (_socket(device) or _mac(device)) else name
 
 
@@ -42,6 +40,17 @@ def current(name: str) -> str:
     raise ports.PortAbsent(
         f"{name} has gone away: check the cable, plug the board in again, and try again"
     )
+
+
+def identity(name: str) -> str:
+    """What tells a port from the others when their names have changed; empty if it isn't on USB."""
+    name = pin(name)
+    if not isinstance(name, Pinned):
+        return ""
+    device = name.device
+    if is_native(name):  # Its product and serial number depend on what runs on the chip.
+        return f"{_socket(device) or _mac(device)} native"
+    return f"{device.location} {device.vid:04x}:{device.pid or 0:04x} {device.serial_number}"
 
 
 def is_native(name: str) -> bool:
@@ -58,9 +67,9 @@ def wait_for_change(name: str) -> None:
 def _wait(name: Pinned, is_wanted: Callable[[ListPortInfo], bool]) -> Pinned | None:
     end = time.monotonic() + RETURN_S
     while True:
-        fitting = [d for d in _listed() if _is_same_board(d, name.device) and is_wanted(d)]
+        fitting = [d for d in ports.on_usb() if _is_same_board(d, name.device) and is_wanted(d)]
         for device in fitting:  # an adapter may have several ports
-            if _has_name(device, name):
+            if ports.has_name(device, name):
                 return _pinned(name, device)
         if fitting:
             return _pinned(fitting[0].device, fitting[0])
@@ -73,20 +82,6 @@ def _pinned(name: str, device: ListPortInfo) -> Pinned:
     pinned = Pinned(name)
     pinned.device = device
     return pinned
-
-
-def _listed() -> list[ListPortInfo]:
-    for _ in range(LISTINGS):
-        try:
-            listed: list[ListPortInfo] = list(list_ports.comports())
-        except (OSError, TypeError):  # pyserial fails if any device leaves while it is being read
-            continue
-        return sorted(device for device in listed if device.vid is not None)
-    return []
-
-
-def _has_name(device: ListPortInfo, name: str) -> bool:
-    return len(ports.distinct([name, device.device])) == 1
 
 
 def _is_same_board(one: ListPortInfo, other: ListPortInfo) -> bool:

@@ -116,6 +116,12 @@ class Writer(Load):
         self.acknowledged: list[Write] = []
         self._number = 0
 
+    def __exit__(self, *exc_info: object) -> None:
+        if isinstance(exc_info[1], KeyboardInterrupt | SystemExit):
+            self.end()  # Without a majority, the last write would take its whole timeout.
+        else:
+            self.stop()
+
     def step(self, client: Client) -> None:
         self._number += 1
         key = b"key-%d" % (self._number % WRITE_KEYS)

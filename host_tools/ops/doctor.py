@@ -12,7 +12,16 @@ from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
 from host_tools.device import app_failures, healing, known_faults
-from host_tools.device.detect import AT_REPL, JOINING, NOTHING, OTHER, STUBBORN, Asked, Silent
+from host_tools.device.detect import (
+    AT_REPL,
+    IN_LOADER,
+    JOINING,
+    NOTHING,
+    OTHER,
+    STUBBORN,
+    Asked,
+    Silent,
+)
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.device.probe import Link, Probed
 from host_tools.ops import foundings, health, majority, verdict
@@ -329,6 +338,8 @@ def _not_running(board: Probed) -> Iterator[Finding]:
     name, port = _name(board), board.asked.port
     if board.runs == NOTHING:
         yield Finding(ERROR, name, "it has no MicroPython", "`raftctl up` flashes it")
+    elif board.runs == IN_LOADER:
+        yield Finding(ERROR, name, "it waits in its ROM loader", "press RESET, or `raftctl up`")
     elif board.runs in (OTHER, STUBBORN):
         yield Finding(ERROR, name, "another program runs there", "`raftctl up` puts a node there")
     elif board.runs == AT_REPL and board.has_raft:

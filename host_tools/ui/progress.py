@@ -6,8 +6,11 @@ from contextlib import contextmanager
 import click
 from rich.console import Console
 from rich.progress import BarColumn, Progress, SpinnerColumn, TaskID, TaskProgressColumn, TextColumn
+from rich.table import Column
 
 from host_tools.ops.deploy.rollout import Report
+
+BAR_WIDTH = 20  # At 80 columns, most steps then fit on the same line.
 
 
 @contextmanager
@@ -19,8 +22,8 @@ def reporting(console: Console, is_silent: bool) -> Iterator[Report]:
     if is_silent:
         yield lambda name, step, share: None
     elif console.is_terminal:
-        columns = TextColumn("{task.fields[name]}"), BarColumn(), TaskProgressColumn()
-        step = TextColumn("{task.description}")
+        columns = TextColumn("{task.fields[name]}"), BarColumn(BAR_WIDTH), TaskProgressColumn()
+        step = TextColumn("{task.description}", table_column=Column(overflow="fold"))
         spinner = SpinnerColumn("line")  # Without colours, nothing else moves during a long step.
         with Progress(spinner, *columns, step, console=console, transient=True) as progress:
             yield _Bars(progress).report

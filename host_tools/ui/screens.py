@@ -152,7 +152,8 @@ class Terminal(Screenful):
         hint = "ending with this round ..." if self._quit else "q quits"
         return Group(
             Text(self._title, "bold", end=""),
-            Text(f"   {result.writes} writes, failover {result.fail_overs()}   {hint}\n"),
+            Text(f"   {hint}"),
+            Text(f"{result.writes} writes, failover {result.fail_overs()}\n"),
             tables.table(self._cluster, statuses, DOWN),
             Text(""),
         )

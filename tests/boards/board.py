@@ -60,6 +60,7 @@ while True:
     print("a sketch runs", flush=True)
     time.sleep(0.1)
 """
+SILENT_SKETCH = "import time\ntime.sleep(3600)"  # as much factory firmware is
 
 
 class Memory(NamedTuple):
@@ -177,6 +178,7 @@ class Board:
         self.holds_boot = holds_boot
         self.pulled: tuple[int, int] | None = None
         self.load_s = 0.0
+        self.sketch = SKETCH
         self.trouble: tuple[str, str] | None = None
         self.heap = HEAP
         self.first_heap = 0 if chip == "esp32" else 64_000
@@ -333,7 +335,7 @@ class Board:
         heap = RELEASED_HEAP if is_released and self.heap == HEAP else self.heap
         micropython = command(self.flash.path, heap=heap)
         with subprocess.Popen(
-            [sys.executable, "-c", SKETCH] if is_sketch else micropython,
+            [sys.executable, "-c", self.sketch] if is_sketch else micropython,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

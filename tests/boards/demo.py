@@ -37,6 +37,7 @@ COUNT = 3
 TIMEOUT_S = 60.0
 POLL_S = 0.1
 QUIT_KEYS = b"qQ\x1d"
+SHOW_CURSOR = "\x1b[?25h"
 INTRODUCTION = """
 Three virtual ESP32 boards with blank flash are plugged in.
 Real:     raftctl, esptool, mpremote, and the Raft firmware under MicroPython.
@@ -175,6 +176,9 @@ def main() -> None:
         sys.exit(f"The demo has stopped: {error}.")
     except KeyboardInterrupt:
         sys.exit(128 + signal.SIGINT)
+    finally:
+        if sys.stdout.isatty():  # The last output of an interrupted command isn't relayed.
+            print(SHOW_CURSOR, end="", flush=True)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,9 @@ from tests.boards.board import Board
 from tests.boards.rom import SYNC_PACKET
 
 # How a board is connected
-AUTO_RESET = "auto-reset"  # an adapter whose DTR and RTS drive BOOT and RESET
+AUTO_RESET = "auto-reset"  # an adapter whose DTR and RTS drive BOOT and RESET by two transistors
+DIRECT = "direct"  # an adapter with RTS wired to EN, and DTR to BOOT
+RESET_ONLY = "reset only"  # like AUTO_RESET, but the chip starts before BOOT is low
 NO_LINES = "no lines"  # an adapter with RX and TX only
 NATIVE = "native"  # the chip's own USB
 
@@ -67,6 +69,7 @@ class WiredBoard(Board):
     """A board in the bus's next socket. `port` is its present port.
 
     sessions: how often it has gone from its flash to its loader. is_waiting: it is there now.
+    hides_usb: its boot.py never ends, so MicroPython 1.27 and later never start its native USB.
     """
 
     def __init__(self, bus: Bus, chip: str, wiring: str) -> None:
@@ -74,6 +77,7 @@ class WiredBoard(Board):
         super().__init__(bus.new_port(), chip, f"24:0a:c4:00:01:{socket:02x}")
         self.wiring = wiring
         self.sessions = 0
+        self.hides_usb = False
         self.max_baud = max(BAUDS.values())  # that its adapter keeps
         self.is_waiting = False
         self.product = SERIAL_JTAG if wiring == NATIVE else ADAPTER
@@ -90,6 +94,11 @@ class WiredBoard(Board):
         self._is_whole_reset = False
         self._leaves_at = 0.0
         self._presses: list[bool] = []  # of RESET, for its thread; whether BOOT was down
+
+    @property
+    def line_changes(self) -> int:
+        """How often DTR or RTS was set. Every opening of its port does that."""
+        return self._lines.stat().st_size - 1
 
     def press_reset(self) -> None:
         self._presses.append(False)
@@ -149,6 +158,12 @@ class WiredBoard(Board):
         return super()._start(reason)
 
     def _run_application(self, reason: str, is_interrupted: bool = False) -> str:
+        if self.hides_usb:
+            hidden = self._entry.rename(self._entry.with_suffix(".hidden"))
+            while self._goes_on():
+                self._exchange()
+            hidden.rename(self._entry)
+            return boot.POWER_ON
         if self.chip == "esp32s3" and self.product == SERIAL_JTAG:
             time.sleep(BOOT_S)
             self._come_back_as(TINY_USB)
@@ -207,6 +222,12 @@ class WiredBoard(Board):
     def _on_lines(self, before: int, now: int) -> None:
         if self.wiring == AUTO_RESET and before == RTS:
             self._reset_chip(is_boot_down=bool(now & DTR))
+        elif self.wiring == RESET_ONLY and before == RTS:
+            self._reset_chip(is_boot_down=False)
+        elif self.wiring == DIRECT:
+            self.silent = bool(now & RTS)
+            if before & RTS and not now & RTS:
+                self._reset_chip(is_boot_down=bool(now & DTR))
         elif self.product == TINY_USB and (before, now) == (RTS, DTR):
             self._leaves_at = self._leaves_at or time.monotonic() + LEAVE_S
         elif self.product == SERIAL_JTAG and now == RTS:

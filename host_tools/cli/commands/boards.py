@@ -8,7 +8,7 @@ import click
 from rich.table import Table
 
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, boards_argument, json_option
-from host_tools.device import detect, ports
+from host_tools.device import ports, search
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.text import UNTOLD
@@ -23,12 +23,12 @@ def boards(names: tuple[str, ...], as_json: bool) -> None:
 
     Running nodes aren't disturbed; a node that is starting gets up to 20 seconds. Any other board
     is reset, and its software starts again. A device whose USB id can't be an ESP32's is left
-    alone, unless its port is named.
+    alone, unless its port is named. A port that another program has open is never touched.
 
     The exit status is 1 if no board answers.
     """
     try:
-        found = detect.ask_all(names or ports.candidates())
+        found = search.everything(names)
     except PortError as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
     if as_json:

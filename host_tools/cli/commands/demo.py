@@ -37,7 +37,7 @@ MAX_SECONDS = 1800.0  # every acknowledged write is kept in memory until the end
     "--seconds",
     type=click.FloatRange(0, MAX_SECONDS),
     metavar="SECONDS",
-    help="Approximate duration.  [default: on a terminal until q is pressed, else each step once]",
+    help="Approximate duration.  [default: each step once]",
 )
 @click.option(
     "--habit",
@@ -83,7 +83,7 @@ def perform(cluster: Cluster, interpreter: str, seconds: float | None, is_raw: b
     console = tables.console()
     if console.is_terminal and has_keyboard():
         with Terminal(cluster, title, console) as terminal:
-            return Demo(cluster, interpreter, seconds or MAX_SECONDS, terminal, is_raw).run()
+            return Demo(cluster, interpreter, seconds, terminal, is_raw).run()
     click.echo(f"{title}, their state in {cluster.path.parent}")
     return Demo(cluster, interpreter, seconds, Lines(), is_raw).run()
 

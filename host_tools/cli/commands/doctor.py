@@ -25,7 +25,7 @@ from host_tools.config.cluster import DEFAULT_FILE, Cluster
 from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import SecretsError
 from host_tools.config.tomlfile import FileError
-from host_tools.device import detect, ports
+from host_tools.device import ports, search
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.ports import PortError
 from host_tools.device.probe import Probed, Report, examine
@@ -54,9 +54,10 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
     """Find what is wrong with boards, and how to fix it.
 
     Checks each board, and measures round trips and packet loss between them. Running nodes keep
-    running. Other software is stopped and restarted; a board without MicroPython is reset. Without
-    a cluster.toml, the checks that need it are skipped. If no board is on USB, the boards of
-    cluster.toml are asked over the network, which tells nothing of their links and clocks.
+    running. Other software is stopped and restarted; a board without MicroPython is reset. Ports
+    where no board of cluster.toml was seen are tried only while one is missing. Without that file,
+    the checks that need it are skipped. If no board is on USB, the boards are asked over the
+    network, which tells nothing of their links and clocks.
 
     --report prints the results as Markdown, without names, addresses, networks or keys.
 
@@ -77,10 +78,12 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
                 if listed and not described:
                     note = "is a cluster of this machine: checking the boards without it."
                     click.echo(f"{cluster_file} {note}", err=True)
-                found = detect.ask_all(names or ports.candidates())
+                found = _find(described, names)
                 examined = examine([b for b in found if isinstance(b, Asked)], report)
                 examined = [_read(board, cluster_file.parent) for board in examined]
                 surveyed = _survey(listed) if listed else None
+                if not found:  # Only other devices are on USB.
+                    examined = _remote(surveyed, [])
             report("comparing what was deployed")
             marks, unknown = _marks(described, examined)
             remote = _remote(surveyed, examined)
@@ -106,6 +109,18 @@ def doctor(cluster_file: Path, names: tuple[str, ...], as_json: bool, is_report:
         _show(console, examined, pairs, [*findings, *notes])
     if findings:
         raise SystemExit(NEGATIVE)
+
+
+def _find(described: Cluster | None, named: Sequence[str]) -> search.Found:
+    if named or not described:
+        return search.everything(named)
+
+    def are_online(ids: list[int]) -> bool:
+        surveyed = _survey(described)
+        online = {*surveyed.nodes, *surveyed.clients}
+        return all(id in online or described.everyone[id].sleeps for id in ids)
+
+    return search.members(described, described.everyone, ports.found(), are_online=are_online)
 
 
 def _survey(described: Cluster) -> Survey:

@@ -3,13 +3,12 @@
 import dataclasses
 import json
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
 import click
 
-from host_tools.cli import completion, prompts
+from host_tools.cli import completion, prompts, targets
 from host_tools.cli.options import (
     NOT_POSSIBLE,
     Failure,
@@ -20,11 +19,12 @@ from host_tools.cli.options import (
 )
 from host_tools.config import boards, cluster
 from host_tools.config.tomlfile import FileError
-from host_tools.device import bluetooth_memory, detect, ports, usb
+from host_tools.device import bluetooth_memory, detect, ports, search, usb
 from host_tools.device.detect import Asked, Silent
 from host_tools.device.flashing import Flashed, FlashError, InUse
 from host_tools.device.ports import PortError
 from host_tools.device.repl import ReplError
+from host_tools.device.workers import Workers
 from host_tools.ops.flasher import Flasher
 from host_tools.terminal import is_somebody_there
 from host_tools.ui import tables
@@ -110,7 +110,11 @@ def flash(
             port = usb.pin(chosen_port(present[0] if len(present) == 1 else None))
             done = {port: _flash_one(flasher, port, yes, backup, file, as_json)}
         else:
-            found = detect.ask_all(present)
+            if names or not described:
+                found = detect.ask_all(present)
+            else:
+                are_new = targets.are_new(described, described.everyone)
+                found = search.members(described, described.everyone, present, are_new=are_new)
             macs = [b.mac for b in found if isinstance(b, Asked)] if names else [*flasher.members]
             found = prompts.settle(found, macs, yes, backup, file)
             done, problems = _flash_all(flasher, found, macs, as_json)
@@ -177,20 +181,21 @@ def _flash_all(
         for mac in macs
         if mac not in present
     ]
+    chosen = [board for board in present.values() if board.mac in macs]
+
+    def attempt(board: Asked) -> Flashed | str:
+        try:
+            return flasher.flash_unless_running(board, partial(report, tables.short(board.port)))
+        except ERRORS as e:
+            return str(e)
+
     done = {}
-    with reporting(tables.console(), is_silent) as report, ThreadPoolExecutor(len(found)) as pool:
-        results = {
-            board.port: pool.submit(
-                flasher.flash_unless_running, board, partial(report, board.port)
-            )
-            for board in present.values()
-            if board.mac in macs
-        }
-        for port, result in results.items():
-            try:
-                done[port] = result.result()
-            except ERRORS as e:
-                problems.append(str(e))
+    with reporting(tables.console(), is_silent) as report, Workers() as pool:
+        for board, result in zip(chosen, pool.map(attempt, chosen), strict=True):
+            if isinstance(result, Flashed):
+                done[board.port] = result
+            else:
+                problems.append(result)
     return done, problems
 
 

@@ -9,7 +9,7 @@ import click
 from click.core import ParameterSource
 
 from host_tools import starter
-from host_tools.cli import completion, one_cable, prompts, wifi_prompt
+from host_tools.cli import completion, one_cable, prompts, targets, wifi_prompt
 from host_tools.cli.options import (
     NOT_POSSIBLE,
     Failure,
@@ -18,14 +18,15 @@ from host_tools.cli.options import (
     tell_openness,
 )
 from host_tools.cli.wifi_prompt import PASSWORD_VARIABLE
-from host_tools.config import boards, cluster, keys, secrets_file, to_boards
+from host_tools.config import boards, cluster, edit, keys, secrets_file, to_boards
 from host_tools.config.boards import Board
 from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import CHANNEL, ESPNOW, LINKS, MAX_CHANNEL, WIFI
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.device import ports
+from host_tools.device import ports, search
 from host_tools.device.detect import Asked
 from host_tools.terminal import is_somebody_there
+from host_tools.toolchain import symbols
 from host_tools.ui import tables
 from host_tools.virtual.hardware.specs import Spec
 
@@ -36,6 +37,9 @@ ONE_BOARD = (
     "run `raftctl init --force` on a terminal, which collects them one after another. It "
     "overwrites cluster.toml, so repeat your options."
 )
+FROM_ELSEWHERE = """\
+These boards were set up from another folder. Nodes with different keys can't reach each other, so
+they must restart together. To keep that cluster as it is, work in its folder instead."""
 STARTER_STEPS = """\
 Wrote the app {} and its test {}; .gitignore keeps the secrets out of git.
 Try it without boards:
@@ -117,14 +121,20 @@ def init(
 
     If cluster.toml has only local nodes, the boards take their places. The app, your settings and
     your comments stay, and the old file is kept as cluster-desk.toml.
+
+    In a project without an app, --starter adds its app and changes nothing else.
     """
     named, names = names, () if desk else names or tuple(ports.found())
     if not named and not desk and (others := ports.left_alone()):
         click.echo(others, err=True)
     is_kept = cluster_file.exists() and not force
-    local = _local_project(cluster_file, names, desk) if is_kept else None
     if has_starter and (files := starter.existing(cluster_file.parent)):
         raise Failure(f"{files[0]} exists: move it away, or use an empty folder", NOT_POSSIBLE)
+    existing = targets.project(cluster_file) if is_kept and has_starter else None
+    if existing and not (names and to_boards.is_local(existing)):
+        if not _given(name=name, nodes=nodes, kind=kind, ssid=ssid, link=link, channel=channel):
+            return _add_starter(existing)
+    local = _local_project(cluster_file, names, desk) if is_kept else None
     if not names and not desk and (kind or ssid or link != WIFI):
         raise Failure(
             "--board, --ssid and --link are for boards, and none is plugged in: plug them in, or "
@@ -135,7 +145,13 @@ def init(
         if names:
             found = _collected(named, nodes, local)
             _for_boards(cluster_file, name, found, kind, ssid, link, channel, has_starter, local)
-            click.echo(f"  {one_cable.first_step(found, bool(named))}")
+            at_once = any(
+                board.node is not None and not symbols.was_deployed(cluster_file.parent, id)
+                for id, board in found.items()
+            )
+            click.echo(f"  {one_cable.first_step(found, bool(named), at_once)}")
+            if at_once:
+                click.echo(FROM_ELSEWHERE)
         else:
             _for_desk(cluster_file, name, nodes, desk, has_starter)
     except OSError as e:
@@ -153,6 +169,19 @@ def init(
         )
     if has_starter:
         click.echo(STARTER_STEPS.format(*starter.FILES))
+
+
+def _add_starter(existing: Cluster) -> None:
+    if any(map(existing.app_of, existing.everyone.values())):
+        raise Failure(
+            f"{existing.path} exists, and has an app: use an empty folder for the starter",
+            NOT_POSSIBLE,
+        )
+    edit.set_app(existing.path, starter.write(existing.path.parent, _free_pins(existing)))
+    starter.write_gitignore(existing.path.parent)
+    click.echo(STARTER_STEPS.format(*starter.FILES))
+    if existing.has_boards:
+        click.echo("`raftctl up` puts it on the boards.")
 
 
 def _local_project(file: Path, names: Sequence[str], desk: bool) -> Cluster:
@@ -263,6 +292,7 @@ def _for_boards(
     else:
         _save(described, has_starter)
     described = cluster.load(file)
+    search.remember(described, answered)
     rows = tables.plain_table("node", "board", "MAC", "seen at", left=("board", "MAC", "seen at"))
     for id, board in found.items():
         rows.add_row(str(id), described.nodes[id].board, board.mac, board.port)

@@ -26,7 +26,7 @@ from host_tools.client.membership import Known, Membership
 from host_tools.client.resolver import Names
 from host_tools.config import cluster, edit
 from host_tools.config.cluster import AUTO, MAX_NODE, Cluster, Member
-from host_tools.device import detect, ports
+from host_tools.device import last_seen, ports, search
 from host_tools.device.detect import Asked
 from host_tools.ops import members as procedures
 from host_tools.ops import quorum
@@ -318,8 +318,12 @@ def _described(cluster_file: Path, node: int, facts: dict[str, Any]) -> Member:
 def _new_board(described: Cluster, kind: str) -> tuple[str, str]:
     """MAC and kind of the one board that is plugged in, and not yet described."""
     known = {member.mac for member in described.everyone.values()}
+
+    def has_blank_board(found: search.Found) -> bool:
+        return any(isinstance(b, Asked) and b.is_blank and b.mac not in known for b in found)
+
     try:
-        plugged_in = detect.ask_all(ports.candidates())
+        plugged_in = search.until(has_blank_board, ports.candidates(), are_new=True)
     except ports.PortError as e:
         raise Failure(
             "no board is plugged in: plug the new one in, or pass --mac; or --host, for a computer",
@@ -336,6 +340,7 @@ def _new_board(described: Cluster, kind: str) -> tuple[str, str]:
             f"--mac{which}; or --host, for a computer",
             NOT_POSSIBLE,
         )
+    last_seen.save(described.folder, found[0].mac, found[0].port)
     if prompts.is_strange(found[0]):
         click.echo(prompts.notice(found[0]))
     return found[0].mac, prompts.kind_of(found[0], kind or None, described.folder).name

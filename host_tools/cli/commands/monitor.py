@@ -9,11 +9,11 @@ from pathlib import Path
 
 import click
 
-from host_tools.cli import completion
+from host_tools.cli import completion, targets
 from host_tools.cli.commands.logs import members_named, words_option
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, json_option, ports_of
 from host_tools.config import cluster
-from host_tools.device import ports
+from host_tools.device import ports, search
 from host_tools.ops import remote_logs
 from host_tools.terminal import has_keyboard
 from host_tools.ui import tables
@@ -63,8 +63,9 @@ def monitor(
     """Watch all boards, over serial ports or the network.
 
     NODES are ids, PORTS /dev/ttyUSB0, COM3, socket://host:port or rfc2217://host:port; without one,
-    all boards on USB are watched. It never resets a board, and waits for a port that disappears.
-    If no board is on USB, those of cluster.toml are watched over the network.
+    the boards of cluster.toml are watched where they were last seen, or else all boards on USB. It
+    sends no reset, and waits for a port that disappears. If no board is on USB, those of
+    cluster.toml are watched over the network.
 
     Tracebacks get their names and messages back from symbols/ beside cluster.toml, for boards that
     were deployed from here.
@@ -80,12 +81,15 @@ def monitor(
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     try:
         chosen = Filter(pattern, in_words and not as_json)
-        if all(map(str.isdecimal, names)) and cluster_file.exists() and not ports.found():
+        on_usb = (
+            ports.unused(ports.found()) if names else search.to_watch(targets.project(cluster_file))
+        )
+        if all(map(str.isdecimal, names)) and cluster_file.exists() and not on_usb:
             described = cluster.load(cluster_file)
             readers = remote_logs.Readers(described, members_named(described, map(int, names)))
             watch(readers.names, readers, in_words, as_json, chosen, log_dir)
         else:
-            found = ports_of(names, may_reset=False) or ports.candidates()
+            found = ports_of(names, may_reset=False) or on_usb or ports.candidates()
             watch(found, Watcher(found, cluster_file.parent), in_words, as_json, chosen, log_dir)
     except re.error as e:
         raise click.BadParameter(f"{pattern!r} is not a valid regular expression: {e}") from e

@@ -10,7 +10,7 @@ import click
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, cluster_option, ports_option
 from host_tools.config import cluster
 from host_tools.config.model import ESPNOW
-from host_tools.device import detect, ports
+from host_tools.device import detect, ports, search
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
@@ -62,7 +62,12 @@ def selftest(
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     ids = {member.mac: member.id for member in described.nodes.values()}
     try:
-        found = detect.ask_all(names or ports.candidates(), may_reset=False)
+        if names:
+            found = detect.ask_all(names, may_reset=False)
+        else:  # Only running nodes are tested, and they reply without an interruption.
+            found = search.members(
+                described, described.nodes, ports.candidates(), False, are_online=lambda ids: True
+            )
         running = [b for b in found if isinstance(b, Asked) and b.takes_part and b.mac in ids]
         if not running:
             raise Failure(

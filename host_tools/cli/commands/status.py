@@ -20,7 +20,7 @@ from host_tools.cli.options import (
 from host_tools.client import Client, schedules
 from host_tools.client.status import wear
 from host_tools.config.cluster import Cluster
-from host_tools.device import detect, ports
+from host_tools.device import search
 from host_tools.device.crash_record import CRASHES
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops import findings, health, majority, page, survey, time_of_day
@@ -149,6 +149,6 @@ def _resting(cluster: Cluster, missing: set[int]) -> Iterator[str]:
     if not (cluster.has_boards and missing):
         return
     macs = {cluster.nodes[node].mac: node for node in missing}
-    for board in detect.resting(ports.found()):
+    for board in search.resting(cluster.folder, macs.keys() - {""}):
         if board.mac in macs and board.ends.count >= CRASHES:
             yield f"node {macs[board.mac]} is in safe mode: {board.ends.why}: {board.ends.remedy}"

@@ -21,15 +21,15 @@ from host_tools.cli.options import (
 )
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
-from host_tools.device import bluetooth_memory, detect, known_faults, ports, usb
+from host_tools.device import bluetooth_memory, detect, known_faults, ports, search, usb
 from host_tools.device.detect import Asked, Silent
-from host_tools.ops import page
+from host_tools.ops import client_boards, ota, page
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.preparation import flash_blank_boards, precheck
 from host_tools.ops.deploy.rollout import Rollout
 from host_tools.text import UNTOLD
-from host_tools.toolchain import building
+from host_tools.toolchain import building, symbols
 from host_tools.ui import tables
 from host_tools.ui.progress import reporting
 
@@ -172,10 +172,7 @@ def _roll_out(
     building.forget()
     check.refuse_bad_schedules(described)
     try:
-        # Boards whose nodes run need no port.
-        usual = ports.found if firmwares is None else ports.candidates
-        names = names or (usual() if nodes or not places else ())
-        found = detect.ask_all([*places, *names], may_reset=firmwares is not None)
+        found = _find(described, nodes, places, names, is_flashing=firmwares is not None)
         nodes += targets.nodes_at([usb.current(place) for place in places], found, described)
     except ports.PortError as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
@@ -219,7 +216,7 @@ def _roll_out(
             click.echo(line, err=True)
         on_cable = [job for job in jobs if job.asked]
         if firmwares is not None and on_cable and not any(job.problem for job in on_cable):
-            if line := one_cable.next_step(described, found):
+            if line := one_cable.next_step(described, found, at_once):
                 click.echo(line)
     if on_trial := [job.member.title for job in jobs if job.is_on_trial]:
         click.echo(f"note: {', '.join(on_trial)}: {ON_TRIAL}", err=True)
@@ -227,6 +224,35 @@ def _roll_out(
         click.echo(f"note: {line}", err=True)
     if failed:
         raise SystemExit(NOT_POSSIBLE)
+
+
+def _find(
+    described: Cluster, nodes: list[int], places: list[str], names: Sequence[str], is_flashing: bool
+) -> search.Found:
+    """places: the ports among the arguments. names: those of --port. Raises PortError."""
+
+    def is_client_online(id: int) -> bool:
+        if described.clients[id].sleeps:
+            return symbols.was_deployed(described.folder, id)
+        return bool(client_boards.status(described, id))
+
+    def are_online(ids: list[int]) -> bool:
+        absent = described.nodes.keys() & ids
+        if is_flashing or not all(map(is_client_online, {*ids} - absent)):
+            return False
+        return not absent or ota.reach(described, absent).keys() >= absent
+
+    wanted = nodes or [*described.everyone]
+    are_new = targets.are_new(described, wanted)
+    if names or places and not nodes:
+        found = detect.ask_all([*places, *names], is_flashing, are_new)
+        search.remember(described, found)
+        return found
+    on_usb = ports.candidates() if is_flashing else ports.found()
+    others = [usb.pin(name) for name in ports.distinct([*places, *on_usb]) if name not in places]
+    found = detect.ask_all(places, is_flashing) if places else []
+    found += search.members(described, wanted, others, is_flashing, are_new, are_online)
+    return detect.each_once(found)
 
 
 def _announce_build(checked: Sequence[Job]) -> None:

@@ -17,7 +17,7 @@ from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, interp
 from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster
-from host_tools.device import ports
+from host_tools.device import search
 from host_tools.local import launcher, twin
 from host_tools.local.twin import Twin
 
@@ -104,7 +104,7 @@ def view(
         else:
             cluster = cluster_module.load(cluster_file)
         has_boards = any(member.mac for member in cluster.nodes.values())
-        names = ports.found() if listen and has_boards else []
+        names = search.to_watch(cluster) if listen and has_boards else []
         try:
             # Windows' default loop stops reading a UDP socket after its first error.
             with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:

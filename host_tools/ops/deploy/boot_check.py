@@ -24,6 +24,7 @@ TRIES = 3  # failed attempts to join the network, after which it won't
 FULL_DBM = 20  # of transmit power (firmware/board/radio/retry.py)
 LIVES = 3  # a program may bring its node down twice, then that runs without it (blame.py)
 WATCH_MS = 5000  # of a node's life, in which its program may fail yet
+NO_LEADER = "it hears no leader (if the other nodes have another key or network, pass --at-once)"
 
 
 @dataclass(frozen=True)
@@ -195,7 +196,7 @@ class _Start:
                 self._joined_ms = item.ms
         if self._up_ms is None and self._opened_ms is not None and self._joined_ms is not None:
             self._up_ms = max(self._opened_ms, self._joined_ms)
-            self._trouble = "it hears no leader"
+            self._trouble = NO_LEADER
         self._has_leader = self._has_leader or what == "leader" or bool(facts.get("leader"))
         return self._is_up and (not self._program or self._is_seen(item.ms))
 

@@ -9,7 +9,7 @@ from host_tools.config import boards
 from host_tools.config.boards import Board
 from host_tools.config.partitions import APP, RAFT
 from host_tools.device import backup, detect, firmware_image, flashing, romfs
-from host_tools.device.detect import STUBBORN
+from host_tools.device.detect import IN_LOADER, STUBBORN
 from host_tools.device.flashing import Report
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
@@ -18,6 +18,7 @@ from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
 from host_tools.ops.deploy.outcome import ProgramError
+from host_tools.terminal import notify
 from host_tools.toolchain.apps import libraries
 from host_tools.toolchain.apps.imports import Importer
 from host_tools.toolchain.apps.usage import Need
@@ -129,10 +130,13 @@ def flash(job: Job, baud: int, report: Report) -> None:
     board = boards.load(job.member.board, project=job.project)
     done = flashing.flash(
         job.port, job.image, board, False, baud, report, claim=True, mac=job.member.mac,
-        release=lambda attached: job.releases, erase_files=job.asked.runs == STUBBORN,
+        release=lambda attached: job.releases,
+        erase_files=job.asked.runs in (STUBBORN, IN_LOADER),
     )  # fmt: skip
     job.flashed, job.wiped = done.written, done.wiped
-    report("starting MicroPython" + "; press RESET if it doesn't" * done.may_wait, None)
+    report("starting MicroPython", None)
+    if done.may_wait:
+        notify(f"{job.member.title} at {job.port} is flashed:\n  press RESET if it doesn't start")
     job.port, job.micropython = _booted(job.port, PRESS_S if done.may_wait else 0)
     report("waiting for its turn", None)
 

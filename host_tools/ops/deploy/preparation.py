@@ -1,7 +1,6 @@
 """Before its rollout, `up` checks the boards, and flashes blank ones while it links."""
 
 from collections.abc import Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -10,6 +9,7 @@ from host_tools.config.boards import MACHINE_CODES
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
 from host_tools.device.detect import Asked, Silent
+from host_tools.device.workers import Workers
 from host_tools.ops.deploy import install, plan
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.rollout import TROUBLE, Report
@@ -56,7 +56,7 @@ def flash_blank_boards(
             job.problem = str(e)
 
     kinds = [(job.member, check_board(job, described, firmwares)) for job in blank]
-    with ThreadPoolExecutor(len(blank) or 1) as pool:
+    with Workers() as pool:
         flashing = pool.map(flash, blank)
         for member, kind in kinds:
             with suppress(*TROUBLE):  # The rollout reports it.

@@ -16,7 +16,6 @@ doesn't know waits until it is added, or else new boards could make a second clu
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -36,6 +35,7 @@ from host_tools.device.detect import Asked, Silent
 from host_tools.device.flashing import FlashError
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
+from host_tools.device.workers import Workers
 from host_tools.ops import board_plan, capacity, client_boards, ota, quorum
 from host_tools.ops.deploy import (
     cable,
@@ -508,7 +508,7 @@ class Rollout:
         if len(left) == 1:
             attempt(left[0])
         elif left:
-            with ThreadPoolExecutor(len(left)) as pool:
+            with Workers() as pool:
                 list(pool.map(attempt, left))
 
     def _batches(self, jobs: list[Job], up: Iterable[Job] = ()) -> Iterable[list[Job]]:

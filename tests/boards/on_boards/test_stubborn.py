@@ -90,12 +90,12 @@ def test_where_the_port_can_not_reset_it_a_hand_is_asked_for(
     assert refused.exit_code == NEGATIVE
     assert "press RESET" in refused.stdout and "raftctl erase --port" in refused.stdout
 
-    def press(message: str, err: bool) -> None:
+    def press(message: str) -> None:
         if "press RESET now" in message:
             threading.Timer(0.2, board.press_reset).start()
 
     monkeypatch.setattr(detect, "is_somebody_there", lambda: True)
-    monkeypatch.setattr(detect.click, "echo", press)
+    monkeypatch.setattr(detect, "notify", press)
     with hasty(tmp_path):
         (told,) = detect.ask_all([str(board.port)])
     assert isinstance(told, detect.Asked) and told.micropython

@@ -18,6 +18,7 @@ from tests.boards.several_boards import PATIENCE_S, PROJECT, Desk
 from tests.boards.tools import esptool
 from tests.boards.wired import (
     AUTO_RESET,
+    DIRECT,
     NATIVE,
     NO_LINES,
     PATIENT,
@@ -195,3 +196,43 @@ def test_a_person_is_asked_to_press_what_the_port_can_not(
             assert process.wait(PATIENCE_S) == 0
 
         board.until(lambda: board.events("leader"))
+
+
+def test_a_board_whose_rts_is_wired_to_en_goes_from_blank_to_a_leader(bus, tmp_path):
+    with WiredBoard(bus, C3, DIRECT) as board:
+        desk = Desk(tmp_path, [board])
+        desk.init()
+
+        bring_up(desk)
+
+        (probed,) = json.loads(desk.run("doctor", "--json").stdout)["boards"]
+        assert probed["runs"] == "leader"
+
+
+def test_a_board_whose_program_hides_its_usb_stays_in_its_loader_until_it_is_flashed(bus, tmp_path):
+    board = WiredBoard(bus, S3, NATIVE)
+    board.hides_usb = True
+    images.install(board.flash, S3, STOCK_TABLE)
+    with board:
+        board.press_boot_and_reset()
+        desk = Desk(tmp_path, [board])
+        desk.init()
+        assert "--yes" in desk.run("up", "--firmware", desk.firmware).stderr
+        assert board.is_waiting
+        board.hides_usb = False  # Flashing erases its boot.py.
+
+        desk.told("up", "--firmware", desk.firmware, "--yes")
+
+        assert board.sessions == 1
+
+
+def test_a_node_that_waits_in_its_loader_is_not_taken_for_another_program(bus, tmp_path):
+    with WiredBoard(bus, C3, AUTO_RESET) as board:
+        desk = Desk(tmp_path, [board])
+        desk.init()
+        desk.up()
+        board.press_boot_and_reset()
+
+        (row,) = desk.up()
+
+        assert not row["flashed"] and not row["written"]

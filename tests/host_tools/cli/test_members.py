@@ -205,7 +205,7 @@ def test_the_one_new_board_that_is_plugged_in_is_meant(
         Asked(f"tty{i}", "esp32", f"24:0a:c4:00:00:0{i}", "1.26.1", None, "REPL") for i in (1, 2, 3)
     ]
     monkeypatch.setattr(ports, "candidates", lambda: [b.port for b in found])
-    monkeypatch.setattr(detect, "ask_all", lambda names: found)
+    monkeypatch.setattr(detect, "ask_all", lambda *how: found)
     with fake_cluster(file, Leader("voter")):
         cluster = load(file)
         board = replace(cluster.nodes[1], mac=found[0].mac, board="esp32_generic")

@@ -24,7 +24,7 @@ def asked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     told = dict(zip(PORTS, [(MACS[2], 2), (MACS[0], 1), (MACS[1], None)]))
     asked: list[list[str]] = []
 
-    def ask_all(names: Iterable[str], may_reset: bool = True) -> list[Asked | Silent]:
+    def ask_all(names: Iterable[str], may_reset=True, are_new=False) -> list[Asked | Silent]:
         asked.append(list(names))
         return [
             Asked(name, "esp32", told[name][0], "1.26.1", told[name][1], detect.AT_REPL)
@@ -111,6 +111,7 @@ def test_up_takes_the_nodes_whose_ports_are_named(
             return []
 
     monkeypatch.setattr("host_tools.cli.commands.up.Rollout", Rollout)
+    monkeypatch.setattr("host_tools.ops.ota.reach", lambda described, nodes: {})
     with (tmp_path / "secrets.toml").open("a") as f:
         f.write('[wifi]\nssid = "home"\n')
 

@@ -19,7 +19,7 @@ from host_tools.cli import main
 from host_tools.cli.options import TIMEOUT_S
 from host_tools.config import boards, secrets_file
 from host_tools.config.cluster import DEFAULT_FILE, Cluster, Member, on_desk
-from host_tools.device import detect, flashing, ports
+from host_tools.device import detect, flashing, ports, search
 from host_tools.device.detect import Asked
 from host_tools.device.flashing import FlashError
 from tests.support.clusters import KEYS, give_key
@@ -173,7 +173,7 @@ def test_a_kind_of_board_that_can_not_be(
     monkeypatch.setattr(boards, "load", lambda name, project: load(name, kind.parent))
     monkeypatch.setattr(boards, "names", lambda *folder: ["mine"])
     monkeypatch.setattr(ports, "found", lambda: macs)
-    monkeypatch.setattr(detect, "ask_all", lambda *rest, **more: asked)
+    monkeypatch.setattr(search, "members", lambda *rest, **more: asked)
     monkeypatch.setattr("host_tools.ops.quorum.ASK_S", 0.1)  # nobody runs
     monkeypatch.setattr(flashing.Loader, "__enter__", no_esptool)
 

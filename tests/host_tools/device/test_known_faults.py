@@ -46,7 +46,7 @@ def test_up_names_each_fault_once_and_succeeds(tmp_path, monkeypatch):
         for node, version in enumerate(("1.24.1", "1.25.0", "1.28.0"), 1)
     ]
     monkeypatch.setattr(up.check, "warn", lambda config, is_flashing: None)
-    monkeypatch.setattr(up.detect, "ask_all", lambda names, may_reset: [])
+    monkeypatch.setattr(up.detect, "ask_all", lambda *how: [])
     monkeypatch.setattr(up, "precheck", lambda *arguments: jobs)
     monkeypatch.setattr(up.Rollout, "run", lambda *arguments: jobs)
 

@@ -387,7 +387,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The working directory, on a desk with three boards whose nodes run."""
     monkeypatch.chdir(tmp_path)
     boards = [healthy(node) for node in NODES]
-    monkeypatch.setattr(detect, "ask_all", lambda names: [board.asked for board in boards])
+    monkeypatch.setattr(detect, "ask_all", lambda *how, **more: [board.asked for board in boards])
     monkeypatch.setattr(command, "examine", lambda found, report: boards)
     monkeypatch.setattr(command, "_survey", lambda described: Survey(described, {}))
     monkeypatch.setattr(plan, "mark", lambda *args: MARK)

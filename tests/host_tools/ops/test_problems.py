@@ -96,7 +96,7 @@ def stage(monkeypatch, type_):
 
     for steps in statuses, get, keys, members:
         monkeypatch.setattr(operations, steps.__name__, steps)
-    monkeypatch.setattr(doctor.detect, "ask_all", lambda names: [])
+    monkeypatch.setattr(doctor.search.detect, "ask_all", lambda *how, **more: [])
     monkeypatch.setattr(doctor, "examine", lambda boards, report: [])
 
 

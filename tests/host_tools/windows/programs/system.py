@@ -75,10 +75,10 @@ class Lines:
 
 
 def reset_lines() -> None:
-    """RTS without DTR would reset the board."""
-    cp210x = [(False, False), (True, False), (True, True)]
+    """RTS can reset a board behind a bridge, and native USB needs DTR."""
+    cp210x = [(False, False)]
     for vendor, expected in ((0x10C4, cp210x), (0x303A, [(True, True)])):
-        listed = [SimpleNamespace(device="COM3", vid=vendor)]
+        listed = [SimpleNamespace(device="COM3", vid=vendor, pid=1)]
         with (
             mock.patch.object(list_ports, "comports", return_value=listed),
             mock.patch("serial.serial_for_url", return_value=Lines()),

@@ -1,0 +1,123 @@
+"""Chooses the ports that a command touches when the user has named none.
+
+Zigbee sticks and 3D printers have the same USB bridges as boards, and some restart when their port
+is merely opened. So a search widens in steps, and ends as soon as no wanted board is missing:
+
+1. The ports at which the wanted boards were last seen are identified.
+2. The others get Enter. Running nodes reply to that, and blank chips print their boot errors.
+3. The rest are interrupted, and reset if the command allows that.
+
+Steps 2 and 3 are announced. `ports.open_port` refuses a port that another program has open.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from pathlib import Path
+
+from host_tools.config.cluster import Cluster
+from host_tools.device import detect, last_seen, ports, usb
+from host_tools.device.detect import Asked, Silent
+from host_tools.terminal import notify
+
+Found = list[Asked | Silent]
+
+
+def everything(named: Sequence[str], are_new: bool = False) -> Found:
+    """Identify the named ports, or else all on USB. Raises PortError if there are none."""
+    names = named or ports.candidates()
+    if not named:
+        _announce(names, may_reset=True)
+    return detect.ask_all(names, are_new=are_new)
+
+
+def members(
+    described: Cluster,
+    ids: Iterable[int],
+    names: Sequence[str],
+    may_reset: bool = True,
+    are_new: bool = False,
+    are_online: Callable[[list[int]], bool] = lambda ids: False,
+) -> Found:
+    """Find these members at some of the ports. The result may have other boards too.
+
+    may_reset, are_new: see `detect.ask`.
+    are_online: whether the network reaches all of the given members, so that they need no cable.
+    """
+    wanted = {mac: id for id in ids if (mac := described.everyone[id].mac)}
+    names = [usb.pin(name) for name in names]
+    first = last_seen.among(names, described.folder, wanted)
+    rest = [name for name in names if name not in first]
+
+    def missing(found: Found) -> list[int]:
+        macs = {board.mac for board in found if isinstance(board, Asked)}
+        return [id for mac, id in wanted.items() if mac not in macs]
+
+    found = detect.ask_all(first, may_reset, are_new) if first else []
+    if missing(found):
+        found += until(
+            lambda more: not (absent := missing(found + more)) or are_online(absent),
+            rest, may_reset, are_new,
+        )  # fmt: skip
+    else:  # A rollout counts the other running nodes towards the majority.
+        found += detect.listen(last_seen.among(rest, described.folder, _macs(described)))[0]
+    remember(described, found)
+    return detect.each_once(sorted(found, key=lambda board: board.port))
+
+
+def until(
+    is_enough: Callable[[Found], bool],
+    names: Sequence[str],
+    may_reset: bool = True,
+    are_new: bool = False,
+) -> Found:
+    """Take step 2, and then step 3 unless enough was found."""
+    names = [usb.pin(name) for name in names]
+    if unused := ports.unused(names):
+        notify(f"Looking for boards at {', '.join(unused)}.")
+    nodes, blank = detect.listen(names)
+    found: Found = [*nodes, *(detect.ask_all(blank, may_reset, are_new) if blank else ())]
+    rest = [name for name in names if name not in (*blank, *(node.port for node in nodes))]
+    if rest and not is_enough(found):
+        _announce(rest, may_reset)
+        found += detect.ask_all(rest, may_reset, are_new)
+    return detect.each_once(found)
+
+
+def to_watch(described: Cluster | None) -> list[str]:
+    """Return the ports for a monitor, which identifies no board beforehand."""
+    present = ports.found()
+    names = ports.unused(present)
+    if busy := [name for name in present if name not in names]:
+        notify(f"Left alone, because another program has it open: {', '.join(busy)}.")
+    if described and (macs := _macs(described)):
+        known = last_seen.among(present, described.folder, macs)
+        if len(known) >= len(macs) and (others := [name for name in names if name not in known]):
+            notify(f"Left alone, because the boards were seen elsewhere: {', '.join(others)}.")
+            return [name for name in names if name in known]
+    return names
+
+
+def resting(project: Path, macs: Collection[str]) -> list[Asked]:
+    """Return boards that wait at their REPL. A health check runs often, so it doesn't search."""
+    names = ports.found()
+    if all(last_seen.load(project, mac) for mac in macs):
+        names = last_seen.among(names, project, macs)
+    return detect.resting(names)
+
+
+def remember(described: Cluster, found: Iterable[Asked | Silent]) -> None:
+    for board in found:
+        if isinstance(board, Asked) and board.mac in _macs(described):
+            last_seen.save(described.folder, board.mac, board.port)
+
+
+def _macs(described: Cluster) -> set[str]:
+    return {member.mac for member in described.everyone.values() if member.mac}
+
+
+def _announce(names: Sequence[str], may_reset: bool) -> None:
+    if unused := ports.unused(names):
+        action = "interrupted and reset" if may_reset else "interrupted"
+        notify(
+            f"Anything but a running node will be {action} at {', '.join(unused)}.\n"
+            "To spare another device, press Ctrl-C and name the boards' ports."
+        )
