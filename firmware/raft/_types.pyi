@@ -284,7 +284,7 @@ class StateMachine(Protocol):
     """What `node.machine` needs of an app's own state machine (manual/state-machines.md).
 
     It may also have `query(payload)`, which returns the reply, or None for a malformed query,
-    and `checksum()`, which returns an int, bytes or a str by which the nodes' states are compared.
+    and `checksum()`, which returns a number, bytes, a str or a tuple by which states are compared.
     """
 
     @property

@@ -55,6 +55,7 @@ SHORT_BYTES = 5500  # with less, clients' code is evicted, and then their channe
 SNAPSHOT_BYTES = 6500  # to write a snapshot, or to receive one
 CLIENT_CODE_BYTES = 7000  # for a watch, or for an app's survey of the cluster
 STATUS_BYTES = 8000  # for a status, which takes about half of that
+RADIO_STATUS_BYTES = 13000  # to request a status by ESP-NOW, while a peer may request one too
 MIN_STATUS_BYTES = 6500  # A status is still sent with this much, if the shortage lasts.
 KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
 OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session

@@ -13,7 +13,7 @@ from raft.interpreter import (
     ticks_diff,
     ticks_ms,
 )
-from raft.limits import CLIENT_CODE_BYTES
+from raft.limits import CLIENT_CODE_BYTES, RADIO_STATUS_BYTES
 from raft.requests import NotCommitted
 from raft.schedules.ledger import PREFIX, Record
 from raft.server.memory import make_room
@@ -31,11 +31,7 @@ from raft.values.summaries import (
 )
 from raft.wire.client_codec import caller_of
 from raft.wire.messages import BUSY, MAX_NUMBER, OK, STATUS
-from raft.wire.udp import SHORT_BYTES, Endpoint
-
-TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
-if TYPE_CHECKING:
-    from typing import Any
+from raft.wire.udp import Endpoint
 
 ATTEMPTS = 5  # for each member; the first may only fetch its challenge
 WAIT_MS = 500  # for the reply to one of them
@@ -157,7 +153,10 @@ async def _page(node, member: int, request: bytes):
     address = node.clients.get(member)
     reply = address and await _request(node, member, address, request)
     if MAY_USE_ESPNOW and not reply and member in getattr(node.endpoint, "macs", ()):
-        reply = await _request(node, member, None, request)
+        if not SMALL_HEAP or make_room(node, RADIO_STATUS_BYTES):
+            reply = await _request(node, member, None, request)
+        elif not node.core.leading:  # The leader still knows who takes part.
+            raise NotCommitted("the heap has no room for a status now")
     return reply
 
 
@@ -167,7 +166,7 @@ async def _request(node, member: int, address, request: bytes):
         _callers[node] = caller_of(node)
     caller, number = _callers[node], draw(2, MAX_NUMBER)
     if MAY_USE_ESPNOW and not address:
-        endpoint: Any = _ByRadio(node.endpoint, member, node.codec.view)
+        endpoint = node.endpoint.open_caller(member)
     else:
         endpoint = Endpoint(None, node.codec.buf)  # that buffer is free whenever a task runs
         endpoint.joins = False  # the length field of a reply may include a pace
@@ -187,35 +186,6 @@ async def _request(node, member: int, address, request: bytes):
                 return _fault_in(reply[4])
     finally:
         endpoint.close()
-
-
-class _ByRadio:
-    """As much of an Endpoint as `_request` needs, to one member by ESP-NOW."""
-
-    _chunks: "list | tuple" = ()  # of the reply, since a small heap may have no block of its size
-
-    def __init__(self, link: "Any", member: int, buffer: memoryview) -> None:
-        self._link, self._member, self._buffer = link, member, buffer
-        link.callers += (self,)
-
-    def send(self, data: memoryview, address: None) -> None:
-        self._link.radio.send(data, address, self._link.macs[self._member])
-
-    def take_reply(self, frame: memoryview) -> None:
-        if frame[2] == self._member:
-            starts = range(0, len(frame), SHORT_BYTES)
-            self._chunks = [bytes(frame[at : at + SHORT_BYTES]) for at in starts]
-
-    def receive(self) -> "memoryview | None":
-        end = 0
-        for chunk in self._chunks:
-            self._buffer[end : end + len(chunk)] = chunk
-            end += len(chunk)
-        self._chunks = ()
-        return self._buffer[:end] if end else None
-
-    def close(self) -> None:
-        self._link.callers = tuple([one for one in self._link.callers if one is not self])
 
 
 def _fault_in(short_status: bytes) -> str:

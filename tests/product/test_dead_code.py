@@ -69,6 +69,16 @@ def test_a_retrieved_exception_and_a_cancellation_are_no_problems(tmp_path, stat
         assert project.health()["problems"] == []
 
 
+def test_a_timer_that_the_app_has_stopped_is_no_problem(tmp_path):
+    timer = "timer = machine.Timer(0, period=500, callback=read)"
+    program = STARTS % f"{timer}; await asyncio.sleep(2); timer.deinit()"
+    with Project(projects.make(tmp_path, READ + program, 1), check=False) as project:
+        project.boards[1].set_input(18, 1)
+        project.run(8)
+
+        assert project.health()["problems"] == []
+
+
 def problems(pump):
     with pump.computer.client() as client:
         return survey.take(client, 1).verdict.problems
@@ -76,9 +86,12 @@ def problems(pump):
 
 def test_a_task_that_ends_with_its_run_is_no_problem(tmp_path):
     program = """
+    async def start_helper(run):
+        asyncio.create_task(run.sleep(5))
+
     @node.schedule("pump", every_s=3600)
     async def water(run):
-        asyncio.create_task(run.sleep(5))
+        await asyncio.gather(start_helper(run))
         run.skip("wet soil")
     """
     with running(tmp_path, program, 1) as pump:

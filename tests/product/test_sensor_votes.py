@@ -71,6 +71,16 @@ def test_an_outvoted_sensor_is_not_used_until_it_agrees_again(tmp_path, stuck):
         until(pump, lambda: air.value == 33)
 
 
+def test_an_outvoted_sensor_that_moves_again_is_better_than_none(tmp_path):
+    with sensors(tmp_path) as (pump, boards):
+        measure(boards, 0, 35, 35)
+        until(pump, lambda: named(boards) == [0])
+        measure(boards, 1, None, None)
+
+        until(pump, lambda: boards[0].node.air.value == 1)
+        assert not named(boards)
+
+
 def test_sensors_vote_in_a_full_store_and_no_backup_has_their_key(tmp_path):
     with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
         assert client.keys("_sensors/") and not restore.exported(client, b"").entries

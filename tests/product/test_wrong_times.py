@@ -276,10 +276,12 @@ def test_a_stopped_chip_gives_a_new_cluster_with_a_server_no_time(tmp_path, serv
         assert (doses(pump), record(pump).missed) == (1, 0)
 
 
-def test_a_running_chip_gives_a_new_cluster_the_time_while_its_server_is_silent(tmp_path):
-    with running(tmp_path, dosing(), 1, date=SIX - 20) as pump:
+@pytest.mark.parametrize(("readings", "within_s"), [(2, 20), (1, 45)])
+def test_a_chip_gives_a_new_cluster_the_time_if_its_server_is_silent(tmp_path, readings, within_s):
+    with running(tmp_path, dosing(), 1, date=SIX - within_s) as pump:
         pump.simulation.time_server.is_on = False
         pump.simulation.run(3)
-        read_chip(pump, 0, 2)
+        read_chip(pump, 0, readings)
+        pump.simulation.run(within_s)
 
         assert doses(pump) == 1

@@ -38,6 +38,10 @@ class Timer:
     def init(self, **settings: object) -> None:
         self._real.init(**self._watched(settings))
 
+    def deinit(self) -> None:
+        self._real.deinit()
+        _given[0].pop(self._name, None)
+
     def _watched(self, settings: dict) -> dict:
         callback, (dead, report) = settings.get("callback"), _given
 

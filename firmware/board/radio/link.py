@@ -166,6 +166,12 @@ class Link(Endpoint):
 
             reply_by_radio(node, self.radio, *request)
 
+    def open_caller(self, member: int) -> object:
+        """An endpoint by which raft/survey.py requests that member's status."""
+        from board.radio.statuses import ByRadio
+
+        return ByRadio(self, member, self._node.codec.view)
+
     def lacks_udp(self) -> bool:
         """Whether the board has a network, but reaches no peer there (board/radio/health.py)."""
         node = self._node

@@ -1,12 +1,14 @@
-"""Replies to a peer's request for the status that has come by ESP-NOW. Loaded for each."""
+"""Carries statuses between nodes by ESP-NOW. Loaded for each request."""
 
 from raft.server.memory import has_room_for_status
 from raft.wire.access import UNKNOWN
 from raft.wire.messages import BUSY, OK, STALE, STATUS
+from raft.wire.udp import SHORT_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.radio.espnow import EspNow
+    from board.radio.link import Link
     from raft.node import Node
 
 
@@ -26,3 +28,32 @@ def reply_by_radio(node: "Node", radio: "EspNow", frame: bytes, mac: bytes) -> N
         outcome, result = BUSY, node.service.short_status()
     size = node.gate.reply(guest, number, outcome, node.core.leader, result)
     radio.send(node.gate.frame(size), None, mac)
+
+
+class ByRadio:
+    """As much of an Endpoint as raft/survey.py needs, to one member by ESP-NOW."""
+
+    _chunks: "list | tuple" = ()  # of the reply, since a small heap may have no block of its size
+
+    def __init__(self, link: "Link", member: int, buffer: memoryview) -> None:
+        self._link, self._member, self._buffer = link, member, buffer
+        link.callers += (self,)
+
+    def send(self, data: memoryview, address: None) -> None:
+        self._link.radio.send(data, address, self._link.macs[self._member])
+
+    def take_reply(self, frame: memoryview) -> None:
+        if frame[2] == self._member:
+            starts = range(0, len(frame), SHORT_BYTES)
+            self._chunks = [bytes(frame[at : at + SHORT_BYTES]) for at in starts]
+
+    def receive(self) -> "memoryview | None":
+        end = 0
+        for chunk in self._chunks:
+            self._buffer[end : end + len(chunk)] = chunk
+            end += len(chunk)
+        self._chunks = ()
+        return self._buffer[:end] if end else None
+
+    def close(self) -> None:
+        self._link.callers = tuple([one for one in self._link.callers if one is not self])

@@ -13,7 +13,7 @@ RETRIEVE_MS = 50  # `wait_for` and `gather` retrieve an exception in a later tur
 
 
 def note_dead_task(tasks: "Tasks", name: str, error: Exception, is_of_job: bool) -> None:
-    """Call it in the task's last step. is_of_job: a job's function has created the task."""
+    """Call it in the task's last step. is_of_job: the task was created while a job ran here."""
     subject, dead = "task " + name, tasks.dead_code()
     if is_of_job and type(error).__name__ == "LockLost":
         return  # The task has ended with its job, which another board continues.

@@ -94,7 +94,7 @@ def watch_own_tasks(board, tasks) -> None:
             tasks.dead.pop("task " + name, None)
         task = OwnTask(tasks, OWN + name, coroutine)
         for job in (getattr(tasks.node, "known_jobs", None) or {}).values():
-            if job.task and job.task is asyncio.current_task():
+            if job.task:
                 task.is_of_job = True
         return task
 

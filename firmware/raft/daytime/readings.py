@@ -21,6 +21,7 @@ DAY_S = 86400
 MAX_OUTAGE_S = 400 * DAY_S  # a first reading that is later than that needs confirmation
 # After more than a short outage, a chip waits for the SNTP server, whose router may still start.
 SHORT_OUTAGE_S, ROUTER_MS = 6 * 3600, 240000
+RETRY_MS = 40000  # In a new cluster, it waits only for two requests to that server.
 EARLIEST_DAY, LATEST_DAY = 20089, 47482  # 2025 and 2100
 
 
@@ -85,7 +86,7 @@ def settle(clock, last_set_at: int) -> None:
     is_believed = clock.is_confirmed or is_sole or -JUMP_S <= step_s <= MAX_OUTAGE_S
     node, against = clock.node, "before the outage"
     if clock.source == CHIP and "server" in node.clock_config and node.events.uptime() < ROUTER_MS:
-        if not (last_set_at or clock.is_confirmed):
+        if not (last_set_at or clock.is_confirmed) and node.events.uptime() < RETRY_MS:
             return  # No earlier time can show that the chip has stopped, but a second reading will.
         is_believed = -JUMP_S <= step_s <= SHORT_OUTAGE_S
         against += " (no reply from sntp yet)"

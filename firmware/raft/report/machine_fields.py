@@ -83,8 +83,10 @@ def _checksum(guard: "Guarded") -> "int | None":
         if "positional argument" in str(e):  # MicroPython can't inspect a signature.
             return None
         raise
-    if isinstance(value, (int, str)):
+    if isinstance(value, (int, float, str, tuple)):
         value = str(value).encode()
     if value is not None and not isinstance(value, (bytes, bytearray, memoryview)):
-        raise TypeError("it must give an int, bytes or a str, not %s" % type(value).__name__)
+        raise TypeError(
+            "it must give a number, bytes, a str or a tuple, not %s" % type(value).__name__
+        )
     return None if value is None else crc32(value)

@@ -112,6 +112,7 @@ class Reading:
     ballot: tuple = (0, 0)  # the round in which this board has voted, and its side
     challenged_ms = NEVER_MS  # This board opens no round for `max_age_s` from then on.
     is_outvoted = False
+    outvoted_number: "float | None" = None  # its sample at that time
     sensor_task: "Task | None" = None  # that reports the samples, or did so before this start
 
     def __init__(self, node: "Node", row: tuple, tolerance: float = LIMIT) -> None:
@@ -196,6 +197,9 @@ class Reading:
         shared = None if self.is_source() else self.value
         if number is None or shared is None:
             self._agreed_ms = sampled_ms
+            # When all others have failed, a sensor that isn't stuck is better than none.
+            if self.is_outvoted and self.value is None and number != self.outvoted_number:
+                self.is_outvoted = bool(self.awaited_ms)
         elif abs(number - shared) <= self.allowed_difference:
             self._agreed_ms, self.is_outvoted = sampled_ms, False
         self._agreed_ms = max(self._agreed_ms, self._sensor_ms)

@@ -102,6 +102,7 @@ def _vote(reading: "Reading", fields: list) -> tuple:
     if not fields[IS_OPEN]:
         if side and round_ == fields[ROUND] and _has_won(fields, FOR_CLAIM + FOR_SOURCE - side):
             reading.is_outvoted = True
+            reading.outvoted_number = reading.own_sample[0] if reading.own_sample else None
         return 0, 0
     if round_ == fields[ROUND]:
         return round_, side
