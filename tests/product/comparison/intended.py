@@ -4,6 +4,7 @@ Keep each entry as narrow as its reason, since it hides every regression that it
 """
 
 from collections.abc import Callable
+from itertools import pairwise
 from typing import NamedTuple
 
 from tests.product.comparison.scenario import BOARD_FAULTS, Scenario
@@ -30,6 +31,18 @@ class Change(NamedTuple):
 
     def allows(self, effect: str) -> bool:
         return any(f"{effect} ".startswith(f"{words} ") for words in self.effects)
+
+
+def _restarts_source(scenario: Scenario) -> bool:
+    actions = {event.action for event in scenario.events if event.target == "source"}
+    return bool(actions & {"reset", "update"})
+
+
+def _is_repaired_briefly(scenario: Scenario) -> bool:
+    return any(
+        (first.action, second.action) == ("repair", "cut_power") and second.at_s - first.at_s < 5
+        for first, second in pairwise(scenario.events)
+    )
 
 
 MORE_WORK = "more on_s", "less gap_s", "more runs_done"
@@ -69,8 +82,20 @@ INTENDED = (
     Change(
         "0.6.0",
         "a missed sample is no fault",
-        lambda one: one.has("loose sensor"),
+        lambda one: one.has("loose sensor") or one.has("dead sensor") and one.has("repair"),
         ("less alarm_s failing",),
+    ),
+    Change(
+        "0.6.0",
+        "a reading has one source, so a restart of the source hits another board",
+        lambda one: len(one.sensors) > 1 and _restarts_source(one),
+        ("more gap_s", "less on_s", "more alarm_s failed"),
+    ),
+    Change(
+        "0.6.0",
+        "measure is called less often than a loop reports, so it can miss a brief repair",
+        _is_repaired_briefly,
+        ("more gap_s",),
     ),
     # A job that runs again also raises its usual alarms again.
     Change(
@@ -92,6 +117,13 @@ INTENDED = (
         "a job that measures meets its faulty sensor sooner",
         lambda one: one.has("own reading") and one.has("dead sensor", "loose sensor"),
         ("more alarm_s failed", "more gap_s"),
+        since="0.6.0",
+    ),
+    Change(
+        CHECKOUT,
+        "a job that measures is the source sooner, and so gets the sensor that sticks",
+        lambda one: one.has("own reading") and one.has("stuck sensor"),
+        ("less on_s", "more gap_s"),
         since="0.6.0",
     ),
     Change(
