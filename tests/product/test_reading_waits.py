@@ -165,3 +165,13 @@ def test_an_interrupted_run_waits_but_is_resumed_in_time(tmp_path, sample, seen)
 
         until(pump, lambda: said(pump, "result=done"), 100)
         assert said(pump, "it sees")[1].endswith(seen)
+
+
+def test_a_run_that_is_interrupted_late_in_its_gap_waits_too(tmp_path):
+    job = 'schedule("pump", at="6:00, 6:02", resume=True)'
+    program = app(job, "5 if now_s < -5 or up_s > 25 else None")
+    with running(tmp_path, program + "    await run.sleep(80)", 1, date=SIX - 20) as pump:
+        pump.simulation.run(80)
+        blink(pump, 2)
+
+        assert until(pump, lambda: said(pump, "it sees")[1:], 45)[0].endswith("5")

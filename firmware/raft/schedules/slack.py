@@ -12,7 +12,7 @@ MARGIN_S = 10  # to take a shared lock, and to record the start
 
 
 def can_wait(schedule: "Schedule") -> bool:
-    """Whether waiting costs no run, of this schedule or of one that queues behind it."""
+    """Whether no deadline is near, of this schedule or of one that shares its lock."""
     keep(__name__)
     queue, margin_s = (schedule,), MARGIN_S
     if schedule.shared:
@@ -27,9 +27,8 @@ def _deadlines(schedule: "Schedule") -> list:
     record, view, timing = schedule.record, schedule.view, schedule.timing
     due_s = timing.due_in_ms(record, view) // 1000
     if record.result == "running":
-        rest_s = (timing.age_s(record, view) + due_s) // 2  # Half of the gap is left for the run.
         late_s = timing.late_s + record.booked_s - timing.age_s(record, view)
-        return [max(0, due_s - rest_s), late_s] if record.booked_s else []
+        return [due_s, late_s] if record.booked_s else []
     if due_s > 1:
         return []
     if MAY_USE_CLOCK and timing.IS_DAILY:
