@@ -21,6 +21,8 @@ from tests.support.clusters import KEYS, write
 NAME = "test"
 LOOK_UP = socket.getaddrinfo
 
+running: list["FakeCluster"] = []
+
 
 @dataclass(frozen=True)
 class Request:
@@ -131,10 +133,13 @@ class FakeCluster:
         self.behaviours = behaviours
         self.sockets: dict[int, socket.socket] = {}
         self._gates = {node: sealing.gate(node, NAME, keys) for node in behaviours}
+        self._selector = selectors.DefaultSelector()
+        self._answering = threading.Lock()
         members = {}
         for node in behaviours:
             self.sockets[node] = made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             made.bind((LOOPBACK, 0))
+            self._selector.register(made, selectors.EVENT_READ, node)
             members[node] = Member(node, LOOPBACK, node, made.getsockname()[1])
         write(Cluster(file, NAME, members), keys=keys)
 
@@ -149,13 +154,21 @@ class FakeCluster:
         return bytes(gate.frame(n))
 
     def serve(self, stop: threading.Event) -> None:
-        selector = selectors.DefaultSelector()
-        for node, bound in self.sockets.items():
-            selector.register(bound, selectors.EVENT_READ, node)
         while not stop.is_set():
-            for key, _ in selector.select(0.02):
-                self._answer(key.data)
-        selector.close()
+            self._selector.select(0.02)
+            self.answer_all()
+
+    def answer_all(self) -> None:
+        """Return when every request that has arrived is handled. Any thread may call this."""
+        with self._answering:
+            while ready := self._selector.select(0):
+                for key, _ in ready:
+                    self._answer(key.data)
+
+    def close(self) -> None:
+        self._selector.close()
+        for bound in self.sockets.values():
+            bound.close()
 
     def _answer(self, node: int) -> None:
         data, sender = self.sockets[node].recvfrom(messages.MAX_DATAGRAM + 1)
@@ -185,10 +198,11 @@ def fake_cluster(
     stop = threading.Event()
     thread = threading.Thread(target=cluster.serve, args=(stop,))
     thread.start()
+    running.append(cluster)
     try:
         yield cluster
     finally:
+        running.remove(cluster)
         stop.set()
         thread.join()
-        for bound in cluster.sockets.values():
-            bound.close()
+        cluster.close()

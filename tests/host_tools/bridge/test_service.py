@@ -47,6 +47,7 @@ def turn(rig, payload):
 
 @pytest.mark.quick
 def test_commands_are_checked_and_written_and_committed_values_are_shown(rig):
+    rig.configure(mqtt="lock_s = 3600")  # The lock must not expire while the bridge is stopped.
     dashboard, client = rig.dashboard, rig.client
     dashboard.publish("raft/demo/switch/settings-2fpump/set", "ON", retain=True)
     bridge = active(rig)
@@ -96,7 +97,8 @@ def test_commands_are_checked_and_written_and_committed_values_are_shown(rig):
 
     assert bridge.end() == 0
     rig.until_shown("Majority", UNAVAILABLE)
-    assert client.get(LOCK_KEY).isdigit(), "the lock isn't free"
+    # The bridge waits only a second for its release of the lock to be committed.
+    rig.until(lambda: client.get(LOCK_KEY).isdigit())
 
 
 def test_keys_and_names_stay_text_and_removed_entities_vanish(rig):

@@ -19,6 +19,7 @@ from host_tools.device.detect import Asked
 from host_tools.ops import members as procedures
 from host_tools.raftlib import admin, messages
 from host_tools.raftlib import members as records
+from tests.support.client_time import client_time  # noqa: F401
 from tests.support.clusters import write
 from tests.support.fake import (
     Behaviour,

@@ -14,6 +14,7 @@ from host_tools.client import Client, NotCommitted, Unknown
 from host_tools.config.cluster import AUTO, LOOPBACK
 from host_tools.raftlib import messages, requests, sessions
 from tests.support.awaited import either  # noqa: F401
+from tests.support.client_time import client_time  # noqa: F401
 from tests.support.fake import (
     LOOK_UP,
     Behaviour,
@@ -180,13 +181,13 @@ def test_a_name_that_nobody_knows_is_a_silent_node(
 
 def test_nobody_answers_so_nothing_is_committed(file: Path) -> None:
     with asking(file, SHORT_S, silent, silent, silent) as (client, cluster):
-        began = time.monotonic()
+        began = client._asks.now()
         with pytest.raises(NotCommitted, match="no node has answered"):
             client.put("k", b"v")
         with pytest.raises(NotCommitted):
             client.get("k")
 
-        assert time.monotonic() - began >= 2 * SHORT_S
+        assert client._asks.now() - began >= 2 * SHORT_S
         assert cluster.commands() == []
 
 
@@ -303,10 +304,10 @@ def test_a_lost_leadership_leaves_the_outcome_open(file: Path) -> None:
 )
 def test_what_will_not_change_is_told_at_once(file: Path, status: int, message: str) -> None:
     with asking(file, LONG_S, in_turn([Reply(status, 1)])) as (client, cluster):
-        began = time.monotonic()
+        began = client._asks.now()
         with pytest.raises(NotCommitted, match=f"{message}.*; nothing was changed$"):
             client.put("k", b"v")
-        assert time.monotonic() - began < LONG_S / 2
+        assert client._asks.now() - began < LONG_S / 2
 
         assert len(cluster.commands()) == 1
 
@@ -325,6 +326,17 @@ def test_in_doubt_even_a_full_state_machine_is_asked_again_for_what_it_holds(fil
         client.put("k", b"v")
 
         assert client.get("k") == b"v"
+
+
+def test_a_stall_of_the_computer_causes_no_timeout_or_retry_in_these_tests(file: Path) -> None:
+    def stall(request: Request, reply: Reply) -> list[Reply | bytes]:
+        time.sleep(1.2 * SHORT_S)
+        return [reply]
+
+    with asking(file, SHORT_S, leads(1, only_commands(stall))) as (client, cluster):
+        client.put("k", b"v")
+
+    assert len(cluster.commands()) == 1
 
 
 def test_a_busy_leader_is_asked_again(file: Path) -> None:

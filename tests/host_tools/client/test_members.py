@@ -12,6 +12,7 @@ from host_tools.config.cluster import LOOPBACK, Member
 from host_tools.config.edit import remove_node
 from host_tools.raftlib import messages
 from tests.support.awaited import either  # noqa: F401
+from tests.support.client_time import client_time  # noqa: F401
 from tests.support.fake import (
     Behaviour,
     FakeCluster,
