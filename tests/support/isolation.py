@@ -7,10 +7,12 @@ these holds. The change is undone, so that only that file fails. State that the 
 keeps for itself is restored too, but is no leak.
 """
 
+import os
 import signal
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from pathlib import PurePath
@@ -98,16 +100,45 @@ def still_running(earlier: Collection[threading.Thread]) -> list[threading.Threa
 
 
 @contextmanager
+def own_threads() -> Iterator[list[str]]:
+    """Yield a list that receives the new threads that raise an exception or don't end.
+
+    pytest would blame such an exception on whichever test runs next, even one of another file.
+    """
+    earlier, outer_hook = threading.enumerate(), threading.excepthook
+    leaks: list[str] = []
+
+    def record(failure: threading.ExceptHookArgs) -> None:
+        if failure.thread in earlier:
+            return outer_hook(failure)
+        test = os.environ.get("PYTEST_CURRENT_TEST")
+        trace = "".join(traceback.format_exception(failure.exc_value))
+        leaks.append(f"an exception in {failure.thread}, raised during {test}:\n{trace}")
+
+    def ignore_reported(failure: threading.ExceptHookArgs) -> None:
+        if failure.thread not in left:
+            outer_hook(failure)
+
+    threading.excepthook = record
+    try:
+        yield leaks
+    finally:
+        left = still_running(earlier)
+        leaks += [f"the thread {thread.name}" for thread in left]
+        threading.excepthook = ignore_reported if left else outer_hook
+
+
+@contextmanager
 def no_leaks(checked: Collection[str]) -> Iterator[None]:
     """Raises AssertionError at the end if something was left behind.
 
     checked: the names of the modules whose changes are reported. Others are only restored, because
     it depends on the order of the files whether they are already imported at the start.
     """
-    handler, threads = signal.getsignal(signal.SIGTERM), threading.enumerate()
+    handler = signal.getsignal(signal.SIGTERM)
     states = [(name, s) for name, module in product_modules().items() for s in saved(name, module)]
-    yield
-    leaks = [f"the thread {thread.name}" for thread in still_running(threads)]
+    with own_threads() as leaks:
+        yield
     for module, state in states:
         changed = state.restore()
         if module in checked:

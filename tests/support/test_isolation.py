@@ -35,3 +35,23 @@ def test_each_leak_is_named_and_undone(monkeypatch):
         assert leak in str(raised.value)
     assert (module.LIMIT, module.waiting, module.Node.count) == (1, [], 0)
     assert signal.getsignal(signal.SIGTERM) is not print
+
+
+def test_an_exception_in_a_thread_fails_only_the_file_that_started_it(monkeypatch):
+    passed_on = []
+    monkeypatch.setattr(threading, "excepthook", passed_on.append)
+    monkeypatch.setattr(isolation, "THREAD_END_S", 0)
+    is_over = threading.Event()
+    early = threading.Thread(target=lambda: 1 / 0)
+    late = threading.Thread(target=lambda: is_over.wait() / 0, name="late", daemon=True)
+
+    with pytest.raises(AssertionError) as raised, isolation.no_leaks([]):
+        late.start()
+        early.start()
+        early.join()
+    with isolation.no_leaks([]):
+        is_over.set()
+        late.join()
+
+    assert "ZeroDivisionError" in str(raised.value) and "thread late" in str(raised.value)
+    assert passed_on == []
