@@ -143,7 +143,7 @@ def find(name: str) -> Interpreter:
     if not on_path:
         raise Unavailable("not installed")
     interpreter = probe(PREFIX + native_architecture(), [on_path])
-    is_i386 = interpreter.bits == 32 and native_architecture() == "amd64"
+    is_i386 = interpreter.bits == 32 and native_architecture() in ("amd64", "i386")
     if is_i386 != (name == PREFIX + "i386"):
         raise Unavailable(f"not installed, and {on_path} has {interpreter.bits} bits")
     return Interpreter(name, interpreter.argv, interpreter.version, interpreter.bits)
@@ -167,7 +167,7 @@ def unpack(name: str) -> None:
 
     Raises Unavailable if this machine has not Debian's tools, or Debian's packages can't be had.
     """
-    if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):
+    if not has_apt():
         raise Unavailable(how_to_install(name))
     if not KEYRING.exists():
         raise Unavailable(
@@ -189,7 +189,13 @@ def unpack(name: str) -> None:
         wrapper.rename(TOOLS / name)
 
 
+def has_apt() -> bool:
+    return bool(shutil.which("apt-get") and shutil.which("dpkg-deb"))
+
+
 def how_to_install(name: str) -> str:
+    if has_apt():
+        return "run `make micropython`, which downloads it from Debian"
     if name == PREFIX + "i386":
         return (
             "build MicroPython's unix port with MICROPY_FORCE_32BIT=1 and put it, "
@@ -265,10 +271,17 @@ def install_one() -> tuple[list[Interpreter], dict[str, str]]:
     return [], reasons
 
 
+def name_for_boards() -> str | None:
+    """The name of this machine's 32-bit interpreter, or None if it can't have one."""
+    name = expected()[0]
+    has_32_bits = sys.platform == "linux" and name.removeprefix(PREFIX) in ("i386", "armhf")
+    return name if has_32_bits else None
+
+
 def install_for_boards() -> None:
     """Get the interpreter that virtual boards need. Raises Unavailable if they can't run here."""
-    name = expected()[0]
-    if sys.platform != "linux" or name.removeprefix(PREFIX) not in ("i386", "armhf"):
+    name = name_for_boards()
+    if not name:
         raise Unavailable(f"there is none for {platform.system()} on {platform.machine()}")
     if reason := install(name)[1].get(name):
         raise Unavailable(" ".join(reason.split()))

@@ -13,13 +13,13 @@ from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import free_ports
-from host_tools.micropython import Interpreter
+from host_tools.micropython import Interpreter, how_to_install
 from tests.support import durations, isolation, own_network, sample, tiers
-from tests.support.interpreter import portable
+from tests.support.interpreter import claimed, portable
+from tests.support.needs import is_ci
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
-HOW_TO_GET = "run `make setup`"
 LONGEST_FILE = "tests/product/test_product.py"  # It goes first, or one worker would end alone.
 IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
@@ -130,7 +130,7 @@ def pytest_xdist_auto_num_workers() -> Generator[None, int, int]:
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    if is_strict() and portable.machine_survey()[1] and session.exitstatus == pytest.ExitCode.OK:
+    if is_ci() and portable.machine_survey()[1] and session.exitstatus == pytest.ExitCode.OK:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
@@ -159,10 +159,6 @@ def ran_line(ran: Counter[str], found: list[Interpreter]) -> str:
 
 
 def missing_line(name: str, reason: str) -> str:
-    verdict = "FAILED, as CI is set" if is_strict() else "NOT TESTED"
-    return f"{verdict}: nothing ran under {name}: {reason}; {HOW_TO_GET}"
-
-
-def is_strict() -> bool:
-    """Whether a missing interpreter is a failure, as it is for CI services."""
-    return os.environ.get("CI", "").lower() in ("1", "true")
+    verdict = "FAILED, as CI is set" if is_ci() else "NOT TESTED"
+    advice = claimed.HOW_TO_INSTALL if name in claimed.NAMES else how_to_install(name)
+    return f"{verdict}: nothing ran under {name}: {reason}; {advice}"

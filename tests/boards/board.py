@@ -20,21 +20,17 @@ import time
 import tty
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from functools import cache
 from pathlib import Path
 from typing import NamedTuple
-
-import pytest
 
 from host_tools.config import boards
 from host_tools.config.partitions import Partition
 from host_tools.device import bluetooth_memory, firmware_image, romfs
 from host_tools.device.log_parser import Event, parse
-from host_tools.local.launcher import MICROPYTHON, interpreter_command
-from host_tools.micropython import interpreters
 from host_tools.virtual.loopback import ADDRESSES
 from tests.boards import boot, images
 from tests.boards.rom import FLASH_BYTES, SYNC_PACKET, Flash, Loader
+from tests.support.needs import need_32_bits, need_micropython
 
 POWER_ON = Path(__file__).resolve().parent / "micropython" / "power_on.py"
 HEAP = "256k"  # what power_on.py takes, and all that an ESP32 has for heap and radio (memory.py)
@@ -87,20 +83,10 @@ class Memory(NamedTuple):
         return cls(*map(int, Path(f"{flash}.memory").read_text().split()))
 
 
-def need_32_bits() -> None:
-    """Skip the test where no virtual board can run, as on macOS: it needs a board's word size."""
-    if not os.environ.get("CI") and not _has_32_bits():
-        pytest.skip("virtual boards need a MicroPython of 32 bits, which only Linux on x86 has")
-
-
-@cache
-def _has_32_bits() -> bool:
-    return any(found.bits == 32 for found in interpreters())
-
-
 def interpreter(heap: str) -> list[str]:
+    need_32_bits()
     kb = int(heap[:-1]) * {"k": 1, "m": 1024}[heap[-1]] + MODEL_KB
-    return [*interpreter_command(MICROPYTHON), "-X", f"heapsize={kb}k"]
+    return [*need_micropython(), "-X", f"heapsize={kb}k"]
 
 
 def command(flash: Path, heap: str = HEAP) -> list[str]:

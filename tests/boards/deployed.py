@@ -14,13 +14,13 @@ from host_tools.config.cluster import AUTO, CLIENT_PORT, PORT, Cluster, Member
 from host_tools.config.model import WIFI
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.local import launcher
 from host_tools.ops.deploy.board_files import CONFIG
 from host_tools.ops.deploy.plan import built, config_file, config_of, files, record_capacity
 from host_tools.toolchain import building
 from tests.boards import images
 from tests.boards.rom import Flash
 from tests.support.keys import SECRET
+from tests.support.needs import need_micropython
 
 KIND = "esp32_generic"
 CHIP = "esp32"
@@ -97,6 +97,6 @@ def deploy(described: Cluster, node: int, flash: Path, more: Mapping[str, bytes]
             file = Path(folder, path)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(data)
-        interpreter = launcher.interpreter_command(launcher.MICROPYTHON)
+        interpreter = need_micropython()
         place = [str(flash), str(vfs.offset), str(vfs.size)]
         subprocess.run([*interpreter, str(INSTALL), *place, folder], check=True)

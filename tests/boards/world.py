@@ -28,9 +28,9 @@ from tests.boards.board import (
     Memory,
     environment,
     lose_power,
-    need_32_bits,
 )
 from tests.support.dice import Dice
+from tests.support.needs import need_32_bits
 
 IN_WORLD, MOVES = POWER_ON.with_name("in_world.py"), POWER_ON.with_name("moves.py")
 BLOCKING = POWER_ON.with_name("blocking.py")

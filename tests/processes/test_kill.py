@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from host_tools import micropython
 from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON, FLASH_FILE, state_folder
 from host_tools.local.replay import replay
@@ -20,6 +19,7 @@ from tests.support.killing import (
     settled_commit,
     writing,
 )
+from tests.support.needs import need_micropython
 
 pytestmark = pytest.mark.slow
 
@@ -43,8 +43,8 @@ SMALL_FLASH_WRITES = 180  # more than it has room for: some were erased
 def test_no_acknowledged_write_is_lost_or_applied_twice(
     interpreter: str, kills: int, desk: dict[str, Any], tmp_path: Path
 ) -> None:
-    if interpreter != CPYTHON and not micropython.interpreters():
-        pytest.skip("no MicroPython: make micropython")
+    if interpreter != CPYTHON:
+        need_micropython()
     cluster = free_cluster(tmp_path / "cluster.toml", NODES, **desk)
     life_s = SLOW_LIFE_S if cluster.habits else LIFE_S
     enough = SMALL_FLASH_WRITES if "flash_kb" in desk else kills * WRITERS

@@ -1,13 +1,11 @@
 """Bridges as processes, between nodes on this machine and a real Mosquitto."""
 
 import json
-import os
 import signal
 import sys
 import time
 from contextlib import ExitStack, contextmanager
 
-import pytest
 from paho.mqtt import client as paho
 
 from host_tools.client import Client
@@ -15,6 +13,7 @@ from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.boards.apps.broker import HOST, IS_INSTALLED, Broker
 from tests.support.clusters import free_cluster
+from tests.support.needs import lacking
 from tests.support.node_process import Process
 
 PATIENCE_S = 60.0
@@ -55,8 +54,7 @@ unit = "%"
 
 def need_mosquitto():
     if not IS_INSTALLED:
-        missing = pytest.fail if os.environ.get("CI") else pytest.skip
-        missing("it needs Debian's mosquitto and mosquitto-clients")
+        lacking("Mosquitto", "install it with its clients (Debian: mosquitto mosquitto-clients)")
 
 
 class Dashboard:

@@ -2,14 +2,14 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import pytest
-
 from host_tools.local.supervisor import PROJECT
+from tests.support.needs import lacking
 
 RELEASE = "9130dab"
 BUILD = """
@@ -22,10 +22,11 @@ print(json.dumps({path: data.hex() for path, data in built.files.items()}))
 
 def checked_out(folder, commit=RELEASE):
     """Fill `folder` with that commit, and return it. Without the commit, only CI fails."""
+    if not shutil.which("git"):
+        lacking("git", "install it")
     archive = subprocess.run(["git", "archive", commit], cwd=PROJECT, capture_output=True)
     if archive.returncode:
-        missing = pytest.fail if os.environ.get("CI") else pytest.skip
-        missing(f"this checkout has no commit {commit}: run `git fetch --unshallow`")
+        lacking("the history of releases", "use a git clone, or run `git fetch --unshallow`")
     folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
     return folder

@@ -10,13 +10,13 @@ from contextlib import contextmanager
 
 from host_tools.config import boards
 from host_tools.device import heaps
-from host_tools.local import launcher
 from host_tools.toolchain import building
 from tests.boards import deployed
 from tests.boards.apps.corpus import SETTINGS
 from tests.boards.board import RELEASED_HEAP
 from tests.boards.world import HEAP, Board, World
 from tests.support.clusters import free_cluster
+from tests.support.needs import need_micropython
 from tests.support.node_process import Process
 
 END = "done"
@@ -47,7 +47,7 @@ def plain(apps):
     """As main.py of a board to which the folder was copied, and that has no node."""
     copy = shutil.copytree(apps, apps.with_name("copied"))
     (copy / "mine.py").rename(copy / "main.py")
-    command = [*launcher.interpreter_command(launcher.MICROPYTHON), "main.py"]
+    command = [*need_micropython(), "main.py"]
     environment = {"MICROPYPATH": ":.frozen:lib"}
     done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True)
     return printed(done.stdout + done.stderr)

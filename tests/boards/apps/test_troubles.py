@@ -1,13 +1,13 @@
 """Apps that hang, leak or fail on three deployed boards, for ten minutes of virtual time."""
 
-import os
-
 import pytest
 
 from host_tools.device.app_failures import LONG_MS
 from tests.boards import deployed
 from tests.boards.apps import umqtt
-from tests.boards.apps.broker import IS_INSTALLED, Broker
+from tests.boards.apps.broker import Broker
+from tests.support.bridged import need_mosquitto
+from tests.support.needs import lacking
 
 pytestmark = pytest.mark.slow
 
@@ -70,9 +70,9 @@ async def blink():
 
 @pytest.fixture
 def broker(tmp_path):
-    if not (IS_INSTALLED and umqtt.FILE.exists()):
-        missing = pytest.fail if os.environ.get("CI") else pytest.skip
-        missing("it needs Debian's mosquitto and mosquitto-clients, and umqtt.simple (umqtt.py)")
+    need_mosquitto()
+    if not umqtt.FILE.exists():
+        lacking("umqtt.simple", "run `make test`, which downloads it from PyPI")
     made = Broker(tmp_path)
     made.switch_on()
     yield made

@@ -9,6 +9,7 @@ umqtt.simple of MicroPython 1.22, it has no timeout for `connect`.
 import hashlib
 import sys
 import tarfile
+from http.client import HTTPException
 from urllib.request import urlopen
 
 from host_tools.micropython import TOOLS
@@ -43,5 +44,5 @@ def download():
 if __name__ == "__main__" and not FILE.exists():
     try:
         download()
-    except OSError as error:
+    except (OSError, HTTPException) as error:
         print(f"{NAME} is missing, and tests with MQTT need it: {error}", file=sys.stderr)

@@ -8,9 +8,9 @@ from textwrap import dedent
 
 import pytest
 
-from host_tools.local import launcher
 from host_tools.toolchain import archive
 from host_tools.toolchain.mpy.compiler import compiled
+from tests.support.needs import need_micropython
 
 LITTLEFS = Path(__file__).parents[1] / "micropython" / "littlefs.py"
 # As many modules as a node has, of the size of a large one that it loads on demand
@@ -30,7 +30,7 @@ def output_of(folder: Path, files: Mapping[str, bytes], code: str) -> str:
     for path, data in files.items():
         (folder / path).parent.mkdir(exist_ok=True)
         (folder / path).write_bytes(data)
-    command = [*launcher.interpreter_command(launcher.MICROPYTHON), "-X", "heapsize=2m", LITTLEFS]
+    command = [*need_micropython(), "-X", "heapsize=2m", LITTLEFS]
     done = subprocess.run(
         [*command, folder, *files], input=dedent(code), capture_output=True, text=True
     )

@@ -9,10 +9,10 @@ import time
 import pyte
 import pytest
 
-from tests.boards.board import need_32_bits
 from tests.boards.demo import KEYS_HINT
 from tests.boards.several_boards import PATIENCE_S, PROJECT
 from tests.support import terminals
+from tests.support.needs import need_32_bits
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow

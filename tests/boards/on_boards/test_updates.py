@@ -13,7 +13,6 @@ from host_tools.config.boards import load
 from host_tools.config.cluster import CLIENT_PORT, PORT
 from host_tools.config.partitions import VFS
 from host_tools.config.secrets_file import Secrets, Wifi
-from host_tools.local import launcher
 from host_tools.ops import key_rotation, ota, quorum
 from host_tools.ops.deploy import plan
 from host_tools.ops.deploy.network import NO_REASON
@@ -27,6 +26,7 @@ from tests.boards.deployed import KIND, SECRETS
 from tests.boards.fill import fill_up
 from tests.boards.greenhouse import START_MS, Greenhouse
 from tests.boards.world import SCARCE_HEAP
+from tests.support.needs import need_micropython
 
 pytestmark = pytest.mark.slow
 
@@ -459,7 +459,7 @@ def test_a_new_key_and_new_ports_reach_boards_by_the_network(built: Built) -> No
 
 @pytest.mark.parametrize("way, min_writes", [("long", 100), ("small", 50)])
 def test_whenever_the_power_is_cut_there_is_a_version_that_is_whole(way, min_writes) -> None:
-    command = [*launcher.interpreter_command(launcher.MICROPYTHON), "-X", "heapsize=4m", str(CUTS)]
+    command = [*need_micropython(), "-X", "heapsize=4m", str(CUTS)]
 
     done = subprocess.run([*command, way], capture_output=True, text=True)
 

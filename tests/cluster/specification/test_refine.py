@@ -2,7 +2,6 @@
 
 import pytest
 
-from host_tools import micropython
 from host_tools.local.launcher import CPYTHON, MICROPYTHON
 from raft.consensus.core import FOLLOWER
 from raft.wire.messages import APPEND, APPEND_REPLY, DOUBT_REPLY
@@ -15,6 +14,7 @@ from tests.cluster.specification.mapping import messages_of
 from tests.cluster.specification.refine import Broken, Refinement
 from tests.cluster.specification.simulated import Traced, recorded, refined
 from tests.cluster.specification.trace import Event, Found, Letter, State
+from tests.support.needs import need_micropython
 
 SEEDS = 3
 MOST_SEEDS = 400  # of a mistake; most show in one of the first three
@@ -41,8 +41,8 @@ def test_simulated_traces_are_of_the_specification(kind: type[World]) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("interpreter", [CPYTHON, MICROPYTHON])
 def test_traces_of_real_processes_are_of_the_specification(interpreter: str) -> None:
-    if interpreter != CPYTHON and not micropython.interpreters():
-        pytest.skip("no MicroPython: make micropython")
+    if interpreter != CPYTHON:
+        need_micropython()
     events, kills = real.recorded(REAL_S, 1, interpreter)
 
     refinement = real.refined(events)

@@ -4,9 +4,8 @@ import subprocess
 
 import pytest
 
-from host_tools import micropython
 from host_tools.folders import FIRMWARE
-from host_tools.local import launcher
+from tests.support.needs import need_micropython
 
 SCRIPT = """
 import vfs
@@ -36,9 +35,8 @@ print(bytes(buffer).rstrip(b"\\xff"))
 """
 
 
-@pytest.mark.skipif(not micropython.interpreters(), reason="there is no MicroPython")
 def test_a_read_past_the_end_of_a_sector_leaves_it_erased():
-    command = [*launcher.interpreter_command("micropython"), "-c", SCRIPT]
+    command = [*need_micropython(), "-c", SCRIPT]
 
     done = subprocess.run(command, cwd=FIRMWARE, capture_output=True, text=True, timeout=60)
 
@@ -46,7 +44,6 @@ def test_a_read_past_the_end_of_a_sector_leaves_it_erased():
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not micropython.interpreters(), reason="there is no MicroPython")
 @pytest.mark.parametrize("system", ["VfsFat", "VfsLfs2"])
 @pytest.mark.parametrize("run", ["cut_creation", "cut_life"])
 def test_a_power_cut_at_any_write_of_the_file_system_loses_nothing(system, run):
@@ -54,7 +51,7 @@ def test_a_power_cut_at_any_write_of_the_file_system_loses_nothing(system, run):
         "import sys; sys.path.append('firmware')\n"
         f"from tests.firmware.storage.on_file_systems import {run}\nprint({run}({system!r}))"
     )
-    command = [*launcher.interpreter_command("micropython"), "-X", "heapsize=128M", "-c", script]
+    command = [*need_micropython(), "-X", "heapsize=128M", "-c", script]
 
     done = subprocess.run(command, cwd=FIRMWARE.parent, capture_output=True, text=True, timeout=300)
 

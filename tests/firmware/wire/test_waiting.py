@@ -6,9 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from host_tools import micropython
 from host_tools.folders import FIRMWARE
-from host_tools.local import launcher
+from tests.support.needs import need_micropython
 
 SCENES = (
     "without_waking_its_task", "error_reaches_the_task", "reopened_by_the_handler",
@@ -16,12 +15,11 @@ SCENES = (
 )  # fmt: skip
 
 
-@pytest.mark.skipif(not micropython.interpreters(), reason="there is no MicroPython")
 @pytest.mark.parametrize("scene", SCENES)
 def test_a_datagram_is_handled(scene):
     script = Path(__file__).with_name("on_an_esp32.py")
     done = subprocess.run(
-        [*launcher.interpreter_command("micropython"), script, scene],
+        [*need_micropython(), script, scene],
         env={**os.environ, "MICROPYPATH": f"{FIRMWARE}:{FIRMWARE.parent}:.frozen"},
         capture_output=True, text=True, timeout=60,
     )  # fmt: skip

@@ -11,6 +11,7 @@ import pytest
 from host_tools.client import Client
 from host_tools.folders import MANUAL_FOLDER
 from tests.support.clusters import free_cluster
+from tests.support.needs import lacking
 
 PATIENCE_S = 60.0
 
@@ -24,8 +25,9 @@ def unit(tmp_path: Path) -> str:
     return re.sub("/etc/raft|/var/lib/raft", str(tmp_path), text)
 
 
-@pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd here")
 def test_systemd_has_nothing_to_say_against_it(unit: str, tmp_path: Path) -> None:
+    if not shutil.which("systemd-analyze"):
+        lacking("systemd-analyze", "install systemd, on Linux")
     file = tmp_path / "raft-node@1.service"
     file.write_text(unit, encoding="utf-8")
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
 
-import pytest
 from selenium import webdriver
 from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver import Chrome
@@ -15,8 +14,9 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
 
+from tests.support.needs import lacking
+
 PATIENCE_S = 60
-NONE = "no Chromium with its driver is here: `apt install chromium chromium-driver`"
 # Most of these keep it from asking the world for things.
 OPTIONS = (
     "--headless=new", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
@@ -97,9 +97,7 @@ def opened(width: int = 1280, height: int = 1000) -> Iterator[Browser]:
     chromium = shutil.which("chromium") or shutil.which("google-chrome")
     driver = shutil.which("chromedriver")
     if not (chromium and driver):
-        if os.getenv("CI"):
-            pytest.fail(NONE)
-        pytest.skip(NONE)
+        lacking("Chromium", "install it with its driver (Debian: chromium chromium-driver)")
     options = webdriver.ChromeOptions()
     options.binary_location = chromium
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
