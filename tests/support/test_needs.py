@@ -1,6 +1,7 @@
 """`make test` on a computer without MicroPython, Mosquitto, Chromium, git or a network."""
 
 import re
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -15,6 +16,8 @@ from tests.support.make import MAKE
 SOURCES = "boards", "firmware", "host_tools", "tests"
 TIMEOUT_S = 600
 FILES = (
+    "tests/boards/apps/test_threads.py::"
+    "test_calls_run_in_order_with_result_exception_and_cancellation[micropython]",
     "tests/boards/on_boards/test_archive.py",
     "tests/boards/on_boards/test_demo.py",
     "tests/firmware/wire/test_resolver.py",
@@ -52,7 +55,7 @@ def test_make_test_passes_and_says_what_to_install(tmp_path):
         "npm_config_offline": "true",
         "npm_config_update_notifier": "false",
     }
-    command = [*MAKE, "test", f"ARGS=-n 0 --basetemp=temporary {' '.join(FILES)}"]
+    command = [*MAKE, "test", f"ARGS=-n 0 --basetemp=temporary {shlex.join(FILES)}"]
 
     done = subprocess.run(
         command, cwd=copy, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 
 from host_tools.config import boards
 from host_tools.device import heaps
+from host_tools.local.launcher import CPYTHON
 from host_tools.toolchain import building
 from tests.boards import deployed
 from tests.boards.apps.corpus import SETTINGS
@@ -86,6 +87,8 @@ def on_board(apps, heap=HEAP, kind=deployed.KIND):
 
 
 def on_desk(apps, interpreter):
+    if interpreter != CPYTHON:
+        need_micropython()
     folder = apps.with_name(interpreter)
     folder.mkdir()
     file = free_cluster(folder / "cluster.toml", 1).path

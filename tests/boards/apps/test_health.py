@@ -21,6 +21,7 @@ from tests.boards.apps.broker import HOST
 from tests.support import projects
 from tests.support.clusters import free_cluster
 from tests.support.founded import until_founded
+from tests.support.needs import need_micropython
 from tests.support.waiting import PATIENCE_S, until
 
 APP = FIRMWARE / "apps" / "health_webhook.py"
@@ -157,6 +158,7 @@ def test_a_redirect_is_no_delivery(host, path, posts):
 
 @pytest.mark.slow
 def test_a_real_server_hears_of_killed_nodes_even_if_it_was_down(tmp_path):
+    need_micropython()
     port, posts, lines = free_port(), [], []
     cluster = free_cluster(tmp_path / "cluster.toml", 3)
     app = f'[app]\nname = "health_webhook"\nurl = "http://{HOST}:{port}/hook"\nsettle_s = 3\n'
