@@ -8,7 +8,7 @@ from tests.product.replicas import runner_of
 # Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
 OF_THE_HEAP = (
     "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "OPENING_BYTES", "REVIEW_BYTES",
-    "STATUS_BYTES", "MIN_STATUS_BYTES", "KEEP_STATUS_BYTES", "UPDATE_BYTES",
+    "STATUS_BYTES", "MIN_STATUS_BYTES", "RADIO_STATUS_BYTES", "KEEP_STATUS_BYTES", "UPDATE_BYTES",
     "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "RADIO_BYTES",
 )  # fmt: skip
 OF_THE_STORE = "STATE_KB", "SMALL_STATE_KB"  # defaults of the capacity, which replicas.py checks
