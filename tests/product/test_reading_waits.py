@@ -167,11 +167,12 @@ def test_an_interrupted_run_waits_but_is_resumed_in_time(tmp_path, sample, seen)
         assert said(pump, "it sees")[1].endswith(seen)
 
 
-def test_a_run_that_is_interrupted_late_in_its_gap_waits_too(tmp_path):
+@pytest.mark.parametrize(("warm_up_s", "seen"), [(15, "5"), (99, "None")])
+def test_an_interrupted_run_waits_for_half_of_the_time_that_is_left(tmp_path, warm_up_s, seen):
     job = 'schedule("pump", at="6:00, 6:02", resume=True)'
-    program = app(job, "5 if now_s < -5 or up_s > 25 else None")
+    program = app(job, f"5 if now_s < -5 or up_s > {warm_up_s} else None")
     with running(tmp_path, program + "    await run.sleep(80)", 1, date=SIX - 20) as pump:
         pump.simulation.run(80)
         blink(pump, 2)
 
-        assert until(pump, lambda: said(pump, "it sees")[1:], 45)[0].endswith("5")
+        assert until(pump, lambda: said(pump, "it sees")[1:], 35)[0].endswith(seen)

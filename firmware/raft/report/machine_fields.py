@@ -83,10 +83,12 @@ def _checksum(guard: "Guarded") -> "int | None":
         if "positional argument" in str(e):  # MicroPython can't inspect a signature.
             return None
         raise
-    if isinstance(value, (int, float, str, tuple)):
+    # The text of a dict or a set within a tuple would depend on its order.
+    is_flat = type(value) is tuple and all([type(one) in (int, float, str, bytes) for one in value])
+    if is_flat or isinstance(value, (int, float, str)):
         value = str(value).encode()
     if value is not None and not isinstance(value, (bytes, bytearray, memoryview)):
         raise TypeError(
-            "it must give a number, bytes, a str or a tuple, not %s" % type(value).__name__
+            "it must give a number, bytes, a str or a flat tuple, not %s" % type(value).__name__
         )
     return None if value is None else crc32(value)

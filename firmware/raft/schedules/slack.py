@@ -22,13 +22,22 @@ def can_wait(schedule: "Schedule") -> bool:
     return not any([0 <= left_s <= margin_s for one in queue for left_s in _deadlines(one)])
 
 
+def _waited_s(schedule: "Schedule") -> int:
+    awaited = [one for one in schedule.job.node.readings if one.awaited_ms]
+    return int(min([one.awaited_for_ms() for one in awaited]) // 1000)
+
+
 def _deadlines(schedule: "Schedule") -> list:
     """The seconds until each moment at which a run would be lost; negative if that has passed."""
     record, view, timing = schedule.record, schedule.view, schedule.timing
     due_s = timing.due_in_ms(record, view) // 1000
     if record.result == "running":
         late_s = timing.late_s + record.booked_s - timing.age_s(record, view)
-        return [due_s, late_s] if record.booked_s else []
+        if not (record.booked_s and (record.every_s or view.utc)):
+            return []  # The run can't be resumed, or not before the time is known.
+        # The wait takes at most half of the time until the next run, or the two would run together.
+        halfway_s = max(0, due_s - _waited_s(schedule) + MARGIN_S)
+        return [due_s, halfway_s, late_s]
     if due_s > 1:
         return []
     if MAY_USE_CLOCK and timing.IS_DAILY:

@@ -215,6 +215,10 @@ class Reading:
         """For how long this board's samples have differed from the shared value."""
         return self.own_sample[1] - self._agreed_ms if self.own_sample else 0
 
+    def awaited_for_ms(self) -> int:
+        """How much of the wait for its first value has passed."""
+        return min(self.max_age_ms, MAX_WAIT_MS) - self.awaited_ms
+
     def is_source(self) -> bool:
         return bool(self._board == self.node.id)
 
