@@ -100,7 +100,7 @@ async def vote():
     result = await votes.command(b"vote")
     answer = await votes.query(b"")
     own = votes.local(b"")
-    node.events("voted", result=int(result), answer=int(answer), own=int(own))
+    node.events("tallied", result=int(result), answer=int(answer), own=int(own))
 
 node.run()
 """
@@ -311,7 +311,7 @@ def test_a_machine_of_the_programs_own_goes_on_with_each_leader_but_not_where_it
 
         def votes() -> dict[int, dict[str, str]]:
             """By the node that has voted."""
-            told = [event for node in desk.running for event in desk.events("voted", node)]
+            told = [event for node in desk.running for event in desk.events("tallied", node)]
             return {event.node: event.facts for event in told}
 
         desk.until(lambda: votes() and desk.leader() in votes())
