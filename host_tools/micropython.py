@@ -194,8 +194,6 @@ def has_apt() -> bool:
 
 
 def how_to_install(name: str) -> str:
-    if has_apt():
-        return "run `make micropython`, which downloads it from Debian"
     if name == PREFIX + "i386":
         return (
             "build MicroPython's unix port with MICROPY_FORCE_32BIT=1 and put it, "

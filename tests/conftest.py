@@ -13,10 +13,10 @@ from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import free_ports
-from host_tools.micropython import Interpreter, how_to_install
+from host_tools.micropython import Interpreter
 from tests.support import durations, isolation, own_network, sample, tiers
 from tests.support.interpreter import claimed, portable
-from tests.support.needs import is_ci
+from tests.support.needs import how_to_install, is_ci
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")

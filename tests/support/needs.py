@@ -24,7 +24,7 @@ def lacking(what: str, how_to_get: str) -> NoReturn:
 def need_micropython() -> list[str]:
     """Return the command of MicroPython's Unix port, preferring a 32-bit build."""
     if not _interpreters():
-        lacking("MicroPython", micropython.how_to_install(micropython.expected()[-1]))
+        lacking("MicroPython", how_to_install(micropython.expected()[-1]))
     return list(_interpreters()[0].argv)
 
 
@@ -32,5 +32,12 @@ def need_32_bits() -> None:
     """Virtual boards and heap measurements need the word size of an ESP32."""
     if not any(found.bits == 32 for found in _interpreters()):
         name = micropython.name_for_boards()
-        advice = micropython.how_to_install(name) if name else "use Linux on x86"
+        advice = how_to_install(name) if name else "use Linux on x86"
         lacking("a 32-bit MicroPython", advice)
+
+
+def how_to_install(name):
+    """Whoever runs the tests has the Makefile, unlike other users of raftctl."""
+    if micropython.has_apt():
+        return "run `make micropython`, which downloads it from Debian"
+    return micropython.how_to_install(name)
