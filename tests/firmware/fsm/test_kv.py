@@ -428,6 +428,7 @@ def test_a_reset_leaves_no_key_in_any_bucket() -> None:
     machine.reset()
 
     assert keys(machine) == ([], False)
+    assert list(machine.snapshot()) == list(empty().snapshot())
 
 
 def test_a_snapshot_of_a_store_with_a_lock_has_no_later_write() -> None:
