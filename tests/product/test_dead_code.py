@@ -79,6 +79,17 @@ def test_a_timer_that_the_app_has_stopped_is_no_problem(tmp_path):
         assert project.health()["problems"] == []
 
 
+def test_a_fake_of_the_user_may_extend_the_timer(tmp_path):
+    folder = projects.make(tmp_path, READ + "    machine.Timer(0, period=500, callback=read)", 1)
+    (folder / "desk").mkdir(exist_ok=True)
+    fake = "import machine as _machine\nclass Timer(_machine.Timer): pass\n"
+    (folder / "desk" / "machine.py").write_text(fake)
+    with Project(folder) as project:
+        project.run(4)
+
+        assert project.health()["healthy"]
+
+
 def problems(pump):
     with pump.computer.client() as client:
         return survey.take(client, 1).verdict.problems

@@ -26,11 +26,12 @@ def install(dead: dict, report: "Callable") -> None:
 
 
 class Timer:
+    _REAL_TYPE = _machine.Timer  # On a desk, a user's fake may replace this module's globals.
     ONE_SHOT, PERIODIC = _machine.Timer.ONE_SHOT, _machine.Timer.PERIODIC
 
     def __init__(self, number: int = -1, **settings: object) -> None:
         self._name = "the callback of timer %s" % number
-        self._real = _machine.Timer(number, **self._watched(settings))
+        self._real = self._REAL_TYPE(number, **self._watched(settings))
 
     def __getattr__(self, name: str) -> object:
         return getattr(self._real, name)
