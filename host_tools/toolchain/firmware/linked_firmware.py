@@ -36,6 +36,12 @@ LINK = "board.radio.link"
 # Each is loaded and unloaded with the one module that imports it.
 JOINING = "board.radio.channels", "raft.schedules.leads"
 AT_START = "board.boot", "raft.storage.recovery"  # loaded only before the heap can be fragmented
+UNLOADED = {
+    module
+    for name, table in vars(loader).items()
+    if name == "ON_DEMAND" or name.startswith("BEFORE_")
+    for module in table.split()
+}
 FREED = {name: table for name, table in vars(loader).items() if name.endswith("_CODE")}
 
 # What main.py, node.py by its name, and raftctl ask for
@@ -233,11 +239,16 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
         linked = link(features, board)
     except linker.LinkError as e:
         raise BuildError(f"the firmware can't be linked for this app: {e}") from e
-    for name, source in linked.sources.items():
-        own = flat(name)
+    interned = set(linker.firmware_names())
+    for name in sorted(linked.sources, key=UNLOADED.__contains__):  # so that `interned` is complete
+        own, source = flat(name), flat(linked.sources[name])
+        # MicroPython compares the keywords of a call by their addresses.
+        kept = interned | _keywords(source) if name in UNLOADED else None
         files[file_of(name)], functions[own] = told_apart(
-            own, flat(source), linked.origins[name], linked.positional
+            own, source, linked.origins[name], linked.positional, kept
         )
+        if name in heads(features, board):
+            interned.update(names_of(Module(files[file_of(name)])))
     used = features or Features()
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
@@ -245,6 +256,10 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     loaded += CLIENT_LAZY if CLIENT in board else ()
     paths = tuple(path for path in dict.fromkeys(map(file_of, loaded)) if path in files)
     return Firmware(files, paths, Symbols(functions, linked.texts))
+
+
+def _keywords(source: str) -> set[str]:
+    return {node.arg or "" for node in ast.walk(ast.parse(source)) if isinstance(node, ast.keyword)}
 
 
 def deciding(board: Collection[str]) -> list[str]:
@@ -260,11 +275,15 @@ def completed(made: Firmware, board: Collection[str]) -> Firmware:
 
 
 def told_apart(
-    name: str, source: str, origins: Sequence[Origin], positional: Container[Origin] = ()
+    name: str,
+    source: str,
+    origins: Sequence[Origin],
+    positional: Container[Origin] = (),
+    interned: Container[str] | None = None,
 ) -> tuple[bytes, dict[str, list[Origin]]]:
     """The file of that piece, and where its functions come from, by their names there.
 
-    origins, positional: see `linker.Linked`. Raises BuildError.
+    origins, positional: see `linker.Linked`. interned: see `peephole.optimize`. Raises BuildError.
     """
     lines = source.split("\n")
     numbered: dict[str | int, Origin] = {}
@@ -276,7 +295,8 @@ def told_apart(
     twin = Module(compiled(name, "\n".join(lines)))
     numbers = [twin.names[function.place] for function in twin.functions]
     unnamed = {i for i, number in enumerate(numbers) if numbered.get(number) in positional}
-    module = Module(peephole.optimize(compiled(name, ordered(name, source, unnamed)), unnamed))
+    data = compiled(name, ordered(name, source, unnamed))
+    module = Module(peephole.optimize(data, unnamed, interned))
     names = names_of(module)
     # Those in the ROM cost only their place in the table.
     names += sorted(filter(str.isidentifier, linker.firmware_names().difference(names)))

@@ -123,15 +123,20 @@ class Module:
         return head + _encoded(8 * len(body) + kind) + body + self._data[end:]
 
     def with_code(
-        self, codes: Mapping[int, bytes], integers: Sequence[int], positional: Container[int] = ()
+        self,
+        codes: Mapping[int, bytes],
+        constants: Sequence[int | str],
+        positional: Container[int] = (),
     ) -> bytes:
         """The module's file with other instructions in the functions of these numbers.
 
-        integers: constants that the table gets behind its own. positional: those of the functions
-        that lose the names of their arguments, and must never be called with a keyword.
+        constants: the table gets these behind its own. positional: the functions that lose the
+        names of their arguments, and must never be called with a keyword.
         """
-        parts, copied = [self._head(self.names, len(integers))], self._code_at
-        parts += [bytes([INTEGER, len(str(value))]) + b"%d" % value for value in integers]
+        parts, copied = [self._head(self.names, len(constants))], self._code_at
+        for value in constants:
+            type_, text = TEXT if isinstance(value, str) else INTEGER, str(value).encode()
+            parts.append(bytes([type_]) + _encoded(len(text)) + text + b"\0" * (type_ in WITH_END))
         for number, code in sorted(codes.items()):
             function = self.functions[number]
             self._at = function.begin

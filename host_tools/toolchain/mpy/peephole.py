@@ -14,6 +14,7 @@ from host_tools.toolchain.mpy.bytecode import (
     SIGNED_JUMPS,
     Function,
     Module,
+    has_name,
     is_jump,
 )
 
@@ -45,17 +46,44 @@ class Op:
         self.data, self.code, self.target = bytes(data), data[0] if data else 0, target
 
 
-def optimize(data: bytes, positional: Container[int] = ()) -> bytes:
+def optimize(
+    data: bytes, positional: Container[int] = (), interned: Container[str] | None = None
+) -> bytes:
     """The file of a module that does the same with shorter functions.
 
-    positional: the numbers of the functions that are never called with a keyword.
+    positional: the numbers of the functions that are never called with a keyword. interned: for a
+    module that gets unloaded, the strings that must stay in its table of names.
     """
     module = Module(data)
     functions = {n: f for n, f in enumerate(module.functions) if f.stays}
     integers = _frequent_integers(module)
-    slots = {value: slot for slot, value in enumerate(integers, len(module.constants))}
+    strings = {} if interned is None else _passing_strings(module, interned)
+    loads = [(LOAD_INT, value) for value in integers] + [(LOAD_CONST_STRING, at) for at in strings]
+    slots = dict(zip(loads, range(len(module.constants), SHORT), strict=False))
     codes = {n: _assemble(_shorten(_decode(f, data, slots))) for n, f in functions.items()}
-    return module.with_code(codes, integers, positional)
+    result = Module(module.with_code(codes, [*integers, *strings.values()], positional))
+    return result.with_names({at: "" for at in strings if (LOAD_CONST_STRING, at) in slots})
+
+
+def _passing_strings(module: Module, interned: Container[str]) -> dict[int, str]:
+    """The names that are only loaded as strings, by their places.
+
+    mpy-cross interns each short string, which keeps it in the heap for good. A constant leaves with
+    its module.
+    """
+    needed = {0}  # the module's own name
+    for function in module.functions:
+        needed.update((function.place, *function.arguments))
+        needed.update(
+            instruction.operand
+            for instruction in filter(has_name, function.code)
+            if instruction.code != LOAD_CONST_STRING or not function.stays
+        )
+    return {
+        at: name
+        for at, name in enumerate(module.names)
+        if isinstance(name, str) and name not in interned and at not in needed
+    }
 
 
 def _frequent_integers(module: Module) -> list[int]:
@@ -71,7 +99,8 @@ def _frequent_integers(module: Module) -> list[int]:
     return [value for value, size in best if size >= CONSTANT_BYTES]
 
 
-def _decode(function: Function, data: bytes, slots: Mapping[int, int]) -> list[Op]:
+def _decode(function: Function, data: bytes, slots: Mapping[tuple[int, int], int]) -> list[Op]:
+    """slots: the constant that replaces a load, by that instruction's opcode and operand."""
     offsets = [*(instruction.at for instruction in function.code), function.end]
     ops = {at: Op(data[at:end]) for at, end in pairwise(offsets)}
     for instruction in function.code:
@@ -79,8 +108,8 @@ def _decode(function: Function, data: bytes, slots: Mapping[int, int]) -> list[O
         op = ops[at]
         if is_jump(instruction):
             op.become(code, *op.data[-1:] * (code == UNWIND_JUMP), target=ops[operand])
-        elif code == LOAD_INT and operand in slots and not op.data[1] & 0x40:
-            op.become(LOAD_CONST_OBJ, slots[operand])
+        elif (code, operand) in slots and not (code == LOAD_INT and op.data[1] & 0x40):
+            op.become(LOAD_CONST_OBJ, slots[code, operand])
     return list(ops.values())
 
 

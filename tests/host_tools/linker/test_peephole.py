@@ -93,3 +93,26 @@ def test_temporaries_are_dropped_unless_a_handler_reads_them(tmp_path):
 
     stores = [sum(i.code in peephole.STORE_FAST for i in f.code) for f in shortened.functions[1:]]
     assert stores == [2, 0, 0]
+
+
+STRINGS = """
+class Box:
+    label = "in_class"
+def pair(*, first):
+    return first, "only_here", "°C", "in_class", "also_kept"
+def main():
+    print(pair(first={"only_here": 1}["only_here"]), getattr(Box, "label"))
+main()
+"""
+
+
+def test_a_module_that_is_unloaded_interns_only_the_strings_that_it_must(tmp_path):
+    data = compiler.compiled("main", STRINGS)
+    optimized = peephole.optimize(data, interned={"also_kept"})
+    (tmp_path / "main.mpy").write_bytes(optimized)
+
+    gone = set(bytecode.Module(data).names) - set(bytecode.Module(optimized).names)
+    assert gone == {"only_here", "°C"}
+    for command in list(running.commands())[1:]:
+        said = running.printed(command, tmp_path)
+        assert said == "(1, 'only_here', '\\xb0C', 'in_class', 'also_kept') in_class\n"
