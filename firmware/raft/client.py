@@ -5,7 +5,7 @@
     await client.cas(b"lamp", b"on", b"off")
 
 The board's own node asks, as the member of the cluster that it is: it hands a command to whoever
-leads (`Core.submit`), and the result is there when it has applied the command itself.
+leads (`Raft.submit`), and the result is there when it has applied the command itself.
 
 Keys are bytes of at most 64, values of at most 1,024 bytes; what is longer raises ValueError.
 """

@@ -107,7 +107,7 @@ CLIENT_START_CODE = "board.stages:open_client "
 NODE_START_CODE = (
     "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
     "raft.node:Node.__init__ raft.node:Node.open raft.node:Node._use_blobs "
-    "raft.consensus.core:Core.__init__ raft.consensus.core:Ready.__init__ "
+    "raft.consensus.core:Raft.__init__ raft.consensus.core:Ready.__init__ "
     "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
     "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
     "raft.capacity.capacities:Capacities.__init__ raft.kv:KeyValue.__init__ "

@@ -17,7 +17,7 @@ import asyncio
 # These come first, because deeply nested imports overflow MicroPython's stack.
 # isort: off
 from raft.wire import seal, messages, udp  # noqa: F401
-from raft.consensus.core import Core  # noqa: F401
+from raft.consensus.core import Raft  # noqa: F401
 from raft.storage import ring  # noqa: F401
 from raft.server.service import Service  # noqa: F401
 from raft.runtime import wiring, housekeeping  # noqa: F401

@@ -2,7 +2,7 @@
 
 from collections import deque
 
-from raft.consensus.core import LEADER, Core
+from raft.consensus.core import LEADER, Raft
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store
@@ -26,7 +26,7 @@ class Exchange:
         self.stores = {node: Store(RamFlash(16), node) for node in VOTERS}
         self.cores = {
             # The first stands first; who it is makes no difference to the figures.
-            node: Core(node, founders(VOTERS), Log(self.stores[node]), 0, 0, lambda low, high: high)
+            node: Raft(node, founders(VOTERS), Log(self.stores[node]), 0, 0, lambda low, high: high)
             for node in VOTERS
         }
         self.leader = self.cores[1]

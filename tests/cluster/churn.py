@@ -12,7 +12,7 @@ What nobody may do who wants to keep what was committed: erase the flash of a bo
 removal is committed, or give it back its place sooner than any of its datagrams is long lost.
 """
 
-from raft.consensus.core import LEADER, Core, Refused
+from raft.consensus.core import LEADER, Raft, Refused
 from raft.members import LEARNER, ROLES, STANDBY, Members, founders, record
 from raft.server import admin
 from raft.storage.compaction import Compaction
@@ -324,7 +324,7 @@ class ChurnWorld(World):
                 return "node %d doesn't say that it is out" % board.id
         return ""
 
-    def _knows_that_it_is_out(self, board: Board, leader: Core) -> bool:
+    def _knows_that_it_is_out(self, board: Board, leader: Raft) -> bool:
         assert board.node
         core = board.node.core
         if not core.members_index and board.joins:

@@ -180,7 +180,7 @@ class Life:
                 raise Violation("node %d has another configuration than its log" % core.node)
 
     def tells_its_age(self, message_us: int) -> None:
-        """What it says of how old its copy is (`Core.age_ms`), must be true; but for the time that
+        """What it says of how old its copy is (`Raft.age_ms`), must be true; but for the time that
         a message takes at most, and for which a leader stood still."""
         core, watch = self.core, self.watch
         age_ms = core.age_ms()

@@ -11,14 +11,14 @@ from raft.values.blobs import HEAD_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Core
+    from raft.consensus.core import Raft
 
 # Beyond these bounds, the search would hold up the node or fill its heap.
 MAX_ENTRIES, MAX_KEYS = (128, 16) if SMALL_HEAP else (1024, 1024)
 TTL_BYTES = 4
 
 
-def unapplied_keys(core: "Core") -> "list[bytes] | None":
+def unapplied_keys(core: "Raft") -> "list[bytes] | None":
     """The keys that entries after the commit index name; None if there are too many."""
     keys: "list[bytes]" = []
     index = core.commit + 1

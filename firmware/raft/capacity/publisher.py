@@ -55,7 +55,7 @@ def publish(node: "Wiring") -> bool:
 
 
 def on_recovered(node: "Wiring") -> None:
-    """Start a new epoch. Call it right after `Core.recover`, so that both share one write."""
+    """Start a new epoch. Call it right after `Raft.recover`, so that both share one write."""
     node.capacities.recovered_term = node.core.term
     if node.sessions.machine.default is node.own_kv:
         node.capacities.epoch = b""

@@ -172,7 +172,7 @@ def _announce(node: "Wiring", flags: int) -> None:
     entries = [
         (core.term, COMMAND, announcement(node.draw(0, 65535), flags | own_flags, node.id, room))
     ]
-    # Not by `Core.submit`, which the linker leaves out of most boards' heaps.
+    # Not by `Raft.submit`, which the linker leaves out of most boards' heaps.
     if core.leading:
         core.leading.rescue(entries)
     else:

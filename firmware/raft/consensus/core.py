@@ -4,6 +4,9 @@ No clock, socket, file or randomness of its own: it is given messages (`step`), 
 (`pass_time`, `tick`), commands (`propose`) and reads (`read`), and says in one `Ready` what
 is to be done. The same inputs give the same outputs. memory_log.py says what it needs of a log.
 
+`Raft` is the algorithm, and trusts its caller. `Core`, at the end, is the same for a driver of your
+own: it refuses the calls that would be unsafe.
+
 Sections and figures are those of "In Search of an Understandable Consensus Algorithm"
 (Ongaro and Ousterhout, 2014, extended version), or of Ongaro's dissertation where named so.
 """
@@ -14,6 +17,17 @@ from raft.consensus import state, replication  # noqa: F401
 
 # isort: on
 from raft.consensus.follower import Following
+from raft.consensus.guards import (
+    check_message,
+    check_time,
+    check_turn,
+    checked_change,
+    checked_entry,
+    checked_recovery,
+    checked_submission,
+    close_ready,
+    open_ready,
+)
 from raft.consensus.leader import Leading
 from raft.consensus.rpc import (
     APPEND,
@@ -48,22 +62,13 @@ from raft.consensus.state import (  # noqa: F401
     ROLES,
     Ready,
 )
-from raft.interpreter import CHECKS_DRIVER
 from raft.members import Members
 from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
 
-if CHECKS_DRIVER:
-    from raft.consensus.guards import (
-        check_message,
-        check_time,
-        check_turn,
-        checked_change,
-        checked_entry,
-        checked_recovery,
-        checked_submission,
-        close_ready,
-        open_ready,
-    )
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft._hints import Buffer
+    from raft.consensus.rpc import Message
 
 SPARE = 5  # messages, up to which those that have left are kept to be used again
 
@@ -78,19 +83,15 @@ _TO_LEADERS = (
 )  # fmt: skip
 
 
-class Core(Following):
-    """One node's part in the algorithm; made as `state.State` tells."""
+class Raft(Following):
+    """One node's part in the algorithm. `state.State` describes the constructor's arguments."""
 
     Leading = Leading
-    if CHECKS_DRIVER:
-        is_checked = True  # whether unsafe calls are refused (guards.py)
 
     # What the driver calls
 
     def pass_time(self, elapsed_ms):
         """Time has gone by. Nothing happens yet: messages that came meanwhile go first."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_time(elapsed_ms)
         leading = self.leading
         if leading:
             leading.clock = (leading.clock + elapsed_ms) & MAX_NUMBER
@@ -103,8 +104,6 @@ class Core(Following):
 
     def tick(self, elapsed_ms=0):
         """Time has gone by: do what is due."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_turn(self)
         self.pass_time(elapsed_ms)
         if self.leading:
             self.leading.tick()
@@ -126,29 +125,23 @@ class Core(Following):
             due = min(due, self.heartbeat_ms - self._since_ask)
         return max(0, due)
 
-    def propose(self, kind, data):
+    def propose(self, kind: int, data: "Buffer") -> int:
         """Append an entry to the leader's log; returns its index.
 
         Raises NotLeader, TooLong, HandingOver, Busy or another Refused; then the proposal has no
         effect.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            data = checked_entry(self, kind, data)
         return self._as_leader().propose(kind, data)
 
-    def change(self, data):
+    def change(self, data: "Buffer") -> int:
         """Propose another configuration (bytes, valid); returns its index.
 
         Raises NotLeader, Busy, or Refused if it isn't one that may follow on this one.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            data = checked_change(self, data)
         return self._as_leader().change(data)
 
     def transfer(self, node=NOBODY):
         """Make another voter the leader, NOBODY: whoever is fit. Raises NotLeader, Refused."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_turn(self)
         self._as_leader().start_transfer(node)
 
     def _as_leader(self):
@@ -161,8 +154,6 @@ class Core(Following):
 
         Nobody tells what becomes of it. Its session makes sure that it isn't applied twice.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            data = checked_submission(self, data)
         if not self.has_command(data):
             self._hand_on([(self.term, COMMAND, data)])
 
@@ -177,8 +168,6 @@ class Core(Following):
         leader sends after this call; another node asks the leader for it. Raises NotLeader if
         none is known. If leadership changes, it is asked for again.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            check_turn(self)
         if self.leading:
             self.leading.read(token)
         elif self.leader == NOBODY:
@@ -196,8 +185,6 @@ class Core(Following):
 
         What only the others had is lost. Raises Refused if there is a leader.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            data = checked_recovery(self, data)
         if self.leading or self.leader != NOBODY:
             raise Refused("node %d has a leader: change the members in the usual way" % self.node)
         if self.doubt:
@@ -228,10 +215,8 @@ class Core(Following):
         # Another one may have been elected: it finds out at the second check of its quorum.
         return min(self.silence_ms + 2 * (self.election_high + self.heartbeat_ms), MAX_NUMBER)
 
-    def step(self, m):
+    def step(self, m: "Message") -> bool:
         """Take in one message from another node. Returns whether anything may be to do now."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_message(self, m)
         leading = self.leading
         if leading and m.kind == APPEND_REPLY and m.term == self.term:  # as most are
             return leading.handle_append_reply(m)
@@ -296,10 +281,8 @@ class Core(Following):
         else:
             self.leading.handle_append_reply(m)
 
-    def ready(self):
+    def ready(self) -> "Ready | None":
         """What is to be done now, or None. Call `advance` when all of it is done."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_turn(self)
         if self.leading:
             self.leading.send_round()
         elif self._waiting and not self._asked and self.leader != NOBODY:
@@ -324,17 +307,13 @@ class Core(Following):
         r.first = log.durable + 1
         r.entries = log.unstable() if log.durable < log.last else ()
         r.commit = self.commit
-        if CHECKS_DRIVER and self.is_checked:
-            open_ready(self)
         return r
 
-    def advance(self):
+    def advance(self) -> bool:
         """All of the last Ready is done: what it named is durable.
 
         Returns whether there may be more to do at once: by a leader, which has committed by that.
         """
-        if CHECKS_DRIVER and self.is_checked:
-            close_ready(self)
         r = self._ready
         self._saved_term = r.term
         self._saved_vote = r.vote
@@ -371,8 +350,6 @@ class Core(Following):
 
     def give_way(self):
         """Cease to lead, in the same term."""
-        if CHECKS_DRIVER and self.is_checked:
-            check_turn(self)
         self._follow(self.term, NOBODY)
 
     def _lead(self):
@@ -384,3 +361,76 @@ class Core(Following):
         for token in self._waiting:
             self.leading.read(token)
         self._waiting.clear()
+
+
+class Core(Raft):
+    """`Raft` with a checked interface. guards.py has the checks, and a refused call has no effect.
+
+    A node's own driver uses `Raft` directly, so linked firmware has no code of this class.
+    """
+
+    is_checked = True  # A driver that is known to be correct may turn the checks off.
+    is_ready_open = False  # between `ready` and `advance`
+
+    def pass_time(self, elapsed_ms: int) -> None:
+        if self.is_checked:
+            check_time(elapsed_ms)
+        super().pass_time(elapsed_ms)
+
+    def tick(self, elapsed_ms: int = 0) -> None:
+        if self.is_checked:
+            check_turn(self)
+        super().tick(elapsed_ms)
+
+    def step(self, m: "Message") -> bool:
+        if self.is_checked:
+            check_message(self, m)
+        return super().step(m)
+
+    def propose(self, kind: int, data: "Buffer") -> int:
+        if self.is_checked:
+            data = checked_entry(self, kind, data)
+        return super().propose(kind, data)
+
+    def submit(self, data: "Buffer") -> None:
+        if self.is_checked:
+            data = checked_submission(self, data)
+        super().submit(data)
+
+    def read(self, token: object) -> None:
+        if self.is_checked:
+            check_turn(self)
+        super().read(token)
+
+    def change(self, data: "Buffer") -> int:
+        if self.is_checked:
+            data = checked_change(self, data)
+        return super().change(data)
+
+    def recover(self, data: "Buffer") -> None:
+        if self.is_checked:
+            data = checked_recovery(self, data)
+        super().recover(data)
+
+    def transfer(self, node: int = NOBODY) -> None:
+        if self.is_checked:
+            check_turn(self)
+        super().transfer(node)
+
+    def give_way(self) -> None:
+        if self.is_checked:
+            check_turn(self)
+        super().give_way()
+
+    def ready(self) -> "Ready | None":
+        if self.is_checked:
+            check_turn(self)
+        ready = super().ready()
+        if ready and self.is_checked:
+            open_ready(self)
+        return ready
+
+    def advance(self) -> bool:
+        if self.is_checked:
+            close_ready(self)
+        return super().advance()

@@ -1,6 +1,6 @@
 """Refuses the calls of a driver that would be unsafe. A refused call has no effect.
 
-The node's own driver turns these checks off, and linked firmware doesn't have them.
+`core.Core` calls these checks.
 """
 
 from raft.consensus.rpc import COMMAND, MAX_DATA, NOOP, SNAPSHOT
@@ -20,7 +20,7 @@ class OutOfTurn(Busy):
 
 def check_turn(core: "Core") -> None:
     """`advance` takes the whole log for durable, so nothing may change while a Ready is open."""
-    if core._ready.is_open:
+    if core.is_ready_open:
         raise OutOfTurn("a Ready is being carried out: repeat this call after advance()")
     if not 1 <= core.node <= 254:
         raise ValueError("a node's id is from 1 to 254, not %r" % core.node)
@@ -29,16 +29,16 @@ def check_turn(core: "Core") -> None:
 
 
 def open_ready(core: "Core") -> None:
-    core._ready.is_open = True
+    core.is_ready_open = True
     for m in core.early:
         if m.kind == SNAPSHOT and not m.data:  # In a small heap the core leaves this to the driver.
             m.data = bytes(core.log.snapshot_chunk(m.offset))
 
 
 def close_ready(core: "Core") -> None:
-    if not core._ready.is_open:
+    if not core.is_ready_open:
         raise OutOfTurn("no Ready is being carried out: call advance() once for each")
-    core._ready.is_open = False
+    core.is_ready_open = False
     # The driver may still have these messages in a queue, so the core must not reuse them.
     core.early.clear()
     core.after.clear()

@@ -1,6 +1,6 @@
 """What only a leader knows and does: what its peers have, commits, reads, changes of members.
 
-One object for one term's leadership, of which `core.Core` is the rest of the node. Sections and
+One object for one term's leadership, of which `core.Raft` is the rest of the node. Sections and
 figures as there.
 """
 
@@ -130,7 +130,7 @@ class Leading(Reconfiguring):
     # What is asked of it
 
     def propose(self, kind, data):
-        """As `Core.propose`. Every command enters the log here, whoever has sent it."""
+        """As `Raft.propose`. Every command enters the log here, whoever has sent it."""
         core = self.core
         if len(data) > MAX_DATA:
             raise TooLong("an entry has at most %d bytes, this one %d" % (MAX_DATA, len(data)))
@@ -147,7 +147,7 @@ class Leading(Reconfiguring):
         return self.log.last
 
     def age_ms(self):
-        """See `Core.age_ms`: by the lease, or the last check of the quorum."""
+        """See `Raft.age_ms`: by the lease, or the last check of the quorum."""
         if self.core.commit < self.own_term_from:
             return MAX_NUMBER
         if MAY_LEASE and self.has_lease():

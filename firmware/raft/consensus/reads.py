@@ -40,7 +40,7 @@ class Reads:
         return 0 if peer.doubts else peer.round
 
     def read(self, token, asking=0):
-        """As `Core.read`; asking: the node whose question it is, by the number `token`."""
+        """As `Raft.read`; asking: the node whose question it is, by the number `token`."""
         core = self.core
         if MAY_LEASE and self.has_lease():
             return self._answer_read(token, core.commit, asking)

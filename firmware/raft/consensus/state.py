@@ -1,11 +1,11 @@
 """What a node knows: its term and vote, its log, its role, and who belongs to the cluster.
 
-`core.Core` is this, and what a node does with it: elections (election.py), following (follower.py)
+`core.Raft` is this, and what a node does with it: elections (election.py), following (follower.py)
 and leading (leader.py).
 """
 
 from raft.consensus.rpc import ENTRY_HEADER_BYTES, MAX_NUMBER, Message
-from raft.interpreter import CHECKS_DRIVER, SMALL_HEAP
+from raft.interpreter import SMALL_HEAP
 from raft.limits import UNCOMMITTED_BYTES
 from raft.members import Members
 
@@ -43,9 +43,6 @@ class Ready:
     commit: entries up to this index may be applied
     reads: (token, index): answer it once `index` is applied
     """
-
-    if CHECKS_DRIVER:
-        is_open = False  # between `Core.ready` and `Core.advance` (guards.py)
 
     def __init__(self):
         self.save = False

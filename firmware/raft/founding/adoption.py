@@ -95,7 +95,7 @@ def _agree(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
 
 
 def refound(node: "Wiring") -> None:
-    """Call it right after `Core.recover`, so that the nodes that were left out become foreign."""
+    """Call it right after `Raft.recover`, so that the nodes that were left out become foreign."""
     own = own_claim(node)
     own.id, own.former = node.draw(1, MAX_ID), own.id
     own.joined = list(node.core.members.others)

@@ -4,13 +4,13 @@ import struct
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Core
+    from raft.consensus.core import Raft
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255
 
 
-def members(core: "Core") -> bytes:
+def members(core: "Raft") -> bytes:
     """The configuration, and how its members are, as the answer to MEMBERS carries them (bytes).
 
     u32 index of the configuration, u8 9, u16 length of the configuration, the configuration

@@ -7,7 +7,7 @@ from raft.wire.udp import host_of
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Core
+    from raft.consensus.core import Raft
     from raft.node import Node
 
 
@@ -69,7 +69,7 @@ def _trouble(node: "Node") -> dict:
     return found
 
 
-def _roles(core: "Core") -> dict:
+def _roles(core: "Raft") -> dict:
     members = core.members
     roles = {"index": core.members_index, "voters": members.voters}
     for name, role in (("standby", STANDBY), ("learners", LEARNER), ("dead", DEAD)):

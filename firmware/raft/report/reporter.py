@@ -7,7 +7,7 @@ from raft.interpreter import HAS_PSRAM
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Core
+    from raft.consensus.core import Raft
     from raft.consensus.rpc import Message
     from raft.runtime.wiring import Wiring
 
@@ -84,7 +84,7 @@ class Reporter:
                 node.events("voted", candidate=candidate, term=term)
         self._replies = ()
 
-    def _report_role(self, node: "Wiring", core: "Core") -> None:
+    def _report_role(self, node: "Wiring", core: "Raft") -> None:
         if self._role == CANDIDATE and not (core.leader and core.term == self._term):
             node.events("no_winner", term=self._term)
         if self._role == LEADER:  # It leads no longer, or in a new term.

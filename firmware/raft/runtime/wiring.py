@@ -2,10 +2,10 @@
 
 from raft import interpreter, version
 from raft.capacity.capacities import Capacities
-from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Core
+from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Raft
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
-from raft.interpreter import CHECKS_DRIVER, HAS_PSRAM, SMALL_HEAP, ticks_ms
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SHORT_BYTES, SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
@@ -54,7 +54,7 @@ class Wiring:
     """
 
     VERSION = version.VERSION
-    core: "Core" = None  # type: ignore[assignment] # until it is opened
+    core: "Raft" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     own_flash_bytes = 0
     _deferrals = 0  # since the heap last had room
@@ -130,14 +130,12 @@ class Wiring:
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)
         self.gate = Gate(self.id, keys, self.draw, self.codec.buf)
-        self.core = Core(
+        self.core = Raft(
             self.id, self._founders, Log(self.store), self.store.term, self.store.vote,
             self.draw, self._heartbeat_ms, config.get("election_ms", ELECTION_MS),
             self.store.doubt, config.get("lease", False),
             self.dead_ms if dead.get("remove") else 0, dead.get("least", LEAST_VOTERS),
         )  # fmt: skip
-        if CHECKS_DRIVER:
-            self.core.is_checked = False  # so that it runs as in linked firmware
         self.compaction = Compaction(self.store, self.core, self.sessions)
         if SMALL_HEAP:
             self.compaction.make_room = self.make_room  # type: ignore[assignment]
@@ -243,7 +241,7 @@ class Wiring:
         return self.own_kv.counted(self.own_flash_bytes)
 
     def age_ms(self):
-        """How old its copy of the state may be, in ms: see `Core.age_ms`."""
+        """How old its copy of the state may be, in ms: see `Raft.age_ms`."""
         if self.applied < self.core.commit:
             return messages.MAX_NUMBER
         return self.core.age_ms()

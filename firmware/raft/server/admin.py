@@ -84,7 +84,7 @@ def _found_again(node, has_left_out: bool) -> None:
 def execute(core, order):
     """Do what `order` (bytes) says; returns the index of the entry to wait for, or 0: none.
 
-    Raises Senseless, and what `Core.change`, `transfer` and `recover` raise.
+    Raises Senseless, and what `Raft.change`, `transfer` and `recover` raise.
     """
     op, rest = order[0] if order else 0, order[1:]
     if op == RECOVER and rest:

@@ -86,7 +86,6 @@ MICROPYTHON = {
     "sys.implementation.name": "micropython",
     "IS_CPYTHON": False,
     "IS_CLIENT": False,
-    "CHECKS_DRIVER": False,
     "TYPE_CHECKING": False,
 }
 

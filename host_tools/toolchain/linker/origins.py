@@ -11,14 +11,14 @@ Definition = Function | ast.ClassDef
 
 
 class Origin(NamedTuple):
-    """Such as `raft/consensus/core.py` and `Core._campaign`."""
+    """Such as `raft/consensus/core.py` and `Raft._campaign`."""
 
     file: str
     name: str
 
 
 def note(node: ast.AST, file: str, around: str = "") -> None:
-    """Of all that is defined below `node`, as it was read; around: "Core." within that class."""
+    """Of all that is defined below `node`, as it was read; around: "Raft." within that class."""
     for inner in children(node, STATEMENTS):
         if isinstance(inner, Definition):
             name = around + inner.name

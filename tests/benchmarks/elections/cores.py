@@ -1,9 +1,9 @@
 """What the servers run: the shipped core, and for comparison Raft as in the paper's figure 2."""
 
-from raft.consensus.core import CANDIDATE, Core
+from raft.consensus.core import CANDIDATE, Raft
 
 
-class Observed(Core):
+class Observed(Raft):
     """The shipped core. campaigns: how often its election timeout has passed."""
 
     campaigns = 0

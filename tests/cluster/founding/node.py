@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from typing import NamedTuple
 
 from raft import config
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.memory_log import MemoryLog
 from raft.founding import first_id, meeting, voting
 from raft.founding.claims import MAX_ID, claim_in, is_familiar, own_claim, packed_claim
@@ -53,11 +53,10 @@ class Node:
         place = {"host": "", "port": 1, "client_port": 2}
         listed = {*self.project.listed, self.id}
         peers = {id: {**place, "join": id not in self.project.founders} for id in listed}
-        self.core = Core(
+        self.core = Raft(
             self.id, config.founders(self.id, peers), MemoryLog(self.entries), state.term,
             state.vote, self.draw, doubt=state.doubt,
         )  # fmt: skip
-        self.core.is_checked = False
         self.core._is_new |= state.is_withheld
         self.store = SimpleNamespace(founding=state.founding, save_founding=self._save)
         self.seal = SimpleNamespace(begin=self._end_sessions)

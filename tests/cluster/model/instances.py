@@ -1,6 +1,6 @@
 """What is searched from beginning to end, by name."""
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from tests.cluster.model.bounds import Bounds
 from tests.cluster.model.search import Result, Search
 
@@ -24,4 +24,4 @@ def search(name: str, bounds: Bounds, seconds: float) -> tuple[str, Result]:
             shown[0] = result.seconds
             print(f"{name}: {result.states:,} states, depth {result.depth}", flush=True)
 
-    return name, Search(Core, bounds).run(seconds, progress)
+    return name, Search(Raft, bounds).run(seconds, progress)

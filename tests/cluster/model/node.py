@@ -6,7 +6,7 @@ found by looking at the objects, so that a new one can't be forgotten; but for
 - what is the same in all of them, such as the list of voters (FIXED);
 - time. Any timer may run out at any moment, so that the search shows more than real clocks can do;
   and whoever is asked for a vote may have heard its leader within the shortest election timeout, in
-  which it refuses (`Core._hears_leader`), or not;
+  which it refuses (`Raft._hears_leader`), or not;
 - whom a leader has heard of late: it may miss its quorum whenever it looks for it;
 - the number of a leader's round: see `number_rounds`;
 - what only the age of a read depends on.
@@ -25,7 +25,7 @@ from raft.consensus.core import (
     LEADER,
     NOBODY,
     PRE_CANDIDATE,
-    Core,
+    Raft,
     Ready,
 )
 from raft.consensus.progress import Progress
@@ -133,7 +133,7 @@ class Species:
     states than it is done in: the search then shows more than can be.
     """
 
-    def __init__(self, core_class: type[Core], nodes: int, pre_votes: bool = False) -> None:
+    def __init__(self, core_class: type[Raft], nodes: int, pre_votes: bool = False) -> None:
         self.core_class = core_class
         self.pre_votes = pre_votes
         self.ids = tuple(range(1, nodes + 1))
@@ -180,7 +180,7 @@ class Species:
 
     # How it happens
 
-    def _outcomes(self, value: Value, happens: Callable[[Core], object]) -> list[Outcome]:
+    def _outcomes(self, value: Value, happens: Callable[[Raft], object]) -> list[Outcome]:
         core = self.thaw(value)
         disk = disk_of(value)
         floors = {node: peer.floor for node, peer in core.peers.items()}
@@ -212,7 +212,7 @@ class Species:
 
     # From a value to objects
 
-    def thaw(self, value: Value) -> Core:
+    def thaw(self, value: Value) -> Raft:
         core = self.core_class.__new__(self.core_class)
         attributes = core.__dict__
         attributes.update(ALIKE_IN_CORES)
@@ -241,7 +241,7 @@ class Species:
             self._thaw_leading(core, *value.leading)
         return core
 
-    def _thaw_leading(self, core: Core, facts: Facts, peers: tuple[tuple[int, Facts], ...]) -> None:
+    def _thaw_leading(self, core: Raft, facts: Facts, peers: tuple[tuple[int, Facts], ...]) -> None:
         leading = self.core_class.Leading.__new__(self.core_class.Leading)
         leading.__dict__.update(ALIKE_IN_LEADERS)
         leading.__dict__.update(facts)
@@ -257,16 +257,16 @@ def highest(low: int, high: int) -> int:
     return high
 
 
-def hear_later(core: Core, letter: Letter) -> None:
+def hear_later(core: Raft, letter: Letter) -> None:
     core.pass_time(LOW_MS)
     core.step(message(letter))
 
 
-def campaign(core: Core) -> None:
+def campaign(core: Raft) -> None:
     core.tick(core._patience())
 
 
-def stand(core: Core) -> None:
+def stand(core: Raft) -> None:
     """Campaign, and be granted all pre-votes at once."""
     campaign(core)
     core._reuse(core.after)
@@ -276,7 +276,7 @@ def stand(core: Core) -> None:
             core.step(message(granted))
 
 
-def number_rounds(core: Core, peer: Progress, floor: int) -> None:
+def number_rounds(core: Raft, peer: Progress, floor: int) -> None:
     """Count the rounds anew, of one peer, with each rejection that counts.
 
     Of its rounds the leader asks, as long as nothing is read, only whether that of a rejection is
@@ -319,7 +319,7 @@ def message(letter: Letter) -> Message:
 # From objects to a value
 
 
-def freeze(core: Core, disk: Disk) -> Value:
+def freeze(core: Raft, disk: Disk) -> Value:
     assert not (core.early or core.after or core.reads or core._waiting or core._asked)
     assert core.log.durable == core.log.last and core._before[1].data == core.members.data
     leading = None
@@ -361,7 +361,7 @@ def letter_of(m: Message) -> Letter:
     )
 
 
-def broken_rule(before: Value, after: Value, core: Core) -> str:
+def broken_rule(before: Value, after: Value, core: Raft) -> str:
     """The rule for one node alone that a step has broken, or ""."""
     if core.alarm:
         return "Election Safety"  # or a commit index that can't be: the node has seen it itself

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from tests.cluster.model.bounds import Bounds
 from tests.cluster.model.space import Space, State
 from tests.cluster.model.symmetry import Symmetry
@@ -33,7 +33,7 @@ class Result:
 class Search:
     """One search. progress: called after each level; symmetric: whether by canonical states."""
 
-    def __init__(self, core_class: type[Core], bounds: Bounds, symmetric: bool = True) -> None:
+    def __init__(self, core_class: type[Raft], bounds: Bounds, symmetric: bool = True) -> None:
         self.space = Space(core_class, bounds)
         self.symmetry = Symmetry(self.space, symmetric)
         self.result = Result(bounds)
@@ -131,7 +131,7 @@ HUNTS = (
 )
 
 
-def hunt(core_class: type[Core], seconds: float) -> Catch | None:
+def hunt(core_class: type[Raft], seconds: float) -> Catch | None:
     """The first property that a core is seen to break.
 
     All instances are searched side by side, so that none has many more states than the others.

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from raft.consensus.core import LEADER, PRE_CANDIDATE, Core
+from raft.consensus.core import LEADER, PRE_CANDIDATE, Raft
 from raft.wire.messages import PRE_VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.node import (
@@ -60,7 +60,7 @@ class Move(NamedTuple):
 class Space:
     """Everything that has a number; and what may happen, by these numbers."""
 
-    def __init__(self, core_class: type[Core], bounds: Bounds) -> None:
+    def __init__(self, core_class: type[Raft], bounds: Bounds) -> None:
         self.bounds = bounds
         self.species = Species(core_class, bounds.nodes, bounds.pre_votes > 0)
         self.ids = self.species.ids

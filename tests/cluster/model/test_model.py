@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft.consensus.core import LEADER, Core
+from raft.consensus.core import LEADER, Raft
 from raft.wire.messages import COMMAND, VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.disk import Disk, Entry
@@ -28,7 +28,7 @@ OTHER: Entry = (2, COMMAND, b"2")
 
 @pytest.fixture(scope="module")
 def searched() -> Search:
-    search = Search(Core, TWO_TERMS)
+    search = Search(Raft, TWO_TERMS)
     search.run()
     return search
 
@@ -36,7 +36,7 @@ def searched() -> Search:
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [ONE_TERM, Bounds(terms=2, crashes=1, letters=1)], ids=str)
 def test_no_state_of_a_small_instance_breaks_a_property(bounds: Bounds) -> None:
-    result = Search(Core, bounds).run()
+    result = Search(Raft, bounds).run()
     assert result.complete and not result.broken
     assert result.states > 1000 and result.steps > result.states
 
@@ -69,7 +69,7 @@ def test_a_mistake_is_found_and_told_step_by_step(mistake: str, prop: str) -> No
 
 
 def test_a_search_stops_when_its_time_is_over() -> None:
-    result = Search(Core, Bounds(terms=3, elections=3, commands=2)).run(seconds=0)
+    result = Search(Raft, Bounds(terms=3, elections=3, commands=2)).run(seconds=0)
     assert not result.complete and not result.broken
 
 
@@ -79,10 +79,10 @@ def test_a_search_stops_when_its_time_is_over() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [Bounds(terms=1, commands=0, letters=1), ONE_TERM], ids=str)
 def test_each_state_stands_for_those_with_other_names(bounds: Bounds) -> None:
-    search = Search(Core, bounds)
+    search = Search(Raft, bounds)
     search.run()
     states = [search.symmetry.state_of(packed) for packed in search.parents]
-    every = Search(Core, bounds, symmetric=False)
+    every = Search(Raft, bounds, symmetric=False)
     assert sum(search.symmetry.images(state) for state in states) == every.run().states
     assert len(states) < every.result.states
 
@@ -121,10 +121,10 @@ class Altered(Species):
     """Nodes with other times and the like."""
 
     def __init__(self, *others: dict[str, int]) -> None:
-        super().__init__(Core, 3)
+        super().__init__(Raft, 3)
         self._others = others
 
-    def thaw(self, value: Value) -> Core:
+    def thaw(self, value: Value) -> Raft:
         core = super().thaw(value)
         cores, leaders, peers = self._others
         vars(core).update(cores)
@@ -136,7 +136,7 @@ class Altered(Species):
 
 
 def test_an_attribute_that_nobody_has_thought_of_is_told() -> None:
-    class More(Core):
+    class More(Raft):
         def _draw_timeout(self) -> None:
             super()._draw_timeout()
             self.notes = {"something": "else"}

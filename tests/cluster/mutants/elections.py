@@ -1,11 +1,11 @@
 """Mistakes in who votes for whom, and who is elected by that."""
 
-from raft.consensus.core import CANDIDATE, FOLLOWER, NOBODY, PRE_CANDIDATE, Core
+from raft.consensus.core import CANDIDATE, FOLLOWER, NOBODY, PRE_CANDIDATE, Raft
 from raft.wire.messages import PRE_VOTE_REPLY, VOTE_REPLY, Message
 from tests.cluster.mutants.mutant import Mutant
 
 
-class VoteErasedAtStepDown(Core):
+class VoteErasedAtStepDown(Raft):
     """Who ceases to stand or to lead forgets whom it has voted for in this term."""
 
     def _follow(self, term: int, leader: int) -> None:
@@ -15,7 +15,7 @@ class VoteErasedAtStepDown(Core):
             self.vote = NOBODY
 
 
-class TwoVotesInATerm(Core):
+class TwoVotesInATerm(Raft):
     """A node votes for whoever asks, and may do so twice in a term."""
 
     def _handle_vote(self, m: Message) -> None:
@@ -24,7 +24,7 @@ class TwoVotesInATerm(Core):
         self.vote = self.vote or first  # Forgetting a vote is another mutant's mistake.
 
 
-class PreVotesCounted(Core):
+class PreVotesCounted(Raft):
     """Answers to a pre-vote are counted as votes.
 
     canonical/raft#196
@@ -36,7 +36,7 @@ class PreVotesCounted(Core):
         super()._handle_vote_reply(m)
 
 
-class PreVoteClearsTheVote(Core):
+class PreVoteClearsTheVote(Raft):
     """Who asks for pre-votes forgets whom it has voted for in this term.
 
     canonical/raft#196
@@ -48,7 +48,7 @@ class PreVoteClearsTheVote(Core):
         super()._stand(role, is_sent)
 
 
-class LongerLogIsNewerLog(Core):
+class LongerLogIsNewerLog(Raft):
     """Of two logs the longer one is taken for the newer one.
 
     openraft a48a3282
@@ -58,7 +58,7 @@ class LongerLogIsNewerLog(Core):
         return bool(m.index >= self.log.last)
 
 
-class HalfIsAMajority(Core):
+class HalfIsAMajority(Raft):
     """Half of the votes are enough to lead."""
 
     def _count_votes(self) -> None:
@@ -69,7 +69,7 @@ class HalfIsAMajority(Core):
             super()._count_votes()
 
 
-class SilentToEarlierTerms(Core):
+class SilentToEarlierTerms(Raft):
     """Messages of an earlier term aren't answered: who is ahead is never led again.
 
     etcd-io/etcd#8501
@@ -79,7 +79,7 @@ class SilentToEarlierTerms(Core):
         pass
 
 
-class LaggingTermsAreNotRaised(Core):
+class LaggingTermsAreNotRaised(Raft):
     """The higher term in a refused pre-vote is overlooked: who lags behind is never elected.
 
     canonical/raft#279

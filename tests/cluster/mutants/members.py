@@ -3,7 +3,7 @@
 from functools import partial
 from typing import Any
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.members import Members
 from raft.wire.messages import Message
@@ -57,7 +57,7 @@ class LearnersCount(Leading):
             self._set_commit(agreed)
 
 
-class ConfigurationStaysWhenItsEntryIsDropped(Core):
+class ConfigurationStaysWhenItsEntryIsDropped(Raft):
     """A configuration outlives the entry that it came by."""
 
     def adopt(self, index: int, members: Members) -> None:
@@ -65,14 +65,14 @@ class ConfigurationStaysWhenItsEntryIsDropped(Core):
         self._before = (index, members)
 
 
-class ConfigurationOfASnapshotIgnored(Core):
+class ConfigurationOfASnapshotIgnored(Raft):
     """Who is sent a snapshot doesn't take over the members in it."""
 
     def _take_members(self) -> None:
         pass
 
 
-class RemovedLeaderDoesNotStand(Core):
+class RemovedLeaderDoesNotStand(Raft):
     """Those who lack a removed leader's last entry wait for it for ever.
 
     Dissertation 4.2.2, figure 4.6
@@ -82,7 +82,7 @@ class RemovedLeaderDoesNotStand(Core):
         return self.node in self.members.voters
 
 
-class BlankNodeVotes(Core):
+class BlankNodeVotes(Raft):
     """A node that has forgotten that it was a member before votes at once."""
 
     def _has_vote(self) -> bool:
@@ -106,7 +106,7 @@ class LeaseAfterTheWordToStand(Leading):
         self._gives_leases, self._has_lease = before
 
 
-class WhoIsOutStandsAllTheSame(Core):
+class WhoIsOutStandsAllTheSame(Raft):
     """A node that was removed goes on to ask for votes.
 
     hashicorp/raft#524

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.runtime import wiring
 from tests.cluster.simulator import World
@@ -38,17 +38,17 @@ class Mutant:
         return self.made.__doc__.splitlines()[0]
 
     @property
-    def core(self) -> type[Core] | None:
+    def core(self) -> type[Raft] | None:
         """The core that makes the mistake; None if another part of the node does."""
         if issubclass(self.made, Leading):
-            return type(self.name, (Core,), {"Leading": self.made})
-        return self.made if issubclass(self.made, Core) else None
+            return type(self.name, (Raft,), {"Leading": self.made})
+        return self.made if issubclass(self.made, Raft) else None
 
     @property
     def parts(self) -> dict[str, type]:
         """What of a node is to be exchanged, by its name in `raft.runtime.wiring`."""
         if self.core:
-            return {"Core": self.core}
+            return {"Raft": self.core}
         real = [
             base.__name__ for base in self.made.__mro__ if vars(wiring).get(base.__name__) is base
         ]

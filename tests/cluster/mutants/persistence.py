@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from raft.consensus.core import NOBODY, Core, Ready
+from raft.consensus.core import NOBODY, Raft, Ready
 from raft.consensus.leader import Leading
 from raft.consensus.progress import Progress
 from raft.storage.store import Store
@@ -24,7 +24,7 @@ from tests.firmware.storage.model import Write
 CACHE = 8  # programs
 
 
-class VoteNotSavedBeforeTheAnswer(Core):
+class VoteNotSavedBeforeTheAnswer(Raft):
     """A vote isn't durable when it is given.
 
     PySyncObj#84
@@ -37,7 +37,7 @@ class VoteNotSavedBeforeTheAnswer(Core):
         return ready
 
 
-class TermNotSavedBeforeTheAnswer(Core):
+class TermNotSavedBeforeTheAnswer(Raft):
     """A term without a vote isn't durable when it is answered in.
 
     PySyncObj#84
@@ -50,7 +50,7 @@ class TermNotSavedBeforeTheAnswer(Core):
         return ready
 
 
-class FirstTermNeverSaved(Core):
+class FirstTermNeverSaved(Raft):
     """The first term and vote of all aren't made durable.
 
     etcd-io/etcd#2878
@@ -102,7 +102,7 @@ class EntriesWrittenBeforeTheTerm(WatchedStore):
             self.life.has_written()
 
 
-class AcknowledgedBeforeDurable(Core):
+class AcknowledgedBeforeDurable(Raft):
     """A follower's answer leaves before what it acknowledges is durable.
 
     etcd-io/etcd#10166
@@ -162,7 +162,7 @@ class FailedWritesPassForDone(WatchedStore):
         return True
 
 
-class AllThatIsFoundIsCommitted(Core):
+class AllThatIsFoundIsCommitted(Raft):
     """At a start all that is in flash is taken for committed.
 
     Nearly PySyncObj#197, whose commit index and log didn't survive together
@@ -181,7 +181,7 @@ class DamageIgnored(WatchedStore):
         self.doubt = 0
 
 
-class DoubtForgottenAtOnce(Core):
+class DoubtForgottenAtOnce(Raft):
     """A node that has lost entries votes and counts again once a leader is there."""
 
     def _handle_append(self, m: Message) -> None:

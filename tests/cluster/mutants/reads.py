@@ -1,6 +1,6 @@
 """Mistakes in what makes a read the latest there is."""
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.wire.messages import APPEND, APPEND_REJECT, COMMIT, Message
 from tests.cluster.mutants.mutant import Mutant
@@ -39,7 +39,7 @@ class LateAnswersConfirmReads(Leading):
         return bool(super().handle_append_reply(m))
 
 
-class LateAnswersToAQuestionCount(Core):
+class LateAnswersToAQuestionCount(Raft):
     """A follower takes a leader's answer to an earlier question for one to its last.
 
     etcd-io/etcd#20418, between a follower and its leader
@@ -50,7 +50,7 @@ class LateAnswersToAQuestionCount(Core):
         super()._handle_read_reply(m)
 
 
-class AnswerToAnEarlierTermCountsAsARound(Core):
+class AnswerToAnEarlierTermCountsAsARound(Raft):
     """An ex-leader's late heartbeat is answered as if it were of the term that it leads by now."""
 
     def _answer_old(self, m: Message) -> None:

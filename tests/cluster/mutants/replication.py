@@ -1,6 +1,6 @@
 """Mistakes in how logs become the same, and in what is committed."""
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.wire.messages import APPEND, APPEND_REJECT, COMMIT, Message
 from tests.cluster.mutants.mutant import Mutant
@@ -18,7 +18,7 @@ class EarlierTermCommittedByCounting(Leading):
             self._set_commit(agreed)
 
 
-class TruncatedAfterPrev(Core):
+class TruncatedAfterPrev(Raft):
     """An append drops all behind it, and not only what conflicts.
 
     openraft 9540c904
@@ -31,7 +31,7 @@ class TruncatedAfterPrev(Core):
         super()._handle_append(m)
 
 
-class PrevNotCompared(Core):
+class PrevNotCompared(Raft):
     """Entries are taken whatever the term of the entry before them is."""
 
     def _handle_append(self, m: Message) -> None:
@@ -40,7 +40,7 @@ class PrevNotCompared(Core):
         super()._handle_append(m)
 
 
-class EarlierTermsObeyed(Core):
+class EarlierTermsObeyed(Raft):
     """A leader of an earlier term is followed still."""
 
     def _heeds(self, m: Message) -> bool:
@@ -52,20 +52,20 @@ class EarlierTermsObeyed(Core):
 class NewLeaderDropsWhatIsNotCommitted(Leading):
     """Who is elected drops what it doesn't know to be committed, and begins anew there."""
 
-    def __init__(self, core: Core, known_commit: int) -> None:
+    def __init__(self, core: Raft, known_commit: int) -> None:
         if core.log.last > core.commit and core.members_index <= core.commit:
             core.log.truncate(core.commit + 1)
         super().__init__(core, known_commit)
 
 
-class AcknowledgesAllThatItHas(Core):
+class AcknowledgesAllThatItHas(Raft):
     """A follower acknowledges its whole log, and not only what it knows to match."""
 
     def _accept(self, m: Message, index: int) -> None:
         super()._accept(m, self.log.last)
 
 
-class CommitBeyondWhatMatches(Core):
+class CommitBeyondWhatMatches(Raft):
     """A follower commits what the leader has, be its own entries others."""
 
     def _handle_append(self, m: Message) -> None:
@@ -73,7 +73,7 @@ class CommitBeyondWhatMatches(Core):
         self.commit = max(self.commit, min(m.commit, self.log.last))
 
 
-class CommitGoesBack(Core):
+class CommitGoesBack(Raft):
     """A follower takes the leader's commit index for its own, be it a lower one.
 
     PySyncObj#166

@@ -2,7 +2,7 @@
 
 import struct
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.fsm.sessions import HEADER_BYTES, STAMP_BYTES, Sessions, is_distinct
 from tests.cluster.mutants.mutant import Mutant
@@ -33,7 +33,7 @@ class SessionsExpireByTheNodesOwnClock(Sessions):
 class TimeThatLeapsAtEachElection(Leading):
     """A new leader's clock is ahead of what the cluster's time can be."""
 
-    def __init__(self, core: Core, known_commit: int) -> None:
+    def __init__(self, core: Raft, known_commit: int) -> None:
         super().__init__(core, known_commit)
         self._stamp = 5 * core.term
 

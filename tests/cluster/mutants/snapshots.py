@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
 from raft.fsm.sessions import CLOCK_BYTES, Sessions
 from raft.storage.ring import Snapshot
@@ -22,7 +22,7 @@ class SnapshotKeepsConflictingEntries(WatchedLog):
         self.keeps = True
 
 
-class SnapshotCountsBeforeItIsDurable(Core):
+class SnapshotCountsBeforeItIsDurable(Raft):
     """A follower's answer leaves before the piece that it acknowledges is durable."""
 
     def _handle_snapshot(self, m: Message) -> None:
@@ -75,7 +75,7 @@ class SnapshotNeverSent(Leading):
         return False
 
 
-class OldEntriesAppendedAgain(Core):
+class OldEntriesAppendedAgain(Raft):
     """A doubled append of entries that are in the snapshot by now appends them once more.
 
     willemt/raft#118

@@ -4,14 +4,14 @@ from typing import Any
 
 import pytest
 
-from raft.consensus.core import Core
+from raft.consensus.core import Raft
 from tests.cluster import simulator
 from tests.cluster.endless import STEPS, live
 from tests.cluster.invariants import Violation
 from tests.cluster.simulator import World
 
 
-class CoreAlwaysFresh(Core):
+class CoreAlwaysFresh(Raft):
     """It says that its copy is as it is now."""
 
     def age_ms(self) -> int:
@@ -37,4 +37,4 @@ def test_seeds_of_more_than_16_bits_are_others() -> None:
 def test_a_node_that_makes_its_copy_younger_than_it_is_is_found() -> None:
     with pytest.raises(Violation, match="copy is"):
         for seed in range(1, 6):
-            simulator.run(seed, 3000, parts={"Core": CoreAlwaysFresh})
+            simulator.run(seed, 3000, parts={"Raft": CoreAlwaysFresh})

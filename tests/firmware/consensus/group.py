@@ -8,7 +8,7 @@ machine of a node is the list of all entries that it has applied, and a snapshot
 import struct
 from binascii import crc32
 
-from raft.consensus.core import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE, Core
+from raft.consensus.core import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE, Raft
 from raft.limits import CACHED_BYTES
 from raft.members import founders
 from raft.storage.log import Log
@@ -169,11 +169,10 @@ class Member:
         self.flash = self.flash.copy()
         self.store = Store(self.flash, self.node)
         self.log = Log(self.store, self.ram_bytes)
-        self.core = Core(
+        self.core = Raft(
             self.node, founders(self.voters), self.log, self.store.term, self.store.vote,
             self._draw, doubt=self.store.doubt, **self._options,
         )  # fmt: skip
-        self.core.is_checked = False  # as in a node
         self.out: list[bytes] = []
         self.applied: list[tuple[int, int, bytes]] = []
         self.reads: list[tuple[object, int]] = []

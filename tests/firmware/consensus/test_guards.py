@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft.consensus.core import Busy, Core, Refused
+from raft.consensus.core import Busy, Core, Raft, Refused
 from raft.consensus.guards import OutOfTurn
 from raft.consensus.memory_log import MemoryLog, NoSnapshot
 from raft.consensus.rpc import COMMAND, CONFIG, Message
@@ -44,10 +44,13 @@ def test_a_call_is_refused_while_a_ready_is_open(core: Core, name: str) -> None:
 
 
 def test_each_call_is_either_guarded_or_harmless() -> None:
-    harmless = {"pass_time", "due_ms", "has_command", "drop_reads", "goal", "age_ms", "advance"}
-    public = {name for name, f in vars(Core).items() if name[0].islower() and callable(f)}
+    public, guarded = (
+        {name for name, f in vars(one).items() if name[0].islower() and callable(f)}
+        for one in (Raft, Core)
+    )
 
-    assert public == harmless | set(CALLS)
+    assert public - guarded == {"due_ms", "has_command", "drop_reads", "goal", "age_ms"}
+    assert guarded == {"pass_time", "advance", *CALLS}
 
 
 @pytest.mark.parametrize(
