@@ -29,7 +29,7 @@ def measure() -> dict[str, float]:
             figures |= _update(house, "line")
             house.change(app={**settings_of(APP), "pin": 5})
             figures |= _update(house, "setting")
-            for pin in range(6, 12):
+            for pin in range(13, 19):  # Pins 6 to 11 are the flash's, and would fail the app.
                 house.change(app={**settings_of(APP), "pin": pin})
                 _update(house, "setting")
             house.change(app={**settings_of(APP), "pin": 12})
