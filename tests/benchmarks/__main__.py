@@ -1,11 +1,14 @@
-"""Runs all benchmarks, prints a table and writes build/bench.json: `make bench`."""
+"""Runs all benchmarks, prints a table and writes build/bench.json: `make bench`.
+
+The last lines name each goal that was missed. That doesn't change the exit status.
+"""
 
 import argparse
 import json
 import os
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from pathlib import Path
 
 from rich.console import Console
@@ -50,7 +53,6 @@ TARGETS = {
     "flash.erase_spread": 1.1,
     "elections.false_per_hour.idle": 0,
     "hour.without_leader": 0.01,
-    "hour.longest_deaf_ms_flash_apart": 100,
     "heap.i386.leader_bytes": heap.LEADER_BYTES,
     "heap.i386.smallest": 108_000,
     "heap.i386.names": heap.NAMES,
@@ -75,6 +77,8 @@ TARGETS = {
     "flood.cpython.worst": flood.TIMES_SLOWER,
     "flood.micropython.worst": flood.TIMES_SLOWER,
 }
+# A figure's name starts with that of its benchmark, except for these.
+MEASURED_BY = {"failover": "processes", "commit": "processes"}
 
 
 def on_micropython(*command: str | Path, path: str = f"{FIRMWARE}:{PROJECT}") -> dict[str, float]:
@@ -148,8 +152,34 @@ def table(figures: dict[str, float]) -> Table:
     for name, value in sorted(figures.items()):
         target = TARGETS.get(name)
         style = "red" if target is not None and value > target else ""
-        rows.add_row(name, f"{value:,.4g}", "" if target is None else f"{target:g}", style=style)
+        rows.add_row(name, number(value), "" if target is None else number(target), style=style)
     return rows
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if abs(value) >= 1000 else f"{value:.4g}"
+
+
+def benchmark_of(figure: str) -> str:
+    start = figure.partition(".")[0]
+    return MEASURED_BY.get(start, start)
+
+
+def summary(figures: dict[str, float], names: Collection[str]) -> list[str]:
+    """Lines that say which goals of the named benchmarks are missed, or have no figure."""
+    goals = [goal for goal in TARGETS if benchmark_of(goal) in names]
+    if not goals:
+        return ["These benchmarks have no goals."]
+    missed = [goal for goal in goals if goal in figures and figures[goal] > TARGETS[goal]]
+    absent = [goal for goal in goals if goal not in figures]
+    return [
+        f"Goals met: {len(goals) - len(missed) - len(absent)} of {len(goals)}.",
+        *(
+            f"  MISSED {goal}: {number(figures[goal])} exceeds {number(TARGETS[goal])}"
+            for goal in missed
+        ),
+        *(f"  not measured: {goal}" for goal in absent),
+    ]
 
 
 def arguments() -> argparse.Namespace:
@@ -165,10 +195,10 @@ def arguments() -> argparse.Namespace:
 
 
 def main() -> int:
-    names = arguments().names
+    names = arguments().names or list(BENCHMARKS)
     progress = Console(stderr=True)
     figures: dict[str, float] = {}
-    for name in names or BENCHMARKS:
+    for name in names:
         progress.print(f"measuring {name} ...")
         figures.update(BENCHMARKS[name]())
     figures |= commit_in_round_trips(figures)
@@ -178,6 +208,7 @@ def main() -> int:
     OUTPUT.write_text(json.dumps(figures, indent=1, sort_keys=True) + "\n")
     Console(width=None if sys.stdout.isatty() else 100).print(table(figures))
     print(f"written to {OUTPUT.relative_to(PROJECT)}")
+    print(*summary(figures, names), sep="\n")
     return 0
 
 

@@ -1,13 +1,65 @@
-"""`make bench` starts: no other test imports the module that lists the benchmarks."""
+"""`make bench` keeps its arguments, has each on its page, and names the goals that it misses."""
 
 import re
+from pathlib import Path
+
+import pytest
 
 from host_tools.folders import MANUAL_FOLDER
-from tests.benchmarks.__main__ import BENCHMARKS
+from tests.benchmarks import __main__ as bench
+
+RELEASED = (
+    "aged comparison cpu desk edits elections flash fleet flood garbage habits heap hour littlefs "
+    "processes pysyncobj redundancy restarts rolling seals updates view wire"
+)
 
 
-def test_it_has_every_benchmark_that_its_page_names() -> None:
+def test_its_page_has_each_benchmark_and_no_other() -> None:
     page = (MANUAL_FOLDER / "benchmarks.md").read_text("utf-8")
-    named = set(re.findall(r"\| `(\w+)` \|", page))
+    rows = re.findall(r"\| `(\w+)` \|", page)
+    sections = re.findall(r"`make bench ARGS=(\w+)`", page)
 
-    assert "elections" in named and named <= BENCHMARKS.keys()
+    assert {*rows, *sections} == bench.BENCHMARKS.keys()
+
+
+def test_it_takes_every_released_argument(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.argv", ["bench", *RELEASED.split()])
+
+    assert set(bench.arguments().names) == set(RELEASED.split()) - {"pysyncobj"}
+
+
+def test_each_goal_belongs_to_a_benchmark() -> None:
+    assert {bench.benchmark_of(goal) for goal in bench.TARGETS} <= bench.BENCHMARKS.keys()
+
+
+@pytest.mark.parametrize(
+    ("name", "figures", "last_lines"),
+    [
+        ("wire", {"wire.heartbeat_bytes": 48}, ["Goals met: 1 of 1."]),
+        ("littlefs", {"littlefs.bytes": 2200}, ["These benchmarks have no goals."]),
+        (
+            "processes",
+            {"failover.median_ms": 12345.6, "failover.p99_ms": 300},
+            [
+                "Goals met: 1 of 3.",
+                "  MISSED failover.median_ms: 12,346 exceeds 230",
+                "  not measured: commit.cpython.round_trips",
+            ],
+        ),
+    ],
+)
+def test_it_ends_with_the_goals_and_succeeds_even_if_it_misses_one(
+    name: str,
+    figures: dict[str, float],
+    last_lines: list[str],
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.setitem(bench.BENCHMARKS, name, lambda: figures)
+    monkeypatch.setattr(bench, "PROJECT", tmp_path)
+    monkeypatch.setattr(bench, "OUTPUT", tmp_path / "bench.json")
+    monkeypatch.setattr("sys.argv", ["bench", name])
+
+    assert bench.main() == 0
+    assert capsys.readouterr().out.splitlines()[-len(last_lines) :] == last_lines
