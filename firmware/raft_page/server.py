@@ -1,6 +1,20 @@
 """Accepts a few connections at a time, and serves each in a task of the node.
 
 It polls its sockets. In asyncio's queue, each would slow down every turn of the node's loop.
+
+The page has a server of its own because Microdot 2 takes 23,000 bytes before it has a route, and
+doesn't fit a plain ESP32 beside the node and such an app as the starter. With connection.py and
+access.py, it keeps to these bounds:
+
+    what                                 bound                     beyond it
+    open connections                     3                         status 503, within about a second
+    new connections                      10 a second               they wait
+    the time for a request to arrive     3 s                       408
+    its headers; its body                4,096 and 1,200 bytes     431; 413
+    the time for a reply to be read      5 s                       the connection is closed
+    unused challenges                    8, for up to 16 s         409; the page requests another
+    wrong passwords                      5, and then one in 30 s   429, except for the last 8
+                                                                   addresses that gave the right one
 """
 
 import json

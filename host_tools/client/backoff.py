@@ -2,6 +2,9 @@
 
 Every datagram that waits on a board takes 1.8 KB of its radio's memory (manual/esp32.md), so a
 request is repeated only when its reply is later than the measured round trips explain.
+
+A client that misses a reply asks followers who leads only once another leader can have been
+elected: the shortest election timeout after the leader's last reply, or the longest after a pause.
 """
 
 import math

@@ -3,6 +3,9 @@
 ESP-IDF does that at run time in `esp_bt_controller_mem_release`, which MicroPython doesn't expose.
 Changing two tables in the application's data has the same effect. They are defined in
 components/bt/controller/esp32/bt.c.
+
+An image is written unchanged if it is signed, is for another chip or for PSRAM, or doesn't have
+each table exactly once.
 """
 
 import hashlib

@@ -3,6 +3,9 @@
 The first piece of a datagram is its first 250 bytes, so it begins with the mark and has the length
 (raft/wire/messages.py). Each further piece is its number, from 1 on, and the next 249 bytes. Pieces
 aren't authenticated: if one is wrong, the datagram's tag is.
+
+A board reassembles one datagram at a time, and only from known MACs, so a lost piece loses the
+datagram. If the radio's queue is full, a datagram is dropped, so sending never blocks.
 """
 
 import struct

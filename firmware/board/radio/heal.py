@@ -2,7 +2,20 @@
 
 The board first joins again or reopens ESP-NOW, and restarts if that doesn't help. It can't tell a
 deaf radio from peers or a router that are off. So a restart that hasn't helped is repeated only
-after a day, and then weekly. manual/esp32.md has the steps.
+after a day, and then weekly.
+
+The steps depend on the `cause` that the event `heal` names:
+
+- `deaf`, `no_address`: The board is connected, but hears no node, or has the address 0.0.0.0. It
+  joins again after 1, 2, 4, 8, ... minutes and then about hourly, and restarts after 15 minutes.
+- `no_join`: Every attempt to join fails. The board keeps trying, and restarts likewise.
+- `espnow`: ESP-NOW has no buffers. The board reopens it at once, and after 1, 2, 4, ... minutes. It
+  restarts after 2 minutes, then after 8, 30 and 120, and then daily. Without a leader it waits 15
+  minutes at most.
+- `radio_memory`: Under 10,000 bytes of ESP-IDF's heap are free. The board restarts as for `espnow`.
+
+A node that still has a leader, by ESP-NOW or as the only voter, waits a day for a restart that only
+the network calls for, and skips it while its access point isn't found.
 """
 
 from board.supervision.self_restart import rank, restart

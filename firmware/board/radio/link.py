@@ -3,7 +3,7 @@
 A peer that leaves a datagram unanswered gets a hello by UDP (raft/wire/handshake.py). Until it
 answers that, ESP-NOW carries its frames; if it doesn't answer those either, both links do. A second
 handshake, by ESP-NOW broadcast, finds the peers' MACs, and makes the sessions when there is no
-network at all.
+network at all. A datagram counts as unanswered after one and a half heartbeats.
 """
 
 from binascii import crc32

@@ -1,4 +1,9 @@
-"""Reports why a board isn't in its network, and prepares the next attempt. Loaded for that."""
+"""Reports why a board isn't in its network, and prepares the next attempt. Loaded for that.
+
+Without `tx_power_dbm`, a board tries 8.5 dBm after two attempts in a row have failed with
+`auth_expired`, and returns to full power if that fails too. Once it has joined, it keeps its power
+until about five attempts in a row have failed.
+"""
 
 # esp_wifi_types.h, wifi_err_reason_t. A wrong password leads to 15 with WPA2, and that comes as 204
 # from some versions of ESP-IDF; 202 stands for all that MicroPython takes for a refusal.

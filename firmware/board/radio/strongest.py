@@ -1,6 +1,10 @@
 """Moves a board with a weak signal to a stronger access point. Loaded when it is due to look.
 
 ESP-IDF joins the first access point that it finds, and stays there as long as it hears it.
+
+After a minute or two below -70 dBm a board scans, and moves to the strongest access point if that
+is 8 dB better. A leader hands over first, and each pause between scans is four times the last, up
+to a day.
 """
 
 import gc

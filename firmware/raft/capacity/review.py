@@ -2,6 +2,13 @@
 
 The limit only decides what a leader proposes. What is committed is applied whatever the limit is.
 The functions are short, because a heap that is nearly full may have no block for a long one.
+
+The leader checks a command whether it comes from a client, from an app or from a follower's old
+log. A limit holds only if its member and the leader both know announcements. The space for long
+values counts once every member has announced it.
+
+A node tolerates 3 KB over its capacity in RAM, and more while 10 KB of heap are free and the state
+fills at most a quarter of its flash log. Beyond that it is overfull (overfull.py).
 """
 
 from raft.capacity.causes import APPLIED, EMPTIED, TICK

@@ -1,4 +1,17 @@
-"""The cases in which a node takes the id of another founding."""
+"""The cases in which a node takes the id of another founding.
+
+1. Founders with empty logs agree on one. Once an election has begun, that id prevails, so an
+   interrupted founding goes on. A founder that has met a peer with entries takes no part in this.
+2. An empty node joins a founding that has entries. Each node stores which founders it has met, and
+   passes that on. A founder that a majority has never met keeps its vote. Any other node waits for
+   a leader. It is then untrusted until it has caught up, and the leader has committed a later entry
+   without it or has heard from all other voters. That includes a founder that had left this id for
+   another one during the first election and has restarted since, a late founder that reaches the
+   leader but no majority, and a late founder of a cluster with the id 0, which has no such record.
+3. A peer vouches for its log. It does so for a member that has joined before, and whose log has
+   lost its id in a rollback, or has the id from before the last `recover`. A survivor that was off
+   during two recoveries is refused, and has to be erased.
+"""
 
 from raft.founding.claims import (
     FRESH,

@@ -1,4 +1,9 @@
-"""Judges a peer of a version before 0.5.0, whose hellos have no claim, by its Raft messages."""
+"""Judges a peer of a version before 0.5.0, whose hellos have no claim, by its Raft messages.
+
+A cluster that a version before 0.5.0 has founded has the id 0. Such versions send no id, so a later
+founding admits their nodes only if those have joined it before, or if a pre-vote shows an empty
+log.
+"""
 
 from raft.consensus.rpc import APPEND, PRE_VOTE, PRE_VOTE_REPLY, VOTE
 from raft.founding.claims import FRESH, LEADING, UNMARKED, WRITTEN, claim_in, has_joined, own_claim

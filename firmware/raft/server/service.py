@@ -1,4 +1,10 @@
-"""Serves clients: their writes, reads, watches, and requests for the status."""
+"""Serves clients: their writes, reads, watches, and requests for the status.
+
+A board notices that its socket overflows when a client's sequence number skips one amid a run of
+requests. Each such loss, and each command that it refuses for a full log or queue, adds 32 ms to
+the *pace* in its replies; each heartbeat takes 16 ms off. A client pauses that long before its next
+command or read, with 50 % of jitter.
+"""
 
 import struct
 

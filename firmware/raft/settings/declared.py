@@ -1,4 +1,10 @@
-"""All settings of one board's app. It keeps their declarations in the store, for the tools."""
+"""All settings of one board's app. It keeps their declarations in the store, for the tools.
+
+`deploy` deletes the keys of a board whose new app declares nothing. Tools also ignore those of a
+node that no longer reports settings, or was removed, but not of one that is off. If the store is
+too full for them, writers may check nothing: `raftctl status` says so, and the board tries again
+every 5 s.
+"""
 
 from raft.interpreter import IS_CLIENT, sleep_ms
 from raft.requests import ClusterError

@@ -5,6 +5,22 @@ of entries when there is none; a slice is one program of the flash. The first ch
 the configuration: u32 index of its entry, and its bytes (`members.py`). What the others are is the
 state machine's business (`sessions.py`). Each has its length in front, u16 little endian, and they
 lie one behind the other.
+
+A snapshot is due when five eighths of the ring are in use, or earlier if it might not fit. Without
+PSRAM, long values make a node keep room for three. A board also takes one after 1,700 entries, to
+shorten its start, but only if they are six times the size of the last, which bounds the wear. An
+overfull member or a shrinking capacity causes one too. The members' thresholds differ by up to an
+eighth, so that they don't all write at once. A slice has 512 bytes.
+
+A follower that receives a snapshot can't learn whether its own last entries are committed. It must
+keep them, and so all later sectors, including those of transfers that were broken off. If no room
+is left for another transfer, it drops those entries and is untrusted until it has the leader's
+snapshot. A leader's snapshot breaks off the node's own only if the ring has room for both.
+
+Commands never take the room that a whole snapshot needs after a start has reclaimed what a power
+cut wasted (reclaim.py), and a node writes no snapshot that would leave too little for the next one.
+When no other room is left, the node writes its snapshot five times as fast, and doesn't campaign
+meanwhile.
 """
 
 from raft.interpreter import MAY_ADD_MACHINE, SMALL_HEAP

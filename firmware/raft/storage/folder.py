@@ -1,4 +1,8 @@
-"""Creates and locks the folder of a log, as far as the operating system has calls for that."""
+"""Creates and locks the folder of a log, as far as the operating system has calls for that.
+
+A node creates its folder with mode 700, or puts the log into an existing one. It refuses a missing
+parent, which may be a volume that isn't mounted.
+"""
 
 import os
 import sys

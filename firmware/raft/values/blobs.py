@@ -11,6 +11,9 @@ bytearray where short data are bytes. Little endian:
 
 A position is the offset in a sector, plus 4,096 times the low bits of its sequence number. When a
 snapshot copies a value, its blob is changed in place, so the old sectors can be erased.
+
+A board takes less room for long values if its partition can't hold their snapshots beside the app's
+state machines.
 """
 
 import struct

@@ -20,6 +20,9 @@ An incarnation has 54 random bits, drawn at each start of a node; its peers lear
 What two nodes say to each other is sealed for the incarnations of both, and so void once either
 has started anew. Within them each datagram has a number, by which a repeated one is known, and
 one that comes so late that nobody remembers it (as in RFC 4303, section 3.4.3).
+
+The receiver remembers a window of 30 numbers, because 30 bits need no heap on a 32-bit MicroPython.
+After 2^30 datagrams to one peer, a node draws a new incarnation.
 """
 
 import struct
