@@ -1,4 +1,4 @@
-"""Finds the lines of an app that get in its node's way (the table in manual/apps.md).
+"""Finds the lines of an app that get in its node's way (manual/apps.md).
 
 It reads sources, for their line numbers, and goes by names: `machine.WDT`, `WDT` and an alias of
 it are the same. What it finds are warnings, so a name that means something else does no harm.
