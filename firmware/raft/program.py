@@ -136,8 +136,7 @@ class Node(Driver):
 
     def setting(self, name, default, *, min=None, max=None, unit=None, options=None):
         """Declare the key `settings/NAME` (manual/settings.md). Raises ValueError."""
-        if self.runner or self.is_served:
-            raise RuntimeError("node.setting() must come before node.run()")
+        _require_unstarted(self, "setting")
         from raft.settings.declared import Declared
         from raft.settings.form import row_of
 
@@ -149,8 +148,7 @@ class Node(Driver):
         self, name, *, unit=None, min=None, max=None, max_age_s=120, measure=None, tolerance=None
     ):
         """Declare a sensor's shared value (manual/settings.md). Raises ValueError."""
-        if self.runner or self.is_served:
-            raise RuntimeError("node.reading() must come before node.run()")
+        _require_unstarted(self, "reading")
         from raft.settings.new_reading import declare_reading
 
         self.readings: list = getattr(self, "readings", [])
@@ -236,8 +234,7 @@ class Node(Driver):
         proof=None, proof_s=3,
     ):  # fmt: skip
         """A pin that leaves its safe level only under that lock (board/app/outputs.py)."""
-        if self.runner or self.is_served:
-            raise RuntimeError("node.output() must come before node.run()")
+        _require_unstarted(self, "output")
         guard, key = self._guard or _standalone(), _checked(lock).encode()
         output = guard.make_output(self, pin, key, safe, active_low, max_on_s, min_off_s)
         if proof is not None:
@@ -485,6 +482,11 @@ def _only_on_nodes(method: str) -> RuntimeError:
         "node.%s() needs a node, and this is a client board; for a job that one board does, use "
         "node.exclusive()" % method
     )
+
+
+def _require_unstarted(node: Node, method: str) -> None:
+    if node.runner or node.is_served:
+        raise RuntimeError("node.%s() must come before node.run()" % method)
 
 
 def _require_started(node) -> None:

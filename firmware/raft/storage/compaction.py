@@ -155,7 +155,11 @@ class Compaction:
         store = self._store
         if self.writer is None and not self.is_due() or not store.can_end_snapshot():
             return False
-        writer = self.writer or self._begin(applied)
+        writer = self.writer
+        if writer is None:
+            from raft.storage.snapshot_start import try_to_start
+
+            writer = try_to_start(self, applied)
         # Another one, from the leader, may have taken its place.
         has_written = writer is not None and store.coming is writer.coming
         if has_written and not writer.write_slice():
@@ -169,7 +173,7 @@ class Compaction:
             self._written = store.bytes
         return has_written
 
-    def _begin(self, applied: int):
+    def _new_writer(self, applied: int):
         """The writer of a new snapshot; None if it has to wait."""
         core = self._core
         if not (self.is_allowed and self.restored and self._may_free(applied)):
