@@ -11,6 +11,7 @@ from host_tools.bridge import values
 from host_tools.bridge.topics import Topics, escaped
 from host_tools.client import Job
 from host_tools.client.readings import Reading
+from host_tools.client.status import Status
 from host_tools.config.bridge_settings import BUTTON, NUMBER, READ_ONLY, SELECT, TEXT, Entity
 from host_tools.config.cluster import Cluster, Member
 from host_tools.version import version
@@ -161,14 +162,13 @@ def with_removals(old: bytes, new: bytes) -> bytes | None:
     return json.dumps(config).encode() if removed else None
 
 
-def node_states(member: Member, status: Mapping[str, Any] | None) -> dict[str, bytes]:
+def node_states(member: Member, status: Status | None) -> dict[str, bytes]:
     """Sensor -> payload. status: whole or short; None if the node doesn't reply."""
     found: dict[str, Any] = {"role": "offline"}
-    if status and "uptime_ms" not in status:
-        found = {"role": status.get("role", "busy")}
+    if status and status.is_short:
+        found = {"role": status.role if status.has_role else "busy"}
     elif status:
-        found = {**status, "uptime": status["uptime_ms"] // 1000}
-        found["signal"] = status.get("rssi") or None  # 0 until a board has joined a network
+        found = {**status.fields, "uptime": status.uptime_ms // 1000, "signal": status.rssi}
     return {
         name: values.UNKNOWN if found.get(name) is None else str(found[name]).encode()
         for name in _sensors(member)

@@ -10,7 +10,7 @@ from host_tools.bridge import discovery, values
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import Job
 from host_tools.client.readings import Reading
-from host_tools.client.settings import Statuses
+from host_tools.client.status import Statuses
 from host_tools.config.bridge_settings import MAX_TEXT
 from host_tools.ops import client_boards, survey, verdict
 

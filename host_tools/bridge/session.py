@@ -22,7 +22,7 @@ from host_tools.bridge.keys import Keys
 from host_tools.bridge.retained import Retained
 from host_tools.bridge.topics import OFFLINE, ONLINE, Topics
 from host_tools.client import settings as declarations
-from host_tools.client.settings import Statuses
+from host_tools.client.status import Statuses, parsed
 from host_tools.config.bridge_settings import BUTTON, LOCK_KEY, READ_ONLY, Entity, Settings
 from host_tools.config.cluster import Member
 
@@ -221,7 +221,7 @@ class Session:
             recorded = await self._client._run(declarations.read(asks))
         except ClusterError:
             return
-        if not all(status.get("settings", [True])[0] for status in statuses.values()):
+        if not all(status.has_stored_declarations for status in statuses.values()):
             self._statuses_due.set()  # a board has yet to store its declarations
         entities = declared.entities(declarations.current(asks, recorded, statuses), self._own)
         before, self._declared = self._declared or [], entities
@@ -235,8 +235,8 @@ class Session:
 
     async def _poll_status(self, member: Member, delay_s: float) -> Statuses:
         await asyncio.sleep(delay_s)
-        statuses = await self._client.statuses([member.id])
-        status = (self._client.short_statuses | statuses).get(member.id)
+        statuses = parsed(await self._client.statuses([member.id]))
+        status = (parsed(self._client.short_statuses) | statuses).get(member.id)
         for sensor, payload in discovery.node_states(member, status).items():
             self._show(self._topics.node(member.id, sensor), payload)
         return statuses

@@ -6,11 +6,12 @@ the same there. `used` is the store's size in bytes, and `outside` the part that
 """
 
 import struct
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any
 
 from host_tools import text
 from host_tools.client.pending import NotCommitted
+from host_tools.client.status import NO_STATUS, AnyStatuses, Status, parsed
 from host_tools.raftlib import LEARNER, ROLES, messages
 
 FIELDS = "role", "term", "commit", "applied", "last", "doubt", "used", "outside"
@@ -43,11 +44,11 @@ def short_status(node: int, leader: int, result: bytes) -> dict[str, Any]:
     return fields | {"role": role, "leader": leader, "voters": voters}
 
 
-def detailed(short: Mapping[int, Mapping[str, Any]]) -> dict[int, Mapping[str, Any]]:
+def detailed(short: AnyStatuses) -> dict[int, Status]:
     """The short statuses that have all fields."""
-    return {node: status for node, status in short.items() if "role" in status}
+    return {node: status for node, status in parsed(short).items() if status.has_role}
 
 
-def newest(short: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any]:
-    """The detailed one that has applied the most; empty if there is none."""
-    return max(detailed(short).values(), key=lambda status: status["applied"], default={})
+def newest(short: AnyStatuses) -> Status:
+    """The detailed one that has applied the most; NO_STATUS if there is none."""
+    return max(detailed(short).values(), key=lambda status: status.applied, default=NO_STATUS)

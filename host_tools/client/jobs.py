@@ -8,16 +8,16 @@ need the boards' statuses.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from host_tools import text
 from host_tools.client import operations, schedules
+from host_tools.client.overview import rightful
 from host_tools.client.pending import NotCommitted, Refused
 from host_tools.client.schedules import Job, Record, Run
-from host_tools.client.settings import Statuses
-from host_tools.client.status import Status, parsed, rightful
+from host_tools.client.status import Status, Statuses, parsed
 from host_tools.raftlib import (
     control,
     counters,
@@ -89,7 +89,7 @@ def _completed(client: Client, job: Job, seen: Statuses) -> Job:
         lock = client.get(job.name)
         # A short status has no jobs, and an incomplete one may lack them.
         holder = holder_of(lock)
-        if holder in client.busy_nodes or "jobs" not in seen.get(holder, {"jobs": {}}):
+        if holder in client.busy_nodes or holder in seen and not seen[holder].lists_jobs:
             job = replace(job, holder=holder, boards=(*job.boards, holder))
         reports = schedules.reports_of(seen, job.name).values()
         is_awaited = any(one.state == "waiting" and not one.reason for one in reports)
@@ -130,7 +130,7 @@ def can_stop_waiting_run(client: Client, name: str) -> bool:
     record = ledger.Record(record_of(client, name)[0])
     if record.problem != schedules.WAITING or record.is_requested:
         return bool(record.is_requested)
-    return not any(map(lacks_holds, statuses(client, STATUS_S).values()))
+    return not any(status.lacks_holds for status in statuses(client, STATUS_S).values())
 
 
 def pause(client: Client, name: str, seconds: float | None) -> None:
@@ -139,7 +139,7 @@ def pause(client: Client, name: str, seconds: float | None) -> None:
     is_exclusive = _runs_unscheduled(seen, name)
     if not is_exclusive and _is_schedule(client, name):
         require_new(client, name, seen, "a pause")
-    elif old := [b for b in schedules.reports_of(seen, name) if lacks_holds(seen[b])]:
+    elif old := [b for b in schedules.reports_of(seen, name) if seen[b].lacks_holds]:
         raise Refused(
             f"{name} is no schedule, so a version before 0.5.0 would ignore its pause: "
             f"`raftctl deploy` to board {text.listed(old)} first"
@@ -151,10 +151,6 @@ def unpause(client: Client, name: str) -> bool:
     """Returns whether it was paused."""
     _is_schedule(client, name)
     return bool(order(client, name, 0).paused_s)
-
-
-def lacks_holds(status: Mapping[str, Any]) -> bool:
-    return str(status.get("version", "")).startswith(("0.1.", "0.2.", "0.3.", "0.4."))
 
 
 def _runs_unscheduled(seen: Statuses, name: str) -> bool:
@@ -237,14 +233,14 @@ def record_of(client: Client, name: str) -> tuple[bytes, Record]:
 def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
     """Raises Refused if a board would ignore `what`, such as "a stop"."""
     reports = schedules.reports_of(seen, name)
-    if _runs_unscheduled(seen, name) and not any(lacks_holds(seen[board]) for board in reports):
+    if _runs_unscheduled(seen, name) and not any(seen[board].lacks_holds for board in reports):
         raise Refused(f"{name} {HAS_NO_RUNS}")
     old = sorted(
         board
         for board, report in reports.items()
         # A board that has the output but not the schedule sends a short report too.
         if not report.takes_commands
-        and (report.state == "running" or "version" not in seen[board] or lacks_holds(seen[board]))
+        and (report.state == "running" or seen[board].version is None or seen[board].lacks_holds)
     )
     if old:
         subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"

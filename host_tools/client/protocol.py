@@ -38,6 +38,7 @@ from host_tools.client.pending import (
     Whereabouts,
 )
 from host_tools.client.resolver import Names
+from host_tools.client.status import parsed
 from host_tools.config import cluster as cluster_file
 from host_tools.config import keys, secrets_file
 from host_tools.config.cluster import AUTO, Member
@@ -525,7 +526,7 @@ class HasExchange:
 
     @property
     def busy_nodes(self) -> dict[int, int]:
-        return {node: status["leader"] for node, status in self.short_statuses.items()}
+        return {node: status.leader for node, status in parsed(self.short_statuses).items()}
 
     @property
     def short_statuses(self) -> dict[int, dict[str, Any]]:

@@ -9,7 +9,8 @@ from typing import Any
 from host_tools.client import operations, settings
 from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
-from host_tools.client.settings import Row, Statuses
+from host_tools.client.settings import Row
+from host_tools.client.status import NO_STATUS, Status, Statuses
 from host_tools.raftlib import reading, reading_form, sensors
 from host_tools.raftlib import reading_keys as rules
 
@@ -47,20 +48,22 @@ def read(asks: Exchange, seen: Statuses) -> Steps[list[Reading]]:
     A key doesn't show its age, so a value is current only if a board confirms that.
     """
     rows = yield from settings.rows_by_board(asks, rules.PAGES, reading_form.checked_row)
-    boards = [board for board in sorted(rows) if settings.declares(asks, board, seen, "readings")]
+    boards = [
+        board for board in sorted(rows) if settings.declares(asks, board, seen, _has_readings)
+    ]
     found = []
     for row in dict.fromkeys(row for board in boards for row in rows[board]):
         own = tuple(board for board in boards if row in rows[board])
         stored = None
-        if any(_has_value(seen, board, rows[board].index(row)) for board in own):
+        if any(seen.get(board, NO_STATUS).has_value(rows[board].index(row)) for board in own):
             stored = yield from operations.get(asks, rules.PREFIX + row[rules.NAME].encode(), 0)
         value, source, _ = reading.sample_in(row, stored)
         found.append(Reading(row, own, value, source or None))
     return sorted(found, key=lambda one: (one.name, len(one.boards)))
 
 
-def _has_value(seen: Statuses, board: int, number: int) -> bool:
-    return not seen.get(board, {}).get("no_values", -1) >> number & 1
+def _has_readings(status: Status) -> bool:
+    return status.has_readings
 
 
 def is_record(key: bytes, value: bytes) -> bool:

@@ -6,8 +6,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from host_tools.client.settings import Statuses
-from host_tools.client.status import JobReport, parsed, rightful
+from host_tools.client.overview import rightful
+from host_tools.client.status import (
+    AnyStatuses,
+    JobReport,
+    parsed,
+)
 from host_tools.raftlib import control, counters, hold_format, ledger, padded
 
 PREFIX = ledger.PREFIX
@@ -119,7 +123,7 @@ def pause_left_s(seconds: int) -> int | None:
     return None if seconds >= hold_format.FOR_EVER_S else max(0, seconds)
 
 
-def reports_of(statuses: Statuses, name: str) -> dict[int, JobReport]:
+def reports_of(statuses: AnyStatuses, name: str) -> dict[int, JobReport]:
     """That job's entry in each status that has one."""
     return {board: one.jobs[name] for board, one in parsed(statuses).items() if name in one.jobs}
 
@@ -149,7 +153,7 @@ def requesting(
     return fields.encoded()
 
 
-def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
+def jobs(statuses: AnyStatuses, values: Mapping[bytes, bytes]) -> list[Job]:
     """All jobs, by name. statuses: of nodes and client boards. values: of the store, by key."""
     records = {
         key.removeprefix(PREFIX).decode(errors="replace"): found
@@ -157,7 +161,7 @@ def jobs(statuses: Statuses, values: Mapping[bytes, bytes]) -> list[Job]:
         if key.startswith(PREFIX) and (found := record(value))
     }
     reports: dict[str, dict[int, JobReport]] = {name: {} for name in records}
-    for board, status in sorted(parsed(rightful(statuses)).items()):
+    for board, status in sorted(rightful(statuses).items()):
         for name, report in status.jobs.items():
             reports.setdefault(name, {})[board] = report
     return [_job(name, reports[name], records.get(name)) for name in sorted(reports)]

@@ -7,7 +7,7 @@ These are steps (pending.py), so both clients check their writes in the same way
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -15,11 +15,11 @@ from typing import Any
 from host_tools.client import operations
 from host_tools.client.pending import NO_EFFECT, NotCommitted, Steps, as_bytes
 from host_tools.client.protocol import Exchange
+from host_tools.client.status import Status, Statuses, parsed
 from host_tools.raftlib import setting_entry, setting_form, setting_publish, shared
 from host_tools.raftlib import setting_rules as rules
 
 Row = tuple[Any, ...]
-Statuses = Mapping[int, Mapping[str, Any]]
 
 PAGE_NUMBERS = rb"(\d{1,5})/(\d{1,3})"
 STATUS_S = 1.0  # for a board to confirm that it still declares settings
@@ -111,19 +111,22 @@ def current(asks: Exchange, declared: Iterable[Declaration], seen: Statuses) -> 
     was removed. Those of a board that is merely silent still count.
     """
     kept = (
-        replace(one, boards=tuple(b for b in one.boards if declares(asks, b, seen, "settings")))
+        replace(one, boards=tuple(b for b in one.boards if declares(asks, b, seen, _has_settings)))
         for one in declared
     )
     return [one for one in kept if one.boards]
 
 
-def declares(asks: Exchange, board: int, seen: Statuses, field: str) -> bool:
-    """Whether that board's pages still count. field: what its status has if they do."""
+def _has_settings(status: Status) -> bool:
+    return status.has_settings
+
+
+def declares(asks: Exchange, board: int, seen: Statuses, has_any: Callable[[Status], bool]) -> bool:
+    """Whether that board's pages still count. has_any: whether its status shows that they do."""
     if board in seen:
-        return bool({field, "left_out", "more"} & seen[board].keys())
-    members = [status["members"] for status in seen.values() if "members" in status]
-    roles = "voters", "standby", "learners", "dead"
-    is_member = any(board in one[role] for one in members for role in roles)
+        return has_any(seen[board]) or seen[board].may_hide_declarations
+    members = [status.members for status in seen.values() if status.members]
+    is_member = any(board in one.ids for one in members)
     return is_member or board in asks.cluster.everyone or not members or not asks.is_owner
 
 
@@ -136,7 +139,7 @@ def confirmed(
     boards = asks.nodes() & {board for one in declared for board in one.boards}
     wait_s = min(STATUS_S, (deadline - asks.now() if deadline else asks.timeout) / 2)
     seen = yield from operations.statuses(asks, boards or {asks.leader}, asks.now() + wait_s)
-    return current(asks, declared, seen)
+    return current(asks, declared, parsed(seen))
 
 
 def in_force(asks: Exchange) -> Steps[list[Declaration]]:

@@ -1,15 +1,17 @@
-"""What statuses say: who leads, who is a member, how full the store is, how worn a flash."""
+"""What one board's status says, in any version's form.
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from typing import Any
+A node's fields come from firmware/raft/report/, a client board's from firmware/raft/remote/, and a
+busy node's short status from busy.py. overview.py combines the statuses of a cluster.
+"""
 
-from host_tools.raftlib import summaries
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, NamedTuple
 
-NEARLY_FULL = 0.8
-ENDURANCE = 100_000  # erases that a sector takes at least (W25Q32 datasheet, "Features")
-LEAST_UPTIME_MS = 60_000  # what a node has done in less tells nothing of years
-MS_PER_YEAR = 365.25 * 24 * 3600 * 1000
+from host_tools.raftlib import CLIENT, OUT, summaries
+
+Fields = Mapping[str, Any]  # a status as it was sent, and as the public clients return it
 
 
 @dataclass(frozen=True)
@@ -40,159 +42,536 @@ class JobReport:
         )
 
 
-@dataclass(frozen=True, eq=False)
-class Status(Mapping[str, Any]):
-    """The status of a node or a client board of any version. As a mapping it has the raw fields."""
-
-    fields: Mapping[str, Any]
-    is_complete: bool  # If not, a missing job or field means nothing.
-    jobs: Mapping[str, JobReport]
-    summary: summaries.Summary  # its app, sensors and faults, as the verdict reads them
-
-    @classmethod
-    def parse(cls, fields: Mapping[str, Any]) -> "Status":
-        """A status that is parsed already is returned as it is."""
-        if isinstance(fields, Status):
-            return fields
-        troubles = dict(fields.get("troubles", ()))
-        jobs = {
-            name: JobReport.parse(entry, troubles.get(name, ""))
-            for name, entry in fields.get("jobs", {}).items()
-        }
-        return cls(fields, summaries.is_complete(fields), jobs, summaries.summary(fields))
-
-    def __getitem__(self, name: str) -> Any:
-        return self.fields[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self.fields)
-
-    def __len__(self) -> int:
-        return len(self.fields)
-
-
-def parsed(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, Status]:
-    return {board: Status.parse(fields) for board, fields in statuses.items()}
-
-
 @dataclass(frozen=True)
-class Wear:
-    """The flash of one node; what is counted is counted since its start.
+class Members:
+    """The ids of a configuration's members, by role. `index` is its place in the log."""
 
-    entries_per_erase: log entries written; None until the first erase. years_left: until
-    ENDURANCE is reached at the rate so far; None before the first erase, and within the first
-    LEAST_UPTIME_MS.
-    """
-
-    sectors: int
-    used: int
-    left_out: int
-    snapshot_index: int
-    snapshot_bytes: int
-    erases: int
-    bytes_programmed: int
-    entries_per_erase: float | None
-    years_left: float | None
-
-
-def wear(status: Mapping[str, Any]) -> Wear:
-    """Of what a node says of itself (firmware/raft/report/status.py)."""
-    flash = status["flash"]
-    return Wear(
-        sectors=flash["sectors"],
-        used=flash["used"],
-        left_out=flash["left_out"],
-        snapshot_index=flash["snapshot"],
-        snapshot_bytes=flash["snapshot_bytes"],
-        erases=flash["erases"],
-        bytes_programmed=flash["bytes"],
-        entries_per_erase=flash["entries"] / flash["erases"] if flash["erases"] else None,
-        years_left=_years_left(flash, status["uptime_ms"]),
-    )
-
-
-def _years_left(flash: Mapping[str, Any], uptime_ms: int) -> float | None:
-    if not flash["erases"] or uptime_ms < LEAST_UPTIME_MS:
-        return None
-    # A ring wears evenly: each sector has been taken into use as often as any other.
-    per_year = flash["erases"] / flash["sectors"] / uptime_ms * MS_PER_YEAR
-    spent = flash["written"] / flash["sectors"]
-    years: float = max(0.0, ENDURANCE - spent) / per_year
-    return years
-
-
-NO_MEMBERS: dict[str, Any] = {"index": 0, "voters": [], "standby": [], "learners": [], "dead": []}
-
-
-def foreign_of(statuses: Mapping[int, Mapping[str, Any]]) -> list[int]:
-    """The nodes whose logs are of another founding than the cluster's."""
-    return summaries.foreign_among({node: summaries.standing(s) for node, s in statuses.items()})
-
-
-def rightful(statuses: Mapping[int, Mapping[str, Any]]) -> dict[int, Mapping[str, Any]]:
-    """The statuses that describe the cluster: a foreign node's terms and indexes don't compare."""
-    foreign = foreign_of(statuses)
-    return {node: status for node, status in statuses.items() if node not in foreign}
-
-
-def all_trusted(statuses: Mapping[int, Mapping[str, Any]]) -> bool:
-    """Whether no node still waits for its vote, as a founder does that has started late."""
-    return not any(status.get("doubt") or status.get("empty") for status in statuses.values())
-
-
-def leader_of(statuses: Mapping[int, Mapping[str, Any]]) -> int:
-    """The node that leads in the newest term of those that answer; 0: none."""
-    statuses = rightful(statuses)
-    leaders = {s["term"]: node for node, s in statuses.items() if s["role"] == "leader"}
-    newest = max((s["term"] for s in statuses.values()), default=0)
-    return leaders.get(newest, 0)
-
-
-def silent_leaders(statuses: Mapping[int, Mapping[str, Any]]) -> set[int]:
-    """The nodes that others follow, but that have sent no status."""
-    return {status["leader"] for status in rightful(statuses).values()} - {0, *statuses}
-
-
-def members_of(statuses: Mapping[int, Mapping[str, Any]]) -> dict[str, Any]:
-    """The newest configuration of those that nodes know: ids by `voters`, `standby`..."""
-    known: list[dict[str, Any]] = [
-        s["members"] for s in rightful(statuses).values() if "members" in s
-    ]
-    return max(known, key=lambda members: members["index"], default=NO_MEMBERS)
-
-
-@dataclass(frozen=True)
-class Usage:
-    """The store, in bytes (firmware/raft/kv.py).
-
-    used: by all keys and values. outside: the part of that which boards leave in their flash. ram,
-    flash: the cluster's room in either.
-    """
-
-    used: int
-    outside: int
-    ram: int
-    flash: int
-
-    def in_ram(self, flash: int) -> int:
-        """What a member with that much room in flash holds in RAM."""
-        return self.used - min(self.outside, flash)
+    index: int = 0
+    voters: list[int] = field(default_factory=list)
+    standby: list[int] = field(default_factory=list)
+    learners: list[int] = field(default_factory=list)
+    dead: list[int] = field(default_factory=list)
 
     @property
-    def is_nearly_full(self) -> bool:
-        return self.used >= NEARLY_FULL * (self.ram + min(self.outside, self.flash))
+    def non_voters(self) -> list[int]:
+        return [*self.standby, *self.learners, *self.dead]
+
+    @property
+    def ids(self) -> set[int]:
+        return {*self.voters, *self.non_voters}
 
 
-def usage_of(statuses: Mapping[int, Mapping[str, Any]]) -> Usage | None:
-    """None if no node tells."""
-    if not (newest := _fullest(statuses)):
-        return None
-    used, limit = newest["state"]
-    outside, flash = newest.get("long_values", (0, 0))  # earlier versions have none
-    return Usage(used, outside, limit - min(outside, flash), flash)
+@dataclass(frozen=True)
+class Flash:
+    """A node's flash log. Its entries, erases and bytes are counted since the node's start."""
+
+    fields: Fields
+
+    @property
+    def sectors(self) -> int:
+        return int(self.fields["sectors"])
+
+    @property
+    def used_sectors(self) -> int:
+        return int(self.fields["used"])
+
+    @property
+    def failed_sectors(self) -> int:
+        return int(self.fields["left_out"])
+
+    @property
+    def sectors_written(self) -> int:
+        """How often any sector was taken into use, in the log's whole life."""
+        return int(self.fields["written"])
+
+    @property
+    def snapshot_index(self) -> int:
+        return int(self.fields["snapshot"])
+
+    @property
+    def snapshot_bytes(self) -> int:
+        return int(self.fields["snapshot_bytes"])
+
+    @property
+    def entries(self) -> int:
+        return int(self.fields["entries"])
+
+    @property
+    def erases(self) -> int:
+        return int(self.fields["erases"])
+
+    @property
+    def bytes_programmed(self) -> int:
+        return int(self.fields["bytes"])
 
 
-def _fullest(statuses: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any] | None:
-    """The status with the newest state; of equals, the one with the lowest limit."""
-    told = [status for status in rightful(statuses).values() if "state" in status]
-    return max(told, key=lambda status: (status["applied"], -status["state"][1]), default=None)
+class StoreSize(NamedTuple):
+    """The bytes of a node's keys and values."""
+
+    used: int
+    limit: int
+    outside: int  # the part of `used` that boards leave in their flash
+    flash: int  # the cluster's capacity for that part
+
+
+class Clock(NamedTuple):
+    """A board's time of day."""
+
+    utc: int
+    set_at: int  # when the source gave the time
+    source: str
+
+
+class ClockConflict(NamedTuple):
+    """Two sources of time that disagree."""
+
+    source: str
+    against: str
+    ahead_s: int
+
+
+class StateVersion(NamedTuple):
+    """The versions of the replicated state that a node knows of."""
+
+    own: int
+    lowest: int
+    outdated_member: int  # the one that holds the cluster at `lowest`, or 0
+
+
+@dataclass(frozen=True)
+class Status:
+    """The status of a node or a client board, or the short status of a busy node.
+
+    A property without a default raises KeyError if that type of status lacks its field.
+    """
+
+    fields: Fields
+
+    @classmethod
+    def parse(cls, fields: "Fields | Status") -> "Status":
+        """A status that is parsed already is returned as it is."""
+        return fields if isinstance(fields, Status) else cls(fields)
+
+    def __bool__(self) -> bool:
+        """Only NO_STATUS is false."""
+        return bool(self.fields)
+
+    # The form of the status
+
+    @property
+    def is_short(self) -> bool:
+        """Whether a busy node has sent it in place of a whole one."""
+        return "uptime_ms" not in self.fields
+
+    @property
+    def has_role(self) -> bool:
+        """The short status of a version before 0.4.0, or at a rate limit, has only `leader`."""
+        return "role" in self.fields
+
+    @property
+    def lacks_pages(self) -> bool:
+        return "more" in self.fields
+
+    @property
+    def is_complete(self) -> bool:
+        """If not, a missing job or field means nothing."""
+        return summaries.is_complete(self.fields)
+
+    @cached_property
+    def summary(self) -> summaries.Summary:
+        """Its app, sensors and faults, as the verdict reads them."""
+        return summaries.summary(self.fields)
+
+    # Raft
+
+    @property
+    def node(self) -> int:
+        return int(self.fields["node"])
+
+    @property
+    def role(self) -> str:
+        return str(self.fields["role"])
+
+    @property
+    def is_client(self) -> bool:
+        return self.fields.get("role") == CLIENT
+
+    @property
+    def is_removed(self) -> bool:
+        return self.fields.get("role") == OUT
+
+    @property
+    def term(self) -> int:
+        return int(self.fields["term"])
+
+    @property
+    def has_term(self) -> bool:
+        """A client board has none."""
+        return "term" in self.fields
+
+    @property
+    def leader(self) -> int:
+        """The node that it follows, or 0."""
+        return int(self.fields["leader"])
+
+    @property
+    def has_leader(self) -> bool:
+        return bool(self.fields.get("leader"))
+
+    @property
+    def commit(self) -> int:
+        return int(self.fields.get("commit", 0))
+
+    @property
+    def applied(self) -> int:
+        return int(self.fields.get("applied", 0))
+
+    @property
+    def last_index(self) -> int:
+        return int(self.fields["last"])
+
+    @property
+    def last_term(self) -> int:
+        return int(self.fields["last_term"])
+
+    @property
+    def has_entries(self) -> bool:
+        """Whether its log has any. A client board has no log."""
+        return bool(self.fields.get("last"))
+
+    @property
+    def recovery_index(self) -> int:
+        """The entry that it needs before it trusts its flash and votes again; 0 if it does."""
+        return int(self.fields.get("doubt", 0))
+
+    @property
+    def entries_behind(self) -> int:
+        """The committed entries that it lacks, if it isn't catching up."""
+        return int(self.fields.get("behind", 0))
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether its log is new, so that it has no vote yet."""
+        return bool(self.fields.get("empty"))
+
+    @property
+    def reports_founding(self) -> bool:
+        """Whether it reports on an empty log, or on nodes of another founding."""
+        return "foreign" in self.fields or "empty" in self.fields
+
+    @property
+    def no_vote_reason(self) -> str:
+        """See firmware/raft/founding/voting.py."""
+        return str(self.fields.get("no_vote", ""))
+
+    @property
+    def members(self) -> Members | None:
+        """Only a node's whole status has them."""
+        if "members" not in self.fields:
+            return None
+        roles = self.fields["members"]
+        return Members(
+            roles["index"], roles["voters"], roles["standby"], roles["learners"], roles["dead"]
+        )
+
+    @property
+    def short_voters(self) -> list[int] | None:
+        """The voters, which a short status with a role has in place of `members`."""
+        return self.fields.get("voters")
+
+    @property
+    def silent_ms(self) -> dict[int, int]:
+        """For how long a leader hasn't heard each voter that counts as dead."""
+        return {int(node): ms for node, ms in sorted(self.fields["silent"].items())}
+
+    # The store and the flash
+
+    @property
+    def store(self) -> StoreSize | None:
+        """None if the node is overfull, or has no key-value store."""
+        if "state" not in self.fields:
+            return None
+        used, limit = self.fields["state"]
+        outside, flash = self.fields.get("long_values", (0, 0))  # Earlier versions have none.
+        return StoreSize(used, limit, outside, flash)
+
+    def short_ram_bytes(self, flash: int) -> int:
+        """By a short status: what a node with that capacity in flash would hold in RAM."""
+        return int(self.fields["used"] - min(self.fields["outside"], flash))
+
+    @property
+    def has_short_usage(self) -> bool:
+        return "used" in self.fields
+
+    def capacity_or(self, default: int) -> int:
+        """Its capacity for keys and values, in bytes. Earlier versions don't report it."""
+        return int(self.fields.get("room", default))
+
+    @property
+    def capacity(self) -> int:
+        return int(self.fields["room"])
+
+    @property
+    def has_capacity(self) -> bool:
+        return "room" in self.fields
+
+    @property
+    def smallest_member(self) -> int:
+        """The member whose capacity limits the cluster."""
+        return int(self.fields.get("smallest", self.node))
+
+    @property
+    def is_overfull(self) -> bool:
+        return bool(self.fields.get("overfull"))
+
+    @property
+    def is_log_full(self) -> bool:
+        return bool(self.fields.get("log_full"))
+
+    @property
+    def state_version(self) -> StateVersion | None:
+        return (
+            StateVersion(*self.fields["state_version"]) if "state_version" in self.fields else None
+        )
+
+    @property
+    def flash(self) -> Flash:
+        return Flash(self.fields["flash"])
+
+    @property
+    def repaired_bits(self) -> int:
+        """The flipped bits of its flash log that it has repaired at its start."""
+        return int(self.fields.get("repaired", 0))
+
+    # The board
+
+    @property
+    def uptime_ms(self) -> int:
+        return int(self.fields["uptime_ms"])
+
+    @property
+    def interpreter(self) -> str:
+        """Its name and version, such as "micropython 1.26.1"."""
+        return str(self.fields["interpreter"])
+
+    @property
+    def interpreter_version(self) -> str:
+        return self.interpreter.rpartition(" ")[2]
+
+    @property
+    def heap_free(self) -> int | None:
+        """None under CPython."""
+        return self.fields.get("heap_free")
+
+    @property
+    def start_heap(self) -> Sequence[int] | None:
+        """What it has measured after its start, as the fields of a deployment's `Heap`."""
+        return self.fields.get("start_heap")
+
+    @property
+    def radio_free(self) -> int | None:
+        """The free bytes of ESP-IDF's heap, which the radio needs."""
+        return self.fields.get("idf_free")
+
+    @property
+    def radio_min_free(self) -> int | None:
+        return self.fields.get("idf_min")
+
+    @property
+    def radio_taken(self) -> int:
+        """The bytes by which its heap has grown beyond the plan."""
+        return int(self.fields.get("idf_taken", 0))
+
+    @property
+    def has_released_bluetooth(self) -> bool:
+        return "released" in self.fields
+
+    @property
+    def rssi(self) -> int | None:
+        return self.fields.get("rssi") or None  # It is 0 until a board has joined a network.
+
+    @property
+    def key_numbers(self) -> list[int]:
+        """The numbers of the cluster's keys that it holds."""
+        return list(self.fields["keys"])
+
+    @property
+    def datagram_counts(self) -> Mapping[str, int]:
+        return dict(self.fields.get("udp", {}))
+
+    @property
+    def is_in_script(self) -> bool:
+        """Whether a script runs the node, so that raftctl can't manage it."""
+        return "library" in self.fields
+
+    @property
+    def keeps_time(self) -> bool:
+        return "clock" in self.fields
+
+    @property
+    def clock(self) -> Clock | None:
+        """None unless it knows the time of day."""
+        clock = self.fields.get("clock")
+        return Clock(*clock[:3]) if clock else None
+
+    @property
+    def clock_conflict(self) -> ClockConflict | None:
+        doubted = self.fields.get("doubted")
+        return ClockConflict(*doubted[:3]) if doubted else None
+
+    # Its version
+
+    @property
+    def version(self) -> str | None:
+        """The firmware's version. The earliest don't report it."""
+        return self.fields.get("version")
+
+    @property
+    def lacks_holds(self) -> bool:
+        """Versions before 0.5.0 ignore the holds of a job, and so most pauses."""
+        return str(self.version).startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+
+    @property
+    def names_sensors(self) -> bool:
+        """Versions up to 0.5.0 don't."""
+        return "app" in self.fields
+
+    @property
+    def names_ended_tasks(self) -> bool:
+        """Versions up to 0.6.0 don't."""
+        return "source" in self.fields
+
+    @property
+    def is_deployed(self) -> bool:
+        return "deployed" in self.fields
+
+    @property
+    def mark(self) -> str:
+        """The mark of its deployment; empty if raftctl hasn't deployed to it."""
+        return str(self.fields.get("deployed", ""))
+
+    @property
+    def source_id(self) -> str | None:
+        """It identifies the code of its app."""
+        return self.fields.get("source")
+
+    @property
+    def is_on_trial(self) -> bool:
+        return "trial" in self.fields
+
+    @property
+    def has_rolled_back(self) -> bool:
+        return "gone_back" in self.fields
+
+    @property
+    def rolled_back_mark(self) -> str:
+        """The mark of the update that has failed there."""
+        return str(self.fields.get("gone_back", ""))
+
+    @property
+    def announced(self) -> tuple[object, ...]:
+        """What a node doesn't announce on trial, though the owner's next command may need it."""
+        return tuple(self.fields.get(name) for name in ("keys", "room", "version"))
+
+    # Its app
+
+    @property
+    def restarts(self) -> int:
+        return int(self.fields.get("restarts", 0))
+
+    @property
+    def failures(self) -> int:
+        return int(self.fields.get("failures", 0))
+
+    @property
+    def last_failure(self) -> tuple[str, str] | None:
+        """The task, and its error."""
+        if "last_failure" not in self.fields:
+            return None
+        task, error = self.fields["last_failure"]
+        return task, error
+
+    @property
+    def is_app_left_out(self) -> bool:
+        """Whether the board has started without its app. One that has failed was started."""
+        return self.fields.get("left_out") == "app" and self.fields.get("app") != "failed"
+
+    @property
+    def is_stopped_for_update(self) -> bool:
+        """Whether it has left its app out to make room for an update."""
+        return self.fields.get("cause") == "update"
+
+    @property
+    def has_settings(self) -> bool:
+        return "settings" in self.fields
+
+    @property
+    def has_readings(self) -> bool:
+        return "readings" in self.fields
+
+    @property
+    def may_hide_declarations(self) -> bool:
+        """Whether its app may have settings or readings that the status doesn't show."""
+        return "left_out" in self.fields or self.lacks_pages
+
+    @property
+    def has_stored_declarations(self) -> bool:
+        """This is true of an app without settings too."""
+        return bool(self.fields.get("settings", [True])[0])
+
+    def has_value(self, reading: int) -> bool:
+        """Whether it has a current value of the reading with that number in its declarations."""
+        return not self.fields.get("no_values", -1) >> reading & 1
+
+    def with_sensors(self, states: Mapping[str, str]) -> "Status":
+        """Return the same status with only these sensors, by the names of their readings."""
+        return Status({**self.fields, "sensors": states})
+
+    @property
+    def lists_jobs(self) -> bool:
+        return "jobs" in self.fields
+
+    @property
+    def job_entries(self) -> Mapping[str, list[Any]]:
+        """The jobs as they were sent, which is how the owner's page takes them."""
+        return dict(self.fields.get("jobs", {}))
+
+    @cached_property
+    def jobs(self) -> Mapping[str, JobReport]:
+        troubles = dict(self.fields.get("troubles", ()))
+        return {
+            name: JobReport.parse(entry, troubles.get(name, ""))
+            for name, entry in self.job_entries.items()
+        }
+
+    @property
+    def jobs_with_function(self) -> set[str]:
+        """The other jobs are locks that only guard an output there."""
+        return set(self.jobs).difference(self.fields.get("locks", ()))
+
+    @property
+    def outputs(self) -> Sequence[Sequence[Any]]:
+        """The pin, the lock and the safe level of each guarded output."""
+        return tuple(self.fields.get("outputs", ()))
+
+    @property
+    def activity(self) -> Mapping[str, Sequence[int]] | None:
+        """For each active job: whether an output is on, and the seconds left of its run."""
+        return self.fields.get("active")
+
+    @property
+    def has_output_on(self) -> bool:
+        return any(is_on for is_on, _ in (self.activity or {}).values())
+
+    @property
+    def is_in_run(self) -> bool:
+        return any(left_s for _, left_s in (self.activity or {}).values())
+
+
+Statuses = Mapping[int, Status]
+AnyStatuses = Mapping[int, Fields | Status]  # for functions that parse what a public client returns
+NO_STATUS = Status({})  # It stands for a board that hasn't replied, and has only the defaults.
+
+
+def parsed(statuses: AnyStatuses) -> dict[int, Status]:
+    return {board: Status.parse(fields) for board, fields in statuses.items()}

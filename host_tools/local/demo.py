@@ -9,11 +9,12 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Protocol
 
 from host_tools import text
 from host_tools.client import Client, ClusterError
-from host_tools.client.status import all_trusted, leader_of
+from host_tools.client.overview import all_trusted, leader_of
+from host_tools.client.status import Statuses, parsed
 from host_tools.compat import IS_WINDOWS
 from host_tools.config.cluster import Cluster
 from host_tools.device import event_words, log_parser
@@ -50,7 +51,7 @@ class Screen(Protocol):
 
     def new_paragraph(self) -> None: ...
 
-    def show(self, statuses: dict[int, dict[str, Any]], result: "Result") -> None:
+    def show(self, statuses: Statuses, result: "Result") -> None:
         """How things stand."""
 
     def wants_to_quit(self) -> bool: ...
@@ -152,7 +153,7 @@ class Demo:
         self._processes = Processes(cluster, interpreter, self._take_line)
         self._writer = Writer(cluster.path)
         self._watcher = Client(cluster.path, POLL_S)
-        self._statuses: dict[int, dict[str, Any]] = {}
+        self._statuses: Statuses = {}
         self._elections = Elections(len(cluster.nodes))
         self._elections_lock = threading.Lock()  # each node has a thread that reads its lines
         self._said_at = 0.0
@@ -258,9 +259,9 @@ class Demo:
         """Wait until these have applied all that is committed now, and return that index."""
         self._look()
         self._until(self._is_complete, UP_S, "not all nodes came up again")
-        commit: int = max(status["commit"] for status in self._statuses.values())
+        commit = max(status.commit for status in self._statuses.values())
         best, deadline = -1, 0.0
-        while (applied := min(self._statuses[node]["applied"] for node in nodes)) < commit:
+        while (applied := min(self._statuses[node].applied for node in nodes)) < commit:
             if applied > best:
                 best, deadline = applied, time.monotonic() + STALLED_S
             if time.monotonic() > deadline:
@@ -276,7 +277,7 @@ class Demo:
         self._say(f"stopped writing after {len(writes)} acknowledged writes")
         self._catch_up(self._processes.nodes)
         self._until(self._is_settled, UP_S, "the nodes do not agree on the end of the log")
-        commit = self._statuses[self._leader()]["commit"]
+        commit = self._statuses[self._leader()].commit
         self.result.elections = self._elections.count  # without the handovers of nodes that stop
         for node, status in self._processes.stop().items():
             if status != 0:
@@ -317,7 +318,7 @@ class Demo:
         for node, status in self._processes.ended().items():
             raise DemoError(f"node {node} ended by itself with status {status}")
         until = time.monotonic() + POLL_S
-        self._statuses = self._watcher.statuses(self._processes.nodes)
+        self._statuses = parsed(self._watcher.statuses(self._processes.nodes))
         self.result.writes = len(self._writer.acknowledged)
         self._screen.show(self._statuses, self.result)
         time.sleep(max(0.0, until - time.monotonic()))
@@ -328,18 +329,18 @@ class Demo:
 
     def _is_complete(self) -> bool:
         """Whether all nodes answer, have their votes, and agree on a leader."""
-        leaders = {status["leader"] for status in self._statuses.values()}
+        leaders = {status.leader for status in self._statuses.values()}
         is_whole = len(self._statuses) == len(self._cluster.nodes) and all_trusted(self._statuses)
         return is_whole and len(leaders - {0}) == 1
 
     def _has_no_leader(self) -> bool:
         """Whether all running nodes answer, and none of them leads."""
-        roles = [status["role"] for status in self._statuses.values()]
+        roles = [status.role for status in self._statuses.values()]
         return len(roles) == len(self._processes.nodes) and "leader" not in roles
 
     def _is_settled(self) -> bool:
         """Whether all that is in any log is committed and applied everywhere."""
-        ends = {status[name] for status in self._statuses.values() for name in ("applied", "last")}
+        ends = {index for one in self._statuses.values() for index in (one.applied, one.last_index)}
         return self._is_complete() and len(ends) == 1
 
     def _is_over(self) -> bool:

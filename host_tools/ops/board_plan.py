@@ -7,12 +7,12 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 import json
 import math
 from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any
 
+from host_tools.client.status import Status
 from host_tools.config.boards import Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.device import heaps
@@ -100,12 +100,12 @@ def is_known(folder: Path, node: int) -> bool:
     return kept is not None and not kept.is_minimum
 
 
-def note_status(described: Cluster, member: Member, status: Mapping[str, Any]) -> None:
+def note_status(described: Cluster, member: Member, status: Status) -> None:
     """Record what a whole or a short status shows of the node's capacity."""
-    if "room" in status:
-        note_reported(described, member, status["room"] >> 10)
-    elif "used" in status and not is_known(described.folder, member.id):
-        in_ram = status["used"] - min(status["outside"], FLASH_KB * 1024)
+    if status.has_capacity:
+        note_reported(described, member, status.capacity >> 10)
+    elif status.has_short_usage and not is_known(described.folder, member.id):
+        in_ram = status.short_ram_bytes(FLASH_KB * 1024)
         in_ram = max(0, in_ram - kv.SETTINGS_BYTES)  # Settings may exceed the capacity.
         note_reported(described, member, math.ceil(in_ram / 1024), is_minimum=True)
 

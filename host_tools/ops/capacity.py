@@ -13,8 +13,9 @@ from typing import Any
 from host_tools.client import busy, operations
 from host_tools.client.connection import Asking
 from host_tools.client.membership import Membership
+from host_tools.client.overview import Usage, usage_of
 from host_tools.client.pending import ClusterError, Each, Question, Steps
-from host_tools.client.status import Usage, usage_of
+from host_tools.client.status import NO_STATUS, Status, Statuses, parsed
 from host_tools.config.boards import NODE_STATE_KB, Board
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
@@ -31,8 +32,6 @@ ASK_S = 2.0
 LOOK_S = 0.2
 COMPACT_S = 20.0
 COMPACT_BYTES_PER_S = 2048  # an idle node writes one slice of a snapshot per heartbeat
-
-Statuses = Mapping[int, Mapping[str, Any]]
 
 
 class TooSmall(Exception):
@@ -51,8 +50,8 @@ class Room:
 class Rooms(Asking):
     """Asks nodes how much they hold, and prepares them for a change of that."""
 
-    def statuses(self, nodes: Iterable[int] | None = None) -> dict[int, dict[str, Any]]:
-        return self._run(operations.statuses(self._asks, nodes))
+    def statuses(self, nodes: Iterable[int] | None = None) -> dict[int, Status]:
+        return parsed(self._run(operations.statuses(self._asks, nodes)))
 
     def reserve(self, node: int, room: Room) -> None:
         """Announce a node's room on its behalf. Raises ClusterError."""
@@ -67,14 +66,14 @@ class Rooms(Asking):
     def _compact(self, node: int) -> Steps[None]:
         asks = self._asks
         end = asks.now() + COMPACT_S
-        status = (yield from operations.statuses(asks, [node])).get(node)
-        if status and "state" in status:
-            end += status["state"][0] / COMPACT_BYTES_PER_S
+        status = parsed((yield from operations.statuses(asks, [node]))).get(node)
+        if status and status.store:
+            end += status.store.used / COMPACT_BYTES_PER_S
         reply = yield Each({node}, messages.ADMIN, bytes((admin.COMPACT,)))
-        wanted = status["applied"] if status and reply and reply[1] == messages.OK else 0
-        while status and status["flash"]["snapshot"] < wanted and asks.now() < end:
+        wanted = status.applied if status and reply and reply[1] == messages.OK else 0
+        while status and status.flash.snapshot_index < wanted and asks.now() < end:
             yield Question(deadline=asks.now() + LOOK_S)
-            status = (yield from operations.statuses(asks, [node])).get(node)
+            status = parsed((yield from operations.statuses(asks, [node]))).get(node)
 
 
 def planned(described: Cluster, member: Member, kind: Board | None = None) -> Room:
@@ -123,20 +122,20 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
         note_capacities(described, told.nodes)
     with Rooms(described, min(timeout, ASK_S)) as asks:
         asked = [told.leader] if told.leader else told.nodes
-        usage = _current_usage(asks.statuses(asked), asks.short_statuses)
+        usage = _current_usage(asks.statuses(asked), parsed(asks.short_statuses))
         if usage is None and asks.busy_nodes:
-            usage = _current_usage(asks.statuses(told.nodes), asks.short_statuses)
+            usage = _current_usage(asks.statuses(told.nodes), parsed(asks.short_statuses))
         if usage is None and asks.busy_nodes:
             room = planned(described, member)
-            _require_fit(asks.short_statuses, room, f"node {member.id}")
+            _require_fit(parsed(asks.short_statuses), room, f"node {member.id}")
             return _reserve(asks, member.id, room, timeout)
         if usage is None:
             return  # the leader is of an earlier version, or has no key-value store
         used, limit = usage.used, usage.ram
         # If it runs it knows best; that isn't worth waiting for where any node has room.
-        own = asks.statuses([member.id]).get(member.id, {}) if used > LEAST_BYTES else {}
+        own = asks.statuses([member.id]).get(member.id) if used > LEAST_BYTES else None
         room = planned(described, member)
-        room = replace(room, bytes=own.get("room", room.bytes))
+        room = replace(room, bytes=own.capacity_or(room.bytes)) if own else room
         used = usage.in_ram(room.flash)
         # A full store may be a little beyond its limit, which every node holds.
         if used > room.bytes + (capacity.SLACK_BYTES if room.bytes >= limit else 0):
@@ -151,8 +150,8 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
 
 def _current_usage(told: Statuses, short: Statuses) -> Usage | None:
     """By whole statuses, unless a busy node has a newer state, as beside a wiped node."""
-    applied = busy.newest(short).get("applied", 0)
-    return usage_of({n: s for n, s in told.items() if s.get("applied", 0) >= applied})
+    applied = busy.newest(short).applied
+    return usage_of({n: s for n, s in told.items() if s.applied >= applied})
 
 
 def _reserve(asks: Rooms, node: int, room: Room, timeout: float) -> None:
@@ -166,7 +165,7 @@ def _require_fit(short: Statuses, room: Room, subject: str, remedy: str = "") ->
     if not (newest := busy.newest(short)):
         unknown = f"it is unknown whether {subject} has room for the keys and values"
         raise TooSmall(busy.explained(short, unknown) + remedy)
-    used = newest["used"] - min(newest["outside"], room.flash)
+    used = newest.short_ram_bytes(room.flash)
     if used > room.bytes + kv.SETTINGS_BYTES:
         raise TooSmall(
             f"{subject} would have room for {size(room.bytes)} of keys and values, and the busy "
@@ -178,7 +177,7 @@ def replies(described: Cluster, nodes: Iterable[int]) -> tuple[Statuses, Statuse
     """The statuses of the nodes that reply soon, and the short ones of those that are busy."""
     try:
         with Rooms(described, ASK_S) as asks:
-            return asks.statuses(nodes), asks.short_statuses
+            return asks.statuses(nodes), parsed(asks.short_statuses)
     except (ClusterError, FileError, OSError):
         return {}, {}
 
@@ -194,7 +193,7 @@ def shrinks(told: Statuses, short: Statuses, node: int, room: Room) -> bool:
         return True
     if usage is None:
         return False
-    keeps_ram = room.bytes >= told.get(node, {}).get("room", usage.ram)
+    keeps_ram = room.bytes >= told.get(node, NO_STATUS).capacity_or(usage.ram)
     if keeps_ram and room.bytes + room.flash >= usage.ram + usage.flash:
         return False
     # A full store may be a little beyond its limit, which any node with that room holds.

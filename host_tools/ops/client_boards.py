@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
+from host_tools.client.status import Status
 from host_tools.config import secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
@@ -14,7 +14,7 @@ HAIL_S = 0.05  # between two requests to a board that sleeps: it listens for abo
 WAKE_S = 3600.0  # the longest wait for one
 
 
-def status(described: Cluster, client: int, timeout: float = ASK_S) -> dict[str, Any] | None:
+def status(described: Cluster, client: int, timeout: float = ASK_S) -> Status | None:
     """None if the board doesn't answer, or this machine has only a credential."""
     try:
         with Updater(described.around(client), timeout) as asks:
@@ -23,7 +23,7 @@ def status(described: Cluster, client: int, timeout: float = ASK_S) -> dict[str,
         return None
 
 
-def statuses(described: Cluster, timeout: float = ASK_S) -> dict[int, dict[str, Any] | None]:
+def statuses(described: Cluster, timeout: float = ASK_S) -> dict[int, Status | None]:
     """Of all client boards. Those that sleep aren't asked: an answer would keep them awake."""
     awake = [client.id for client in described.clients.values() if not client.sleeps]
     with ThreadPoolExecutor(len(awake) or 1) as pool:
@@ -65,4 +65,4 @@ def hail(place: Cluster, client: int) -> bool:
 def lacking_key(described: Cluster, number: int) -> Iterable[int]:
     """The client boards that aren't known to have a credential of the key with that number."""
     told = statuses(described)
-    return [client for client, facts in told.items() if not facts or number not in facts["keys"]]
+    return [client for client, one in told.items() if not one or number not in one.key_numbers]

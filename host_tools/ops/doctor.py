@@ -4,10 +4,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
 
-from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of
+from host_tools.client.overview import foreign_of
+from host_tools.client.status import NO_STATUS, Status, Statuses
 from host_tools.config.boards import load as load_kind
 from host_tools.config.cluster import Cluster, Member, is_address
 from host_tools.config.model import BOTH, ESPNOW, WIFI
@@ -156,19 +155,19 @@ def notes(boards: Sequence[Probed], described: Cluster | None) -> list[Finding]:
     return noted
 
 
-def as_told(member: Member, status: Mapping[str, Any], folder: Path) -> Probed:
+def as_told(member: Member, status: Status, folder: Path) -> Probed:
     """A board without a cable, by its status. folder: where cluster.toml is."""
-    role, version = status["role"], str(status["interpreter"]).rpartition(" ")[2]
+    role, version = status.role, status.interpreter_version
     chip = load_kind(member.board, project=folder).chip if member.board else ""
-    asked = Asked(NETWORK, chip, member.mac, version, member.id, role, status.get("deployed", ""))
-    asked = replace(asked, is_released="released" in status)
+    asked = Asked(NETWORK, chip, member.mac, version, member.id, role, status.mark)
+    asked = replace(asked, is_released=status.has_released_bluetooth)
     return Probed(
-        asked, role, rssi=status.get("rssi") or None, heap=status.get("heap_free"),
-        term=status.get("term"), leader=status["leader"], gone_back=status.get("gone_back", ""),
-        restarts=status.get("restarts", 0), failures=status.get("failures", 0),
-        app_troubles=tuple(app_failures.troubles(status)),
-        last_failure=last_failure(status, folder), healed=healing.restart_cause(status),
-        idf_free=status.get("idf_free"), idf_min=status.get("idf_min"),
+        asked, role, rssi=status.rssi, heap=status.heap_free,
+        term=status.term if status.has_term else None, leader=status.leader,
+        gone_back=status.rolled_back_mark, restarts=status.restarts, failures=status.failures,
+        app_troubles=tuple(app_failures.troubles(status.fields)),
+        last_failure=last_failure(status, folder), healed=healing.restart_cause(status.fields),
+        idf_free=status.radio_free, idf_min=status.radio_min_free,
     )  # fmt: skip
 
 
@@ -411,9 +410,9 @@ def _absent_clients(boards: Sequence[Probed], survey: Survey) -> Iterator[Findin
             yield Finding(ERROR, client.title, what, "give it power; plug it in here to learn more")
 
 
-def _starved(boards: Sequence[Probed], statuses: Mapping[int, Mapping[str, Any]]) -> set[int]:
+def _starved(boards: Sequence[Probed], statuses: Statuses) -> set[int]:
     """Nodes that may be silent for want of memory, or because they keep restarting."""
-    found = {node for node, status in statuses.items() if status.get("overfull")}
+    found = {node for node, status in statuses.items() if status.is_overfull}
     for board in boards:
         is_low = board.heap is not None and board.heap < LOW_HEAP_BYTES
         is_low |= board.idf_free is not None and board.idf_free < LOW_IDF_BYTES
@@ -426,7 +425,7 @@ def _starved(boards: Sequence[Probed], statuses: Mapping[int, Mapping[str, Any]]
 def _cluster(
     boards: Sequence[Probed],
     described: Cluster | None,
-    statuses: Mapping[int, Mapping[str, Any]],
+    statuses: Statuses,
     busy: Statuses,
 ) -> Iterator[Finding]:
     alive = answering(boards) | {*statuses, *busy}
@@ -450,7 +449,7 @@ def _cluster(
     foreign = foreign_of(statuses)
     boards = [board for board in boards if board.asked.node not in foreign]
     for board in without:
-        is_explained = statuses.get(board.asked.node or 0, {}).get("doubt")
+        is_explained = statuses.get(board.asked.node or 0, NO_STATUS).recovery_index
         if board.asked.node in voters and not (
             damage or is_explained or any(foundings.troubles(statuses))
         ):

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from host_tools import text
-from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of, leader_of, members_of
+from host_tools.client.overview import foreign_of, leader_of, members_of
+from host_tools.client.status import Statuses
 from host_tools.ops.problems import LOG_MANUAL, Trouble, problem
 
 # By the reason why an empty node has no vote (raft/founding/voting.py)
@@ -15,7 +15,7 @@ UNTIL = {
 
 
 def troubles(statuses: Statuses) -> Iterator[Trouble]:
-    if not any("foreign" in status or "empty" in status for status in statuses.values()):
+    if not any(status.reports_founding for status in statuses.values()):
         return
     yield from _foreign(statuses)
     if not leader_of(statuses):  # A leader brings an empty log up to date by itself.
@@ -24,7 +24,7 @@ def troubles(statuses: Statuses) -> Iterator[Trouble]:
 
 def two_leaders(statuses: Statuses) -> str:
     """The advice if a refused founding has a leader of its own; otherwise empty."""
-    rivals = [node for node in foreign_of(statuses) if statuses[node]["leader"]]
+    rivals = [node for node in foreign_of(statuses) if statuses[node].leader]
     if not rivals:
         return ""
     return (
@@ -37,7 +37,7 @@ def _foreign(statuses: Statuses) -> Iterator[Trouble]:
     foreign = sorted(foreign_of(statuses))
     is_clear = leader_of(statuses) and 2 * len(foreign) < len(statuses)
     for node in foreign:
-        others = text.nodes([n for n in statuses if n not in foreign and statuses[n]["last"]])
+        others = text.nodes([n for n in statuses if n not in foreign and statuses[n].last_index])
         what = f"its log is of another founding than that of {others}, so they refuse each other"
         remedy = (
             f"to discard its data and let it join, {_erasing(node)}; to keep its data, {LOG_MANUAL}"
@@ -49,16 +49,15 @@ def _foreign(statuses: Statuses) -> Iterator[Trouble]:
 
 def empty_members(statuses: Statuses) -> list[int]:
     """A node that waits to be added has an empty log too, which is no trouble."""
-    empty = [node for node, status in statuses.items() if status.get("empty")]
-    members = members_of(statuses)
-    known = {node for ids in members.values() if isinstance(ids, list) for node in ids}
+    empty = [node for node, status in statuses.items() if status.is_empty]
+    known = members_of(statuses).ids
     return [node for node in empty if node in known or not known]
 
 
 def _empty(statuses: Statuses) -> Iterator[Trouble]:
     """How the cluster gets a leader again is left to majority.py."""
     for node in empty_members(statuses):
-        until = UNTIL.get(statuses[node].get("no_vote", ""), "a leader has brought it up to date")
+        until = UNTIL.get(statuses[node].no_vote_reason, "a leader has brought it up to date")
         what = f"its log is empty, so it has no vote until {until}"
         yield problem(f"node {node}", "empty", what)
 

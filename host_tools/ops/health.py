@@ -1,14 +1,13 @@
 """Explains a survey: each problem of its verdict with a remedy, and what may become one."""
 
 import re
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from host_tools.client import schedules
 from host_tools.client.busy import HEAP_REMEDY
 from host_tools.client.membership import Membership
-from host_tools.client.settings import Statuses
-from host_tools.client.status import _fullest, foreign_of, members_of, rightful, usage_of
+from host_tools.client.overview import foreign_of, fullest, members_of, rightful, usage_of
+from host_tools.client.status import Status, Statuses
 from host_tools.device import app_failures
 from host_tools.ops import foundings, jobs, majority, verdict
 from host_tools.ops.problems import REMEDIES, Trouble, problem
@@ -56,7 +55,7 @@ def _members(survey: Survey) -> Iterator[Trouble]:
         yield from _node(node, status)
     yield from foundings.troubles(nodes)
     for node in sorted(verdict.unlisted(cluster, nodes).difference(busy)):
-        role = "voter" if node in members_of(nodes)["voters"] else "member"
+        role = "voter" if node in members_of(nodes).voters else "member"
         what = f"it still counts as a {role}, but isn't in {cluster.path.name} and doesn't answer"
         remedy = f"if it is gone for good, `raftctl remove {node}`"
         yield Trouble(f"node {node}", what, remedy, "unreachable")
@@ -67,9 +66,9 @@ def _members(survey: Survey) -> Iterator[Trouble]:
     yield from filter(None, [majority.missing(nodes, busy, cluster.voters)])
 
 
-def _node(node: int, status: Mapping[str, Any]) -> Iterator[Trouble]:
-    where, behind, taken = f"node {node}", status.get("behind"), status.get("idf_taken")
-    if doubt := status.get("doubt"):
+def _node(node: int, status: Status) -> Iterator[Trouble]:
+    where, behind, taken = f"node {node}", status.entries_behind, status.radio_taken
+    if doubt := status.recovery_index:
         why = "its flash was wiped, replaced or damaged, and may have lost a vote"
         until = "a leader has brought it up to date"
         if doubt != Store.ALL:
@@ -78,20 +77,20 @@ def _node(node: int, status: Mapping[str, Any]) -> Iterator[Trouble]:
         what = f"has no vote: {why}; it has one again when {until}"
         yield Trouble(where, what, REMEDIES["damaged"], "damaged", " ")
     lag = f"it lacks {behind} of the committed entries, and isn't catching up"
-    if status.get("log_full"):
+    if status.is_log_full:
         what = "its flash log is full" + (f", so {lag}" if behind else "")
         yield Trouble(where, what, _full_log_remedy(node, status), "lagging")
-    elif behind and not status.get("overfull"):
+    elif behind and not status.is_overfull:
         yield problem(where, "lagging", lag)
-    if taken and status.get("idf_min", 0) < EASY_RADIO_BYTES:
+    if taken and (status.radio_min_free or 0) < EASY_RADIO_BYTES:
         what = f"its heap has grown beyond the plan, by {taken:,} bytes of the radio's memory"
         yield Trouble(where, what, f"reset it; if that repeats, {HEAP_REMEDY}")
 
 
-def _full_log_remedy(node: int, status: Mapping[str, Any]) -> str:
-    if status.get("overfull"):
+def _full_log_remedy(node: int, status: Status) -> str:
+    if status.is_overfull:
         return "it is overfull, so fix that first"
-    failed = status["flash"]["left_out"]
+    failed = status.flash.failed_sectors
     cause = f"{failed} of its sectors failed" if failed else "its flash may be faulty"
     return (
         "restart it, which reclaims broken-off snapshots; if it stays full, "
@@ -100,11 +99,11 @@ def _full_log_remedy(node: int, status: Mapping[str, Any]) -> str:
 
 
 def _store(survey: Survey) -> Iterator[Trouble]:
-    usage, fullest = usage_of(survey.boards), _fullest(survey.boards)
-    if usage and fullest and usage.is_nearly_full:
-        what = f"keys and values take {size(usage.used)} of {size(fullest['state'][1])}"
-        if any(other.get("room", usage.ram) != usage.ram for other in survey.boards.values()):
-            what += f", the room of node {fullest.get('smallest', fullest['node'])}"
+    usage, newest = usage_of(survey.boards), fullest(survey.boards)
+    if usage and newest and newest.store and usage.is_nearly_full:
+        what = f"keys and values take {size(usage.used)} of {size(newest.store.limit)}"
+        if any(other.capacity_or(usage.ram) != usage.ram for other in survey.boards.values()):
+            what += f", the room of node {newest.smallest_member}"
         remedy = "delete some (`raftctl keys`)"
         if 2 * survey.own_records > usage.used:
             what += f", and {size(survey.own_records)} are the records of the app's "
@@ -112,7 +111,7 @@ def _store(survey: Survey) -> Iterator[Trouble]:
             remedy = "those can't be deleted, so raise `room_kb` if you have set it, or declare "
             remedy += "fewer (`raftctl manual limits capacity`)"
         yield Trouble("cluster", what, f"a full store refuses new keys and longer values; {remedy}")
-    for node, room in [(n, one["room"]) for n, one in survey.nodes.items() if one.get("overfull")]:
+    for node, room in [(n, one.capacity) for n, one in survey.nodes.items() if one.is_overfull]:
         what = f"it was handed more than its {size(room)} of keys and values, and applies nothing"
         remedy = REMEDIES["overfull"]
         if usage and (excess := usage.in_ram(usage.flash) - room) > 0:
@@ -120,7 +119,7 @@ def _store(survey: Survey) -> Iterator[Trouble]:
         elif usage:
             remedy = "they fit again, and it recovers as soon as another node leads"
         yield Trouble(f"node {node}", f"is overfull: {what}", remedy, "overfull", " ")
-    last = max((status.get("last", 0) for status in survey.boards.values()), default=0)
+    last = max((one.last_index for one in survey.boards.values() if one.has_entries), default=0)
     if last + 1 >= limits.LAST_INDEX:
         what = "the log has reached its last index, so writes are refused, but reads still work"
         yield problem("cluster", "last_index", what)
@@ -132,11 +131,12 @@ def _store(survey: Survey) -> Iterator[Trouble]:
 def _apps(survey: Survey) -> Iterator[Trouble]:
     for board, status in survey.boards.items():
         where = jobs.title(survey.boards, board)
-        for what, remedy in app_failures.troubles(status):
+        for what, remedy in app_failures.troubles(status.fields):
             yield Trouble(
                 where, what, remedy, "disabled" * (status.summary.app_fault == "disabled")
             )
-        for source, against, step_s, *_ in filter(None, [status.get("doubted")]):
+        if status.clock_conflict:
+            source, against, step_s = status.clock_conflict
             both = f"the time from {source} on {where} and that from {against}"
             way = "ahead" if step_s > 0 else "behind"
             yield problem(both, "clock", f"the first is {duration(1000 * abs(step_s))} {way}")
@@ -163,10 +163,10 @@ def unanswering(statuses: Statuses, membership: Membership) -> Iterator[Trouble]
 def notes(statuses: Statuses) -> Iterator[Trouble]:
     """Worth knowing, though the cluster works."""
     for node, status in statuses.items():
-        if count := status.get("repaired"):
+        if count := status.repaired_bits:
             what = f"it repaired {count} flipped bit{'s' * (count > 1)} of its flash log at startup"
             yield Trouble(f"node {node}", what, "if that number grows, replace the board")
-    versions = [s["state_version"] for s in rightful(statuses).values() if "state_version" in s]
+    versions = [s.state_version for s in rightful(statuses).values() if s.state_version]
     outdated = {member: (own, lowest) for own, lowest, member in sorted(versions) if member}
     for member, (own, lowest) in outdated.items():
         if member in foreign_of(statuses):

@@ -7,10 +7,9 @@ from typing import NamedTuple
 from host_tools import text
 from host_tools.client import schedules
 from host_tools.client.run_request import NO_PINS
-from host_tools.client.settings import Statuses
-from host_tools.client.status import parsed
+from host_tools.client.status import AnyStatuses, Statuses, parsed
 from host_tools.ops.problems import Trouble
-from host_tools.raftlib import CLIENT, hold_format
+from host_tools.raftlib import hold_format
 
 UNREPORTED = "no board reports running it"
 
@@ -26,7 +25,7 @@ class _Job(NamedTuple):
 
 
 def summaries(
-    statuses: Statuses,
+    statuses: AnyStatuses,
     free: Collection[str] = (),
     busy_holders: Mapping[str, int] | None = None,
     holds: Mapping[str, list[int] | None] | None = None,
@@ -35,9 +34,9 @@ def summaries(
 
     busy_holders: by job, as far as they are known; None if no node is busy. holds: as in a Survey.
     """
-    jobs = defaultdict(list)
-    for node, status in sorted(parsed(statuses).items()):
-        board = title(statuses, node)
+    jobs, seen = defaultdict(list), parsed(statuses)
+    for node, status in sorted(seen.items()):
+        board = title(seen, node)
         for name, one in status.jobs.items():
             reason = text.reason(one.reason)
             job = _Job(node, board, one.state, one.retry_s, reason, one.is_schedule, one.paused_s)
@@ -67,7 +66,7 @@ def pause_words(seconds: int | None) -> str:
 
 
 def title(statuses: Statuses, node: int) -> str:
-    return f"{'client' if statuses[node].get('role') == CLIENT else 'node'} {node}"
+    return f"{'client' if statuses[node].is_client else 'node'} {node}"
 
 
 def _summary(jobs: list[_Job], is_free: bool) -> tuple[str, str]:

@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from host_tools import text
 from host_tools.client import Client, NotCommitted
 from host_tools.client.busy import newest
-from host_tools.client.status import members_of
+from host_tools.client.overview import members_of
+from host_tools.client.status import parsed
 from host_tools.config import keys, secrets_file
 from host_tools.config.cluster import Cluster
 from host_tools.config.secrets_file import Secrets
@@ -49,12 +50,13 @@ def look(client: Client) -> Rotation:
     own = keys.numbers(client.cluster)
     with suppress(NotCommitted):
         client.members()  # so that those are asked, too, that the file doesn't know
-    statuses = client.statuses()
-    members = members_of(statuses).values()
-    nodes = {node for ids in members if isinstance(ids, list) for node in ids} | statuses.keys()
+    statuses = parsed(client.statuses())
+    nodes = members_of(statuses).ids | statuses.keys()
     short = client.short_statuses
-    nodes = (nodes or set(client.cluster.nodes)) | {*short, *newest(short).get("voters", ())}
-    held = {node: statuses[node]["keys"] if node in statuses else None for node in sorted(nodes)}
+    nodes = (nodes or set(client.cluster.nodes)) | {*short, *(newest(short).short_voters or ())}
+    held = {
+        node: statuses[node].key_numbers if node in statuses else None for node in sorted(nodes)
+    }
     return Rotation(own, held, list(short))
 
 

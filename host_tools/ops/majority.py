@@ -3,15 +3,15 @@
 from collections.abc import Collection
 
 from host_tools import text
-from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of
+from host_tools.client.overview import foreign_of
+from host_tools.client.status import Statuses
 from host_tools.ops import foundings, verdict
 from host_tools.ops.problems import DAMAGE_MANUAL, LOG_MANUAL, Trouble
 
 
 def unable(statuses: Statuses, busy: Statuses) -> dict[int, str]:
     """The nodes that answer but can't vote, each with the state of its log."""
-    found = {n: "damaged or wiped" for n, one in {**busy, **statuses}.items() if one.get("doubt")}
+    found = {n: "damaged or wiped" for n, one in {**busy, **statuses}.items() if one.recovery_index}
     found |= dict.fromkeys(foundings.empty_members(statuses), "empty")
     found |= dict.fromkeys(foreign_of(statuses), "of another founding")
     return dict(sorted(found.items()))
@@ -21,7 +21,7 @@ def missing(statuses: Statuses, busy: Statuses, listed: Collection[int] = ()) ->
     """None if a majority can vote. busy: short statuses. listed: the voters of cluster.toml."""
     replies, faults = {**busy, **statuses}, unable(statuses, busy)
     # A node that has lost its whole log may know no members.
-    voters = verdict.members_among(statuses, busy, listed)["voters"] or sorted(listed or replies)
+    voters = verdict.members_among(statuses, busy, listed).voters or sorted(listed or replies)
     able = [node for node in voters if node in replies and node not in faults]
     silent = [node for node in voters if node not in replies]
     needed = len(voters) // 2 + 1
@@ -51,15 +51,15 @@ def _recovery(able: list[int], others: Statuses) -> str:
         f"switch off {text.nodes(list(others))} and run `raftctl recover`, which keeps only the "
         f"data of {text.nodes(able)}"
     )
-    if holders := [node for node, one in others.items() if one.get("last")]:
+    if holders := [node for node, one in others.items() if one.has_entries]:
         steps += f"; {text.nodes(holders)} may have newer data, which `raftctl salvage` saves"
     return f"{steps}; {LOG_MANUAL}"
 
 
 def _salvage(replies: Statuses) -> str:
     """`recover` needs a voter that trusts its log."""
-    holders = [node for node, one in replies.items() if one.get("last") or one.get("doubt")]
-    if not holders and any(one.get("no_vote") == "cluster_exists" for one in replies.values()):
+    holders = [node for node, one in replies.items() if one.has_entries or one.recovery_index]
+    if not holders and any(one.no_vote_reason == "cluster_exists" for one in replies.values()):
         return (
             f"start afresh without their data: list only {text.nodes(sorted(replies))} in "
             "cluster.toml and in any script's addresses, and deploy by cable or restart the "

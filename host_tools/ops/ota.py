@@ -3,13 +3,13 @@
 # mypy: allow-untyped-calls
 
 import struct
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Any
 
 from host_tools.client import operations
 from host_tools.client.connection import Asking
 from host_tools.client.pending import Each, Question, Steps, text
+from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import AUTO, Cluster
 from host_tools.ops import quorum
 from host_tools.ops.ota_window import Window
@@ -36,8 +36,8 @@ class Updater(Asking):
         super().__init__(replace(described, secrecy=True), timeout)
         self._number = draw(0, messages.MAX_NUMBER // 2)
 
-    def statuses(self, nodes: Iterable[int]) -> dict[int, dict[str, Any]]:
-        return self._run(operations.statuses(self._asks, nodes))
+    def statuses(self, nodes: Iterable[int]) -> dict[int, Status]:
+        return parsed(self._run(operations.statuses(self._asks, nodes)))
 
     def has_found(self, node: int) -> bool:
         """Whether it has replied to a broadcast."""
@@ -110,7 +110,7 @@ class Reached:
     is_busy: the status is a short one (client/busy.py).
     """
 
-    status: Mapping[str, Any]
+    status: Status
     described: Cluster
     places: tuple[Cluster, ...]
     is_foreign: bool = False
@@ -119,15 +119,15 @@ class Reached:
     @property
     def deployed(self) -> str:
         """The mark of what was deployed; empty where that can't be updated over the network."""
-        return str(self.status.get("deployed", ""))
+        return self.status.mark
 
     @property
     def has_vote(self) -> bool:
-        return self.status["role"] not in (LEARNER, OUT, CLIENT) and not self.is_foreign
+        return self.status.role not in (LEARNER, OUT, CLIENT) and not self.is_foreign
 
     @property
     def micropython(self) -> str:
-        return str(self.status["interpreter"]).rpartition(" ")[2]
+        return self.status.interpreter_version
 
 
 def reach(described: Cluster, nodes: Iterable[int]) -> dict[int, Reached]:

@@ -7,9 +7,10 @@ from pathlib import Path
 
 from host_tools.client import Client, ClusterError, busy
 from host_tools.client.membership import Known, Membership
-from host_tools.client.status import leader_of
+from host_tools.client.overview import leader_of
+from host_tools.client.status import NO_STATUS, parsed
 from host_tools.config.cluster import ClusterFileError
-from host_tools.raftlib import LEARNER, OUT
+from host_tools.raftlib import LEARNER
 
 ASK_S = 2.0
 APPLY_S, LOOK_S = 30.0, 0.3
@@ -59,26 +60,26 @@ def membership(client: Client) -> Membership:
     try:
         told = client.members()
     except busy.TooBusy:
-        if not busy.newest(client.short_statuses).get("voters"):
+        if not busy.newest(client.short_statuses).short_voters:
             raise
         told = Membership(0, 0, {})
     if told.leader or not client.busy_nodes:
         return told
-    statuses = client.statuses(told.nodes) if told.nodes else {}
-    statuses |= client.short_statuses
+    statuses = parsed(client.statuses(told.nodes) if told.nodes else {})
+    statuses |= parsed(client.short_statuses)
     leader = leader_of(busy.detailed(statuses))
-    voting = statuses.get(leader, busy.newest(client.short_statuses)).get("voters")
+    voting = statuses.get(leader, busy.newest(client.short_statuses)).short_voters
     if not voting or told.index and not leader:
         return told
-    following = {node for node in statuses if leader and statuses[node]["leader"] == leader}
+    following = {node for node in statuses if leader and statuses[node].leader == leader}
     nodes = {}
     for node in sorted({*voting, *(told.nodes or following)}):
-        status, known = statuses.get(node, {}), told.nodes.get(node)
+        status, known = statuses.get(node, NO_STATUS), told.nodes.get(node)
         known = known or Known(node, LEARNER, 0, "", 0, 0)
         role = "voter" if node in voting else LEARNER if known.role == "voter" else known.role
-        is_heard = node in following and status.get("role") != OUT and not status.get("doubt")
+        is_heard = node in following and not status.is_removed and not status.recovery_index
         heard_ms = 0 if is_heard else ALIVE_MS + 1
-        match = status.get("commit", 0) if is_heard else 0
+        match = status.commit if is_heard else 0
         nodes[node] = replace(known, role=role, match=match, heard_ms=heard_ms if leader else None)
     return Inferred(told.index, leader, nodes)
 
@@ -112,13 +113,13 @@ def applying(path: Path, nodes: Iterable[int], or_damaged: bool = False) -> set[
     """
     try:
         with Client(path, ASK_S) as client:
-            told = {**client.statuses(nodes), **busy.detailed(client.short_statuses)}
+            told = parsed(client.statuses(nodes)) | busy.detailed(client.short_statuses)
     except (ClusterError, ClusterFileError, OSError):
         return set()
     # An overfull node applies nothing, however long one waits.
-    able = {node: facts for node, facts in told.items() if not facts.get("overfull")}
-    late = {node for node, facts in able.items() if facts["commit"] - facts["applied"] > CLOSE}
-    return late | {node for node, facts in told.items() if or_damaged and facts.get("doubt")}
+    able = {node: status for node, status in told.items() if not status.is_overfull}
+    late = {node for node, status in able.items() if status.commit - status.applied > CLOSE}
+    return late | {node for node, status in told.items() if or_damaged and status.recovery_index}
 
 
 def await_caught_up(path: Path, node: int) -> None:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Self
 
 from host_tools.client.pending import text
+from host_tools.client.status import NO_STATUS
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
 from host_tools.device.log_parser import UNPRINTABLE, Item, LogParser
@@ -174,9 +175,9 @@ class Reader:
         """Add the fields that were cut off from the board's status, at most every STATUS_S."""
         if time.monotonic() < self._status_due:
             return stat
-        status = asks.statuses([self._member.id]).get(self._member.id, {})
+        status = asks.statuses([self._member.id]).get(self._member.id, NO_STATUS)
         self._status_due = time.monotonic() + STATUS_S
-        fields = {name: status[name] for name in LAST_FIELDS if name in status}
+        fields = {name: status.fields[name] for name in LAST_FIELDS if name in status.fields}
         return replace(stat, facts=stat.facts | fields)
 
     def _begin(self, asks: Updater, found: Page) -> Iterator[Item]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from host_tools.client import Client, NotCommitted, Refused, settings, snapshot
 from host_tools.client.busy import TooBusy
 from host_tools.client.locks import marked
-from host_tools.client.status import usage_of
+from host_tools.client.overview import usage_of
 from host_tools.config.bridge_settings import LOCK_KEY
 from host_tools.config.export_file import Contents, Entry
 from host_tools.ops import fencing, pauses

@@ -2,7 +2,7 @@
 
 import re
 
-from host_tools.client.settings import Statuses
+from host_tools.client.status import Statuses
 from host_tools.ops.problems import Trouble
 
 NEW_KEY = (
@@ -27,7 +27,7 @@ def adapted(trouble: Trouble, statuses: Statuses) -> Trouble:
     """If the node that the remedy is for doesn't answer, it is taken to be like the others."""
     named = re.search(r"(?:logs|^node) (\d+)", f"{trouble.where} {trouble.remedy}")
     own = statuses.get(int(named[1])) if named else None
-    if not (statuses and all("library" in one for one in ([own] if own else statuses.values()))):
+    if not (statuses and all(one.is_in_script for one in ([own] if own else statuses.values()))):
         return trouble
     remedy = trouble.remedy
     for pattern, instead in INSTEAD.items():

@@ -8,11 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted
 from host_tools.client.busy import TooBusy
-from host_tools.client.status import all_trusted, leader_of
+from host_tools.client.overview import all_trusted, leader_of
+from host_tools.client.status import NO_STATUS, Status, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.device.loader import Loader
 from host_tools.device.repl import Repl
@@ -115,7 +115,7 @@ class SelfTest:
         self._client = Client(described.path, POLL_S)
         self._counter = Counter(described.path, self.figures.result)
         self._nodes: set[int] = set()  # those that ran at the beginning
-        self._statuses: dict[int, dict[str, Any]] = {}
+        self._statuses: dict[int, Status] = {}
 
     def run(self, rounds: int) -> Figures:
         """Raises ClusterError before any fault; PortError, ReplError and FlashError."""
@@ -134,11 +134,11 @@ class SelfTest:
     def _check_start(self, patient: Client) -> None:
         patient.put(KEY, "0")
         with Client(self._cluster.path) as client:
-            statuses = client.statuses()
+            statuses = parsed(client.statuses())
         if client.busy_nodes:
             patient.delete(KEY)
             raise TooBusy(client.busy_nodes, "it is unknown whether a reset would undo an update")
-        if any("trial" in status for status in statuses.values()):
+        if any(status.is_on_trial for status in statuses.values()):
             patient.delete(KEY)
             raise NotCommitted("an update is on trial, which a reset would undo: try again later")
         self._nodes = set(statuses)
@@ -147,7 +147,7 @@ class SelfTest:
         self._say("measuring the latency")
         self._settle(STEADY_WRITES)
         self.figures.latencies_s = list(self._counter.took_s)
-        self.figures.heap_free = min(s["heap_free"] or 0 for s in self._statuses.values())
+        self.figures.heap_free = min(s.heap_free or 0 for s in self._statuses.values())
         self.figures.radio_free = min(map(self._radio_heap, sorted(self._ports)))
         for _ in range(rounds):
             self._reset("leader", [self._leader_on_usb()])
@@ -242,16 +242,16 @@ class SelfTest:
             self._say(f"its key is left in the store: `raftctl delete {KEY}`")
 
     def _follow(self, nodes: list[int] | set[int]) -> bool:
-        return all(self._statuses.get(node, {}).get("leader") for node in nodes)
+        return all(self._statuses.get(node, NO_STATUS).has_leader for node in nodes)
 
     def _settle(self, writes: int = SETTLED_WRITES, seconds: float = UP_S) -> None:
         """Until there have been that many more writes, and all nodes have applied the first."""
         self._until(lambda: self._follow(self._nodes), seconds, "a node doesn't come back")
         wanted = len(self._counter.acknowledged_at) + writes
-        commit = max(status["commit"] for status in self._statuses.values())
+        commit = max(status.commit for status in self._statuses.values())
 
         def has_caught_up() -> bool:
-            applied = [self._statuses.get(node, {}).get("applied", 0) for node in self._nodes]
+            applied = [self._statuses.get(node, NO_STATUS).applied for node in self._nodes]
             is_led = bool(leader_of(self._statuses))
             return min(applied) >= commit and is_led and all_trusted(self._statuses)
 
@@ -263,7 +263,7 @@ class SelfTest:
         while time.monotonic() < end:
             if not self.figures.result.is_good:
                 raise Failed("acknowledged writes were lost or doubled")
-            self._statuses = self._client.statuses(self._nodes)
+            self._statuses = parsed(self._client.statuses(self._nodes))
             if condition():
                 return
             time.sleep(POLL_S)

@@ -1,19 +1,18 @@
 """Collects what the host needs to judge a cluster, as steps (client/pending.py) for any client."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any
 
 from host_tools.client import Client, ClusterError, Job, operations, readings, schedules, settings
-from host_tools.client.jobs import holder_of, lacks_holds
+from host_tools.client.jobs import holder_of
 from host_tools.client.membership import Membership
+from host_tools.client.overview import leader_of, rightful, silent_leaders, usage_of
 from host_tools.client.pending import Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.readings import Reading
-from host_tools.client.settings import Statuses
-from host_tools.client.status import Status, leader_of, parsed, rightful, silent_leaders, usage_of
+from host_tools.client.status import Status, Statuses, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards, internal_keys
 from host_tools.ops.jobs import title
@@ -45,7 +44,7 @@ class Survey:
     @cached_property
     def boards(self) -> dict[int, Status]:
         """The statuses that describe this cluster, of nodes and client boards."""
-        return parsed({**rightful(self.nodes), **self.clients})
+        return {**rightful(self.nodes), **self.clients}
 
     @property
     def leader(self) -> int:
@@ -66,7 +65,7 @@ class Survey:
             name: board
             for board, status in self.boards.items()
             for name, report in status.jobs.items()
-            if lacks_holds(status) and report.state == "running" and not report.takes_commands
+            if status.lacks_holds and report.state == "running" and not report.takes_commands
         }
 
     @cached_property
@@ -77,20 +76,19 @@ class Survey:
             for name, board in sorted(self.old_holders.items())
             if schedules.held_s(self.holds.get(name))
         ]
-        nodes = {node: self.boards.get(node, status) for node, status in self.nodes.items()}
         clients, voters = self._judged_clients(), self.cluster.voters
         return judge(
-            nodes, clients, awake, self.records, self.misfits, self.busy, listed, more, voters
+            self.nodes, clients, awake, self.records, self.misfits, self.busy, listed, more, voters
         )
 
     def _judged_clients(self) -> Statuses:
         """A board that may only read can't share a sample, so its sensors are no spares."""
         readers = {board.id for board in self.cluster.clients.values() if board.role == "read"}
-        judged: dict[int, Mapping[str, Any]] = {board: self.boards[board] for board in self.clients}
+        judged = dict(self.clients)
         for board in readers & judged.keys():
             sensors = self.boards[board].summary.sensors
             faulty = {name: state for name, state in sensors if state in PHRASES}
-            judged[board] = {**judged[board], "sensors": faulty}
+            judged[board] = judged[board].with_sensors(faulty)
         return judged
 
 
@@ -98,7 +96,7 @@ def take(client: Client, wait_s: float, lists_store: bool = False) -> Survey:
     """For a blocking client. wait_s: for nodes that don't answer."""
     asks, clients = client._asks, client._client_statuses(max(wait_s, client_boards.ASK_S))
     nodes = client._run(operations.statuses(asks, None, asks.now() + wait_s))
-    return client._run(steps(asks, nodes, clients, lists_store, wait_s))
+    return client._run(steps(asks, parsed(nodes), parsed(clients), lists_store, wait_s))
 
 
 def measure_records(client: Client, found: Survey) -> None:
@@ -113,19 +111,19 @@ def steps(
     asks: Exchange, nodes: Statuses, clients: Statuses, lists_store: bool, wait_s: float = 0.0
 ) -> Steps[Survey]:
     """Complete a round of statuses. lists_store: also find what only silent boards declare."""
-    if not leader_among(nodes, asks.short_statuses) and (late := silent_leaders(nodes)):
+    if not leader_among(nodes, parsed(asks.short_statuses)) and (late := silent_leaders(nodes)):
         # The leader is slow, or it has died and the others have elected another meanwhile.
         deadline = asks.now() + REPEAT_S
-        nodes = {**nodes, **(yield from operations.statuses(asks, {*nodes, *late}, deadline))}
+        nodes = yield from _updated(asks, nodes, {*nodes, *late}, deadline)
     membership, others = None, unlisted(asks.cluster, nodes)
     if others or leader_of(nodes) and asks.cluster.nodes.keys() - nodes.keys():
         with suppress(ClusterError):
             membership = yield from operations.members(asks)  # This finds the others' addresses.
             if others:
                 deadline = asks.now() + (wait_s or asks.timeout)
-                nodes = {**nodes, **(yield from operations.statuses(asks, others, deadline))}
+                nodes = yield from _updated(asks, nodes, others, deadline)
     nodes = yield from _at_one_index(asks, nodes)
-    busy = {node: short for node, short in asks.short_statuses.items() if node not in nodes}
+    busy = {node: short for node, short in parsed(asks.short_statuses).items() if node not in nodes}
     expected = client_boards.expected(asks.cluster)
     found = Survey(asks.cluster, nodes, busy, clients, expected, membership, records=None)
     if found.leader:
@@ -134,13 +132,21 @@ def steps(
     return found
 
 
+def _updated(
+    asks: Exchange, nodes: Statuses, ids: Iterable[int], deadline: float
+) -> Steps[Statuses]:
+    """Return `nodes` with the statuses that the nodes with those ids send now."""
+    return {**nodes, **parsed((yield from operations.statuses(asks, ids, deadline)))}
+
+
 def _at_one_index(asks: Exchange, nodes: Statuses) -> Steps[Statuses]:
     """Repeat the round while writes keep the nodes' checksums from being compared."""
     deadline = asks.now() + REPEAT_S
     for _ in range(summaries.CHECKSUM_ROUNDS - 1):
-        if summaries.are_compared(rightful(nodes).values()) or asks.now() >= deadline:
+        fields = [status.fields for status in rightful(nodes).values()]
+        if summaries.are_compared(fields) or asks.now() >= deadline:
             break
-        nodes = {**nodes, **(yield from operations.statuses(asks, nodes, deadline))}
+        nodes = yield from _updated(asks, nodes, nodes, deadline)
     return nodes
 
 
@@ -158,5 +164,5 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
     for name in [*found.locks, *found.old_holders]:
         holds = yield from operations.get(asks, hold_format.hold_key(name.encode()), 0)
         found.holds[name] = schedules.holds(holds)
-    if lists_store or any("readings" in status for status in found.boards.values()):
+    if lists_store or any(status.has_readings for status in found.boards.values()):
         found.readings = yield from readings.read(asks, found.boards)

@@ -4,9 +4,9 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
 
 from host_tools.client import Client, NotCommitted
+from host_tools.client.status import Status, parsed
 from host_tools.config import zone_data
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards
@@ -34,7 +34,7 @@ class Reading:
         return (self.set_at or 0) >= since and abs(self.ahead_s or 0) <= TOLERANCE_S
 
 
-def node_statuses(client: Client) -> dict[int, dict[str, Any]]:
+def node_statuses(client: Client) -> dict[int, Status]:
     """Wait only briefly for nodes that are down, unless all seem to be. Raises NotCommitted."""
     timeout, deadline = client.timeout, time.monotonic() + client.timeout
     client.timeout = min(timeout, STATUS_S)
@@ -44,7 +44,7 @@ def node_statuses(client: Client) -> dict[int, dict[str, Any]]:
                 raise NotCommitted(f"no node answers: {client.advice}")
     finally:
         client.timeout = timeout
-    return statuses
+    return parsed(statuses)
 
 
 def read(client: Client) -> dict[int, Reading | None]:
@@ -57,16 +57,15 @@ def read(client: Client) -> dict[int, Reading | None]:
     return _readings(nodes, max(started, now - STATUS_S)) | _readings(awake, now)
 
 
-def _readings(statuses: Mapping[int, Any], now: float) -> dict[int, Reading | None]:
+def _readings(statuses: Mapping[int, Status | None], now: float) -> dict[int, Reading | None]:
     found: dict[int, Reading | None] = {}
     for board, status in statuses.items():
-        match status:
-            case None:
-                found[board] = None
-            case {"clock": [utc, set_at, source, *_]}:
-                found[board] = Reading(utc, set_at, source, utc - int(now))
-            case {"clock": None}:
-                found[board] = Reading()
+        if status is None:
+            found[board] = None
+        elif own := status.clock:
+            found[board] = Reading(own.utc, own.set_at, own.source, own.utc - int(now))
+        elif status.keeps_time:
+            found[board] = Reading()
     return found
 
 

@@ -3,13 +3,12 @@
 # mypy: allow-untyped-calls
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import asdict, dataclass
 
 from host_tools.client import schedules
 from host_tools.client.busy import detailed, newest
-from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of, leader_of, members_of, parsed, rightful
+from host_tools.client.overview import foreign_of, leader_of, members_of, rightful
+from host_tools.client.status import AnyStatuses, Members, Statuses, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.ops.problems import PHRASES
@@ -28,12 +27,12 @@ class Verdict:
 
 
 def judge(
-    nodes: Statuses,
-    clients: Statuses,
+    nodes: AnyStatuses,
+    clients: AnyStatuses,
     expected: Collection[int],
     records: Mapping[bytes, bytes] | None,
     misfits: Collection[str] = (),
-    busy: Statuses | None = None,
+    busy: AnyStatuses | None = None,
     listed: Collection[int] = (),
     more: Collection[tuple[str, str]] = (),
     voters: Collection[int] = (),
@@ -44,8 +43,8 @@ def judge(
     of sleeping boards. busy: a client's `short_statuses`. listed: the nodes of cluster.toml.
     more: the problems that only the host can find. voters: those of cluster.toml.
     """
-    busy = busy or {}
-    leader, boards = leader_among(nodes, busy), parsed({**nodes, **clients})
+    whole, short = parsed(nodes), parsed(busy or {})
+    leader, boards = leader_among(whole, short), whole | parsed(clients)
     runs = None
     if records is not None:
         runs = {
@@ -54,11 +53,11 @@ def judge(
     summaries = {board: status.summary for board, status in boards.items()}
     summaries |= dict.fromkeys(foreign_of(nodes), summary_rules.Summary("foreign"))
     summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
-    for node, short in busy.items():
-        fault = "damaged" if short.get("doubt") else "busy"
-        summaries.setdefault(node, summary_rules.Summary(fault, short["leader"]))
-    last = max((status["last"] for status in rightful(nodes).values()), default=0)
-    members = members_among(nodes, busy, listed)
+    for node, status in short.items():
+        fault = "damaged" if status.recovery_index else "busy"
+        summaries.setdefault(node, summary_rules.Summary(fault, status.leader))
+    last = max((status.last_index for status in rightful(whole).values()), default=0)
+    members = asdict(members_among(whole, short, listed))
     found = rules.judge(members, leader, last, summaries, runs, expected, voters if nodes else ())
     if more:
         before, problems = _sentence(found["problems"]), [*found["problems"], *more]
@@ -75,16 +74,20 @@ def _sentence(problems: list[tuple[str, str]]) -> str:
 
 def leader_among(nodes: Statuses, busy: Statuses) -> int:
     """The leader, even if it is too busy to send its status; 0: none."""
-    without_term = (node for node, short in busy.items() if short == {"leader": node})
+    without_term = (
+        node for node, short in busy.items() if not short.has_role and short.leader == node
+    )
     return leader_of({**detailed(busy), **nodes}) or min(without_term, default=0)
 
 
-def members_among(nodes: Statuses, busy: Statuses, listed: Collection[int]) -> dict[str, Any]:
+def members_among(nodes: Statuses, busy: Statuses, listed: Collection[int]) -> Members:
     """As `members_of`. If only busy nodes reply, the voters are theirs, or else `listed`."""
-    voters = newest(busy).get("voters", sorted(listed))
-    return members_of(nodes) | ({"voters": voters} if busy and not nodes else {})
+    if nodes or not busy:
+        return members_of(nodes)
+    voters = newest(busy).short_voters
+    return Members(voters=sorted(listed) if voters is None else voters)
 
 
 def unlisted(cluster: Cluster, statuses: Statuses) -> set[int]:
     """The members that cluster.toml lacks, and that have sent no status."""
-    return set(rules.member_ids(members_of(statuses))) - cluster.nodes.keys() - statuses.keys()
+    return members_of(statuses).ids - cluster.nodes.keys() - statuses.keys()

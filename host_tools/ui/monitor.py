@@ -18,7 +18,7 @@ from rich.console import Console, Group
 from rich.text import Text
 
 from host_tools import compat
-from host_tools.client.status import leader_of
+from host_tools.client.overview import leader_of
 from host_tools.device import app_failures, event_words, healing, ports
 from host_tools.device.log_parser import Item, LogParser
 from host_tools.device.probe import ENTER

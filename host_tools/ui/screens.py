@@ -12,6 +12,7 @@ from rich.live import Live
 from rich.text import Text
 
 from host_tools import compat
+from host_tools.client.status import Statuses
 from host_tools.config.cluster import Cluster
 from host_tools.local.demo import Result
 from host_tools.local.elections import Line
@@ -48,7 +49,7 @@ class Lines:
         with self._lock:
             print(flush=True)
 
-    def show(self, statuses: dict[int, dict[str, Any]], result: Result) -> None:
+    def show(self, statuses: Statuses, result: Result) -> None:
         """Only a terminal has room for what changes all the time."""
 
     def wants_to_quit(self) -> bool:
@@ -117,7 +118,7 @@ class Terminal(Screenful):
         self._cluster = cluster
         self._title = title
         self._start = time.monotonic()
-        self._shown: tuple[dict[int, dict[str, Any]], Result] = ({}, Result())
+        self._shown: tuple[Statuses, Result] = ({}, Result())
         self._keyboard = Keyboard()
         self._quit = False
 
@@ -139,7 +140,7 @@ class Terminal(Screenful):
     def new_paragraph(self) -> None:
         self.add(Text(), Text())
 
-    def show(self, statuses: dict[int, dict[str, Any]], result: Result) -> None:
+    def show(self, statuses: Statuses, result: Result) -> None:
         self._shown = statuses, result
         self.refresh()
 

@@ -8,9 +8,11 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from host_tools.client.status import Wear, members_of, wear
+from host_tools.client.overview import members_of
+from host_tools.client.status import NO_STATUS, Members, Status, Statuses
+from host_tools.client.wear import Wear, wear
 from host_tools.config.cluster import Cluster
-from host_tools.raftlib import LEARNER, OUT, verdict
+from host_tools.raftlib import LEARNER, OUT
 from host_tools.text import UNTOLD, duration, link, size
 
 PIPE_WIDTH = 120  # where there is no terminal that has one
@@ -61,29 +63,27 @@ def console() -> Console:
 
 def table(
     cluster: Cluster,
-    statuses: Mapping[int, Mapping[str, Any]],
+    statuses: Statuses,
     absent: str,
-    busy: Mapping[int, Mapping[str, Any]] | None = None,
+    busy: Statuses | None = None,
 ) -> Table:
     """One line per node. absent: the role of one that doesn't answer. busy: short statuses."""
     busy = busy or {}
     names = ("node", "role", "term", "leader", "commit", "applied", "last", "flash", "up")
-    has_marks = any(status.get("deployed") for status in statuses.values())  # of boards
+    has_marks = any(status.mark for status in statuses.values())  # of boards
     more = ["interpreter", "version"] + ["deployed"] * has_marks
-    links = ["link"] if any(map(link, statuses.values())) else []
+    links = ["link"] if any(link(status.fields) for status in statuses.values()) else []
     made = plain_table(*names, *more, *links, left=("role", *more, *links))
-    for node in sorted(
-        {*cluster.nodes, *statuses, *busy, *verdict.member_ids(members_of(statuses))}
-    ):
+    for node in sorted({*cluster.nodes, *statuses, *busy, *members_of(statuses).ids}):
         status = statuses.get(node)
-        if status is None and "role" in (own := busy.get(node, {})):
-            made.add_row(str(node), f"{own['role']}, {BUSY}", *_progress(own), style="yellow")
+        if status is None and (own := busy.get(node, NO_STATUS)).has_role:
+            made.add_row(str(node), f"{own.role}, {BUSY}", *_progress(own), style="yellow")
         elif status is None:
             made.add_row(str(node), BUSY if node in busy else absent, style="red")
         else:
             role = _role(status, members_of(statuses))
-            mark = [str(status.get("deployed", "")).partition(".")[0]] if has_marks else []
-            mark += [link(status)] if links else []
+            mark = [status.mark.partition(".")[0]] if has_marks else []
+            mark += [link(status.fields)] if links else []
             made.add_row(*_cells(status, role), *mark, style=ROLE_STYLES.get(role))
     return made
 
@@ -106,7 +106,7 @@ def _without(made: Table, name: str) -> Table:
     return new
 
 
-def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | None]) -> Table:
+def client_table(cluster: Cluster, statuses: Mapping[int, Status | None]) -> Table:
     """One line per client board; the status of one that doesn't answer is None."""
     left = "role", "app", "state", "deployed"
     made = plain_table("client", *left[:3], "leader", "heap", "up", "deployed", left=left)
@@ -115,9 +115,9 @@ def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | No
         cells = str(number), client.role, Text(cluster.app_of(client).get("name", UNTOLD))
         if status:
             made.add_row(
-                *cells, "awake", str(status["leader"] or UNTOLD),
-                UNTOLD if status["heap_free"] is None else size(status["heap_free"]),  # CPython
-                duration(status["uptime_ms"]), status["deployed"].partition(".")[0],
+                *cells, "awake", str(status.leader or UNTOLD),
+                UNTOLD if status.heap_free is None else size(status.heap_free),  # CPython
+                duration(status.uptime_ms), status.mark.partition(".")[0],
             )  # fmt: skip
         elif client.sleeps:
             made.add_row(*cells, "sleeps")
@@ -128,7 +128,7 @@ def client_table(cluster: Cluster, statuses: Mapping[int, Mapping[str, Any] | No
 
 def flash_table(
     cluster: Cluster,
-    statuses: Mapping[int, Mapping[str, Any]],
+    statuses: Statuses,
     absent: str,
     busy: Container[int] = (),
 ) -> Table:
@@ -192,29 +192,30 @@ def plain_table(*names: str, left: Sequence[str] = ()) -> Table:
     return made
 
 
-def _role(status: Mapping[str, Any], members: Mapping[str, Any]) -> str:
+def _role(status: Status, members: Members) -> str:
     """What it does; of one without a vote, whether it is to have one."""
-    if status["role"] == LEARNER and not status["doubt"]:
-        node = status["node"]
-        return next((role for role in ("standby", "dead") if node in members[role]), LEARNER)
-    return str(status["role"])
+    if status.role == LEARNER and not status.recovery_index:
+        if status.node in members.standby:
+            return "standby"
+        return "dead" if status.node in members.dead else LEARNER
+    return status.role
 
 
-def _progress(status: Mapping[str, Any]) -> list[str]:
-    indexes = [str(status[name]) for name in ("commit", "applied", "last")]
-    return [str(status["term"]), str(status["leader"] or "-"), *indexes]
+def _progress(status: Status) -> list[str]:
+    indexes = [str(index) for index in (status.commit, status.applied, status.last_index)]
+    return [str(status.term), str(status.leader or "-"), *indexes]
 
 
-def _cells(status: Mapping[str, Any], role: str) -> list[str]:
-    flash = status["flash"]
+def _cells(status: Status, role: str) -> list[str]:
+    flash = status.flash
     return [
-        str(status["node"]),
+        str(status.node),
         role,
         *_progress(status),
-        f"{100 * flash['used'] / flash['sectors']:.0f}%",
-        duration(status["uptime_ms"]),
-        status["interpreter"],
-        status.get("version", UNTOLD),
+        f"{100 * flash.used_sectors / flash.sectors:.0f}%",
+        duration(status.uptime_ms),
+        status.interpreter,
+        UNTOLD if status.version is None else status.version,
     ]
 
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from host_tools.client import Client, ClusterError
-from host_tools.client.status import usage_of
+from host_tools.client.overview import usage_of
 from host_tools.config import cluster
 from host_tools.config.model import BOTH, WIFI
 from host_tools.device import heaps

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from host_tools.client import Client, NotCommitted
-from host_tools.client.status import members_of
+from host_tools.client.overview import members_of
 from host_tools.config.cluster import Cluster
 from tests.cluster.network import Network, recorded
 from tests.support.clusters import free_cluster
@@ -41,7 +41,7 @@ def wait_for_leader(client: Client) -> int:
 def wait_for_voters(client: Client) -> None:
     """Until whoever was added has all that it missed, and votes."""
     end = time.monotonic() + PATIENCE_S
-    while len(members_of(client.statuses())["voters"]) < NODES:
+    while len(members_of(client.statuses()).voters) < NODES:
         assert time.monotonic() < end, f"not all are voters within {PATIENCE_S:g} s"
         time.sleep(LOOK_S)
 

@@ -4,6 +4,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from host_tools.client import Unknown
+from host_tools.client.status import parsed
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import CLIENT_PORT, PORT
 from host_tools.folders import FIRMWARE
@@ -62,7 +63,7 @@ class Site:
     def report(self):
         """(the verdict's problems, the advice), once all nodes have had the time to meet."""
         self.simulation.run(6)
-        statuses = self.client.statuses()
+        statuses = parsed(self.client.statuses())
         troubles = *foundings.troubles(statuses), majority.missing(statuses, {})
         advice = "\n".join(trouble.line for trouble in troubles if trouble)
         return verdict.judge(statuses, {}, (), {}).problems, advice

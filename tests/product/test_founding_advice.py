@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from host_tools.client import NotCommitted, Unknown, schedules
+from host_tools.client.status import Status, parsed
 from host_tools.ops import doctor, findings, foundings, health, majority
 from host_tools.ops.deploy import network
 from host_tools.ops.deploy.outcome import DeployError
@@ -18,7 +19,7 @@ from tests.product.test_foundings import begin_afresh, grow
 
 def remedy_of(site):
     site.simulation.run(6)
-    return majority.missing(site.client.statuses(), {}).remedy
+    return majority.missing(parsed(site.client.statuses()), {}).remedy
 
 
 def wipe(site, *ids):
@@ -93,7 +94,7 @@ def test_an_absent_voter_is_named_before_a_foreign_one():
 def test_two_foundings_that_both_lead_are_reported_as_urgent():
     with site_of(3, joining=(2, 3)) as site:
         outdated = grow(site)
-        assert not foundings.two_leaders(site.client.statuses())
+        assert not foundings.two_leaders(parsed(site.client.statuses()))
         site.stop(2, 3)
         site.erase(1)
         site.join(1, config=outdated)
@@ -137,8 +138,11 @@ def test_nothing_that_a_foreign_node_reports_is_taken_for_the_clusters():
             site.client.local("mode", 3)
     statuses[3] |= {"jobs": {"pump": ["running", 1, ""]}, "silent": {"1": 10**6}}
     statuses[1]["silent"] = {"3": 10**6}
+    statuses = parsed(statuses)
     boards = [doctor.as_told(cluster.nodes[id], statuses[id], Path()) for id in statuses]
-    reached = Reached(statuses[3] | {"deployed": "mark"}, cluster, (), is_foreign=True)
+    reached = Reached(
+        Status(statuses[3].fields | {"deployed": "mark"}), cluster, (), is_foreign=True
+    )
 
     found = doctor.findings(boards, [], None, {}, Survey(cluster, statuses))
 

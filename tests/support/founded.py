@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from host_tools.client import Client
-from host_tools.client.status import all_trusted
+from host_tools.client.overview import all_trusted
 from tests.support.waiting import until
 
 

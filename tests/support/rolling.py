@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from host_tools.client import Client
-from host_tools.client.status import all_trusted
+from host_tools.client.overview import all_trusted
 from host_tools.config.cluster import Cluster
 from host_tools.local.load import Load
 from host_tools.local.supervisor import Processes

@@ -17,7 +17,8 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
-from host_tools.client import Client, jobs
+from host_tools.client import Client
+from host_tools.client.status import parsed
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
 from host_tools.ops import fencing, foundings, pauses
@@ -49,7 +50,7 @@ def export(prefix: str, output: str, cluster_file: Path, timeout: float) -> None
     """
     with connected(cluster_file, timeout) as client:
         contents = exported(client, os.fsencode(prefix))
-        if advice := foundings.two_leaders(client.statuses()):
+        if advice := foundings.two_leaders(parsed(client.statuses())):
             raise Failure(f"nothing was written, because {advice}", NOT_COMMITTED)
     if not contents.entries and prefix:
         answer_no(
@@ -189,7 +190,8 @@ def _report_pauses(client: Client, plan: Import) -> None:
         click.echo(
             f"{name} stays paused {pauses.words(value)}: the file's pause is shorter.", err=True
         )
-    if plan.pauses and any(map(jobs.lacks_holds, client.statuses([client.leader]).values())):
+    of_leader = parsed(client.statuses([client.leader])) if plan.pauses else {}
+    if any(status.lacks_holds for status in of_leader.values()):
         click.echo(
             "A version before 0.5.0 obeys only the pause of a schedule that it has started: "
             "check `raftctl jobs` once the app runs.",

@@ -1,7 +1,7 @@
 """`raftctl recover`"""
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +17,8 @@ from host_tools.cli.options import (
 )
 from host_tools.client import Client, Refused, Unknown
 from host_tools.client.membership import Membership
-from host_tools.client.status import leader_of
+from host_tools.client.overview import leader_of
+from host_tools.client.status import Status, Statuses, parsed
 from host_tools.config import edit, keys
 from host_tools.ops import foundings, key_rotation, majority, quorum
 from host_tools.ops.problems import problem
@@ -28,8 +29,6 @@ from host_tools.ui import tables
 
 LEAD_S = 10.0
 LOOK_S = 0.1
-
-Statuses = Mapping[int, Mapping[str, Any]]
 
 
 @click.command()
@@ -51,7 +50,7 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
     with connected(cluster_file, timeout) as client:
         told = client.members()
         _check_unled(told.leader)
-        statuses = client.statuses()
+        statuses = parsed(client.statuses())
         _check_unled(leader_of(statuses))
         if client.busy_nodes:  # They would be left out.
             raise Failure(problem(f"node {min(client.busy_nodes)}", "busy").line, NOT_COMMITTED)
@@ -79,7 +78,7 @@ def recover(cluster_file: Path, yes: bool, timeout: float) -> None:
     click.echo("The cluster has another key, which those left out don't have. Now")
     for line in key_rotation.restart(survivors, client.cluster, at_once=True):
         click.echo(f"  {line}")
-    if any("deployed" not in statuses[node] for node in survivors):
+    if not all(statuses[node].is_deployed for node in survivors):
         click.echo(NEW_KEY)
     click.echo("Until then raftctl can't reach them.")
 
@@ -114,9 +113,9 @@ def _check_majority(statuses: Statuses, told: Membership) -> None:
         raise Failure(f"no voter answers: {remedy}", NOT_POSSIBLE)
 
 
-def _log(status: Mapping[str, Any]) -> tuple[bool, int, int]:
+def _log(status: Status) -> tuple[bool, int, int]:
     """How far its log reaches, if it can be trusted: the more, the better (Raft paper, 5.4.1)."""
-    return not status["doubt"], status["last_term"], status["last"]
+    return not status.recovery_index, status.last_term, status.last_index
 
 
 def _table(statuses: Statuses, survivors: Sequence[int], best: int) -> Any:
@@ -124,7 +123,7 @@ def _table(statuses: Statuses, survivors: Sequence[int], best: int) -> Any:
     for node in survivors:
         status = statuses[node]
         made.add_row(
-            str(node), str(status["last"]), str(status["last_term"]), str(status["commit"]),
+            str(node), str(status.last_index), str(status.last_term), str(status.commit),
             style="bold" if node == best else None,
         )  # fmt: skip
     return made

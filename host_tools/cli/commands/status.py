@@ -18,7 +18,13 @@ from host_tools.cli.options import (
     json_option,
 )
 from host_tools.client import Client, schedules
-from host_tools.client.status import wear
+from host_tools.client.status import (
+    NO_STATUS,
+    Fields,
+    Status,
+    parsed,
+)
+from host_tools.client.wear import wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import search
 from host_tools.device.crash_record import CRASHES
@@ -71,7 +77,7 @@ def status(
     timeout = timeout or (TIMEOUT_S if check else WAIT_S)
     with connected(cluster_file, timeout) as client:
         if flash:
-            found = client._run(survey.steps(client._asks, client.statuses(), {}, False))
+            found = client._run(survey.steps(client._asks, parsed(client.statuses()), {}, False))
         else:
             found = survey.take(client, timeout)
         if not (flash or check or as_json):
@@ -79,12 +85,14 @@ def status(
     cluster, verdict = found.cluster, found.verdict
     clients = {} if flash else {board: found.clients.get(board) for board in cluster.clients}
     if as_json:
-        shown = {n: dataclasses.asdict(wear(s)) if flash else s for n, s in found.nodes.items()}
+        shown = {
+            n: dataclasses.asdict(wear(s)) if flash else s.fields for n, s in found.nodes.items()
+        }
         whole: dict[str, Any] = {"cluster": cluster.name, "leader": found.leader or None}
         whole["nodes"] = {str(node): shown.get(node) for node in sorted(cluster.nodes)}
-        whole |= {"busy": found.busy} if found.busy else {}
+        whole |= {"busy": _as_sent(found.busy)} if found.busy else {}
         whole |= {} if flash else {"health": dataclasses.asdict(verdict)}
-        click.echo(json.dumps(whole | ({"clients": clients} if clients else {})))
+        click.echo(json.dumps(whole | ({"clients": _as_sent(clients)} if clients else {})))
     elif not check:
         _show(found, clients, flash)
     elif verdict.healthy:
@@ -96,7 +104,11 @@ def status(
         raise Failure(f"{verdict.text} `raftctl status` shows more.", NEGATIVE)
 
 
-def _show(found: Survey, clients: Mapping[int, Mapping[str, Any] | None], flash: bool) -> None:
+def _as_sent(statuses: Mapping[int, Status | None]) -> dict[int, Fields | None]:
+    return {board: None if one is None else one.fields for board, one in statuses.items()}
+
+
+def _show(found: Survey, clients: Mapping[int, Status | None], flash: bool) -> None:
     if not flash:
         click.echo(found.verdict.text)
     console, table_of = tables.console(), tables.flash_table if flash else tables.table
@@ -121,9 +133,9 @@ def _lines(found: Survey, flash: bool) -> Iterator[str]:
             yield f"job {job.name}: {schedules.REMARKS[job.problem]}"
     if found.readings:
         yield "readings: " + "; ".join(f"{one.name}: {one.shown}" for one in found.readings)
-    clocks = [status["clock"] for status in found.boards.values() if "clock" in status]
+    clocks = [status.clock for status in found.boards.values() if status.keeps_time]
     if known := [clock for clock in clocks if clock]:
-        utc, _, source, *_ = max(known, key=lambda clock: clock[1])
+        utc, _, source = max(known, key=lambda clock: clock.set_at)
         rest = "; not every board knows it yet: see `raftctl time`" * (len(known) < len(clocks))
         yield f"time of day: {time_of_day.shown(cluster, utc)}, from {source}{rest}"
     if not flash:
@@ -142,7 +154,7 @@ def _require_service(found: Survey, client: Client) -> None:
         if ("cluster", "slow") in found.verdict.problems:
             raise Failure(problem("cluster", "slow").line, NOT_COMMITTED)
         raise Failure("no leader: try again in a moment", NOT_COMMITTED)
-    if found.nodes.get(leader, {}).get("overfull"):
+    if found.nodes.get(leader, NO_STATUS).is_overfull:
         raise Failure(f"node {leader} leads, and is overfull: it answers no client", NOT_COMMITTED)
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Collection, Iterable
 
-from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.ops import board_plan, remote_logs
 from host_tools.ops.deploy import network, plan, regressions
@@ -49,7 +48,7 @@ class Baseline:
             job = board.job
             board.old = statuses.get(job.member.id, board.old)
             if job.reached and not (board.old or job.reached.is_busy):
-                board.old = Status.parse(job.reached.status)
+                board.old = job.reached.status
             is_busy = (
                 job.member.id in alive - statuses.keys() or job.reached and job.reached.is_busy
             )
@@ -82,7 +81,7 @@ class Baseline:
             return False
         if any(problem.type in ("app_failed", "disabled") for problem in board.before):
             return False  # How much heap it took is unknown, and its fix has to go through.
-        if self.is_suspect(job) or old and old.get("source") not in (None, job.config["source"]):
+        if self.is_suspect(job) or old and old.source_id not in (None, job.config["source"]):
             return True
         kept = board_plan.load(self._cluster.folder, job.member.id)
         inputs = board_plan.inputs(plan.built(job.config, job.project), job.config["board"])

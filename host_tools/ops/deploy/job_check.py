@@ -29,9 +29,9 @@ class JobTracker:
     def observe(self, statuses: Mapping[int, Status], client: Client, now: float) -> None:
         running = set()
         for board, status in statuses.items():
-            if status["role"] == "leader" and status["commit"] - status["applied"] <= quorum.CLOSE:
+            if status.role == "leader" and status.commit - status.applied <= quorum.CLOSE:
                 running.add((LEADING, board))
-            for name in status.jobs.keys() - status.get("locks", ()):
+            for name in status.jobs_with_function:
                 self.untried.add(name)
                 if status.jobs[name].is_schedule:
                     self._records.setdefault(name)
@@ -40,7 +40,7 @@ class JobTracker:
         self._running_since = {key: self._running_since.get(key, now) for key in running}
         self._tried |= {key[0] for key in running if now - self._running_since[key] >= RUN_S}
         self.is_under_way = any(name in self.untried - self._tried for name, _ in running)
-        if any(status.get("leader") for status in statuses.values()):
+        if any(status.has_leader for status in statuses.values()):
             with suppress(ClusterError):
                 self._read_store(statuses, client)
         self.untried -= self._tried

@@ -29,8 +29,6 @@ POLL_S = 0.4
 SILENT_S = 60.0  # A board that was reset by its watchdog is back by then.
 BUSY_S = 30.0  # A snapshot or a trial may take the heap for a status for so long.
 START_S = 20.0  # for a transfer of leadership, or for the lock of a restarted board to expire
-# A board doesn't announce these on trial, and the owner's next command may depend on them.
-ANNOUNCED = "keys", "room", "version"
 
 
 class Judge:
@@ -63,8 +61,7 @@ class Judge:
     def rank(self, job: Job) -> tuple[bool, ...]:
         """A board that needs a correction goes first, and then those that can show every fault."""
         board = self._before.board(job)
-        active = board.old.get("active", {}).values() if board.old else ()
-        is_in_run = any(left_s for _, left_s in active)  # It can finish that meanwhile.
+        is_in_run = bool(board.old and board.old.is_in_run)  # It can finish that meanwhile.
         return not self._before.is_suspect(job), bool(board.before), is_in_run
 
     def excused(self, job: Job) -> list[str]:
@@ -99,7 +96,7 @@ class Judge:
                 self._before.board(job).old,
                 [b.latest for b in self._watched.values() if b.latest],
             )
-        if job.member.sleeps or not old or any(old.get(k) != status.get(k) for k in ANNOUNCED):
+        if job.member.sleeps or not old or old.announced != status.announced:
             return False
         return any(can_stand_in(other, status) for other in sound)
 
@@ -138,7 +135,7 @@ class Judge:
             status = self._boards[node].latest
             if not status or LEADING not in tracker.untried or time.monotonic() > end:
                 return False
-            if status["role"] != "leader":  # A transfer can time out, and an election can undo it.
+            if status.role != "leader":  # A transfer can time out, and an election can undo it.
                 quorum.hand_over(self._cluster.path, node)
             return True
 
@@ -220,10 +217,10 @@ class Judge:
         if not status:
             return self._awaited_status(board, now) if is_alive else ""
         board.busy_since = None
-        if job.is_on_trial and ("gone_back" in status or status.get("deployed") != job.mark):
+        if job.is_on_trial and (status.has_rolled_back or status.mark != job.mark):
             raise job.roll_back(network.why_rolled_back(board.places, job.config, job.project))
         board.first = board.first or status
-        job.is_on_trial &= "trial" in status
+        job.is_on_trial &= status.is_on_trial
         if problem := next(iter(board.new_problems(status, self._before.problems())), None):
             raise job.fail(board.traceback(status, problem) or board.sentence(problem))
         if name := self._awaited_sample(board, status, now):

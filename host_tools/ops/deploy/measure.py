@@ -2,10 +2,9 @@
 
 # mypy: allow-untyped-calls
 
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
+from host_tools.client.status import Status
 from host_tools.config import boards
 from host_tools.config.boards import NO_PSRAM, NODE_STATE_KB, OCTAL, PSRAM_BYTES
 from host_tools.config.cluster import Cluster, Member, flash_kb_needed
@@ -70,7 +69,7 @@ def measure(repl: Repl, facts: Facts, described: Cluster, member: Member, force:
             raise DeployError(f"{repl.port} has less memory than before; {e}") from e
 
 
-def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, Any]) -> None:
+def note_memory(described: Cluster, member: Member, seen: Asked | Status) -> None:
     """Record the PSRAM, released memory and capacity of a board, by cable or from its status.
 
     Raises DeployError, FileError.
@@ -80,8 +79,8 @@ def note_memory(described: Cluster, member: Member, seen: Asked | Mapping[str, A
         variant = boards.SPIRAM_OCT if seen.psram == (OCTAL,) else ""
         is_released = bool(seen.is_released)
     else:
-        has_psram, variant = (seen.get("heap_free") or 0) >= PSRAM_BYTES, ""
-        is_released = "released" in seen
+        has_psram, variant = (seen.heap_free or 0) >= PSRAM_BYTES, ""
+        is_released = seen.has_released_bluetooth
     before = heaps.load(described, member)
     if member.mac and is_released != before.is_released:
         _save(described, member, replace(before, is_released=is_released))

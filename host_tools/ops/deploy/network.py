@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from host_tools.client import busy
 from host_tools.client.pending import text
@@ -52,6 +52,13 @@ class Guidance:
     may_leave: Callable[[Status], bool]  # whether the board may end its trial unwatched
 
 
+class TrialEnd(NamedTuple):
+    """How a board was when the wait for its trial ended."""
+
+    heap: Heap | None  # None if the board hasn't reported it
+    is_on_trial: bool = False
+
+
 class GoneBack(Exception):
     """The new version has failed there, and the one before runs again."""
 
@@ -62,11 +69,10 @@ def await_trial(
     mark: str,
     switched: float,
     may_leave: Callable[[Status], bool] = lambda status: False,
-) -> dict[str, Any]:
-    """Wait until the node has accepted the version of that mark, or `may_leave`; its status then.
+) -> TrialEnd:
+    """Wait until the node has accepted the version of that mark, or `may_leave`.
 
     places: where it may be. switched: when it was told to start that one (s).
-    Of a node without the heap for a status, only `start_heap` is known.
     Raises GoneBack, UpdateError, VersionInDoubt.
     """
     was_busy = False
@@ -79,17 +85,17 @@ def await_trial(
                     was_busy = was_busy or node in asks.busy_nodes
                     facts = _facts(asks, node)
                     if facts.get("deployed") == mark and facts["state"] == GOOD:
-                        return {"start_heap": (facts["heap"], 0)} if facts["heap"] else {}
-                if status is None or status["uptime_ms"] > 1000 * passed and passed < SWITCH_S:
+                        return TrialEnd(Heap(facts["heap"], 0) if facts["heap"] else None)
+                if status is None or status.uptime_ms > 1000 * passed and passed < SWITCH_S:
                     continue  # it has yet to start anew
-                if status.get("gone_back") == mark:  # With --force, the old mark may be the same.
+                if status.rolled_back_mark == mark:  # With --force, the old mark may be the same.
                     raise GoneBack
-                if status.get("deployed") == mark and "trial" not in status:
-                    return status
-                if status.get("deployed") == mark and status["leader"] and "more" not in status:
-                    if may_leave(Status.parse(status)) and (heap := _facts(asks, node).get("heap")):
-                        return status | {"start_heap": (heap, 0)}
-                if status.get("deployed") != mark:
+                if status.mark == mark and not status.is_on_trial:
+                    return TrialEnd(Heap(*status.start_heap) if status.start_heap else None)
+                if status.mark == mark and status.leader and not status.lacks_pages:
+                    if may_leave(status) and (heap := _facts(asks, node).get("heap")):
+                        return TrialEnd(Heap(heap, 0), is_on_trial=True)
+                if status.mark != mark:
                     raise UpdateError(
                         f"node {node} has not started the new version, and goes on with what it "
                         "has: deploy again"
@@ -105,11 +111,11 @@ def await_earlier_trials(place: Cluster, boards: Iterable[int], report: Report) 
     left = set(boards)
     with suppress(OSError, FileError), Updater(place, LOOK_S) as asks:
         end = asks.now() + TRIAL_S
-        left = {board for board, status in asks.statuses(left).items() if "trial" in status}
+        left = {board for board, status in asks.statuses(left).items() if status.is_on_trial}
         while left and asks.now() < end:
             report("waiting for the last update's trial to end", None)
             asks.pause(PAUSE_S)
-            left -= {board for board, one in asks.statuses(left).items() if "trial" not in one}
+            left -= {board for board, one in asks.statuses(left).items() if not one.is_on_trial}
 
 
 def roll_back(reached: Reached, node: int, mark: str) -> bool:
@@ -169,7 +175,7 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
             f"node {node} has a firmware that can't be replaced over the network yet: plug its "
             "board in this time, and deploy again"
         )
-    if reached.is_foreign and not reached.status["leader"]:
+    if reached.is_foreign and not reached.status.leader:
         raise DeployError(
             f"node {node} has the log of another founding, so it would find no leader and roll "
             "the update back: `raftctl status` shows what to do"
@@ -263,13 +269,12 @@ def deploy(
             switched = transfer.switch(mark)
         sent = tuple(path for path in transfer.sent if path != EXCUSED)
         report("trying the new version", None)
-        status = await_trial(reached.places, node, mark, switched, guidance.may_leave)
+        end = await_trial(reached.places, node, mark, switched, guidance.may_leave)
     except GoneBack:
         return Deployed(sent, (), True, "", why_rolled_back(reached.places, config, folder))
     except UpdateError as e:
         raise DeployError(str(e)) from e
-    heap = Heap(*status["start_heap"]) if "start_heap" in status else None
-    return Deployed(sent, (), True, "", heap=heap, mark=mark, is_on_trial="trial" in status)
+    return Deployed(sent, (), True, "", heap=end.heap, mark=mark, is_on_trial=end.is_on_trial)
 
 
 def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) -> bool:
@@ -280,12 +285,12 @@ def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) ->
 
     def is_idle(for_s: int) -> bool:
         status = asks.statuses([node]).get(node)
-        if not status or "more" in status or status.get("cause") == "update":
+        if not status or status.lacks_pages or status.is_stopped_for_update:
             return False
-        held = [job for job in Status.parse(status).jobs.values() if job.state == "running"]
+        held = [job for job in status.jobs.values() if job.state == "running"]
         if any(job.due_s is not None and job.due_s < for_s for job in held):
             return False
-        return not any(is_on for is_on, _ in status.get("active", {}).values())
+        return not status.has_output_on
 
     facts = _facts(asks, node)
     if "small" not in facts or (facts["heap"] or 0) < SMALL_UPDATE_HEAP_BYTES:

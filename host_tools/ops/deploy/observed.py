@@ -5,7 +5,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from host_tools.client.status import Status, parsed
+from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.device.log_parser import UNPRINTABLE
@@ -41,27 +41,27 @@ class ObservedBoard:
     def new_problems(self, status: Status, anywhere: list[Problem]) -> list[Problem]:
         """`anywhere` lists the problems that any board had before the deployment."""
         found, own = regressions.problems(status), self.before
-        if self.old and "app" not in self.old:  # Up to 0.5.0, a status names no sensors.
+        if self.old and not self.old.names_sensors:
             own = own | {problem for problem in found if problem.type == "silent"}
-        if not (self.old and "source" in self.old):  # Up to 0.6.0, it names no task that has ended.
+        if not (self.old and self.old.names_ended_tasks):
             own = own | {problem for problem in found if problem.type == "ended"}
-        had_crashed = self.old and self.old.get("restarts")
-        if self.first and status.get("restarts", 0) > self.first.get("restarts", 0):
+        had_crashed = self.old and self.old.restarts
+        if self.first and status.restarts > self.first.restarts:
             found += [] if had_crashed else [Problem(CRASHED, regressions.APP)]
-        if found and status["role"] == "leader" and self.job.app and self.app.names("leader_only"):
+        if found and status.role == "leader" and self.job.app and self.app.names("leader_only"):
             own = own | {Problem("failing", old.name) for old in anywhere}
         return [problem for problem in found if regressions.is_new(problem, own, anywhere)]
 
     def new_sensors(self, status: Status) -> set[str]:
         """Those that an edit has added to this board, and whose first sample is due soon."""
-        if not (self.is_edited and self.old and "app" in self.old):
+        if not (self.is_edited and self.old and self.old.names_sensors):
             return set()
         added = dict(status.summary.sensors).keys() - dict(self.old.summary.sensors).keys()
         return {name for name in added if sensors.first_sample_s(self.app, name)}
 
     def traceback(self, status: Status, problem: Problem) -> str:
         """Empty unless the board's file has that of this problem: it is written once a minute."""
-        job, last = self.job, status.get("last_failure", ("", ""))
+        job, last = self.job, status.last_failure or ("", "")
         if not problem.has_error_of(Problem(RAISED, *last)):
             return ""
         known = plan.built(job.config, job.project).symbols
@@ -102,9 +102,9 @@ def fetch_statuses(wanted: Iterable[ObservedBoard]) -> tuple[dict[int, Status], 
     for place in [place for i, place in enumerate(places) if place not in places[:i]]:
         if nodes := [node for node in left.keys() - statuses.keys() if place in left[node]]:
             with suppress(OSError, FileError), Updater(place, quorum.ASK_S) as asks:
-                statuses |= parsed(asks.statuses(nodes))
+                statuses |= asks.statuses(nodes)
                 alive |= {*asks.busy_nodes, *statuses}
-    return {node: status for node, status in statuses.items() if "more" not in status}, alive
+    return {node: status for node, status in statuses.items() if not status.lacks_pages}, alive
 
 
 def can_stand_in(other: Status, status: Status) -> bool:
@@ -114,14 +114,13 @@ def can_stand_in(other: Status, status: Status) -> bool:
         for name, job in other.jobs.items()
         if job.state == "running" or job.state == "waiting" and not job.reason
     }
-    functions = [one.jobs.keys() - one.get("locks", ()) for one in (status, other)]
     return (
-        other.get("deployed") == status["deployed"]
-        and "trial" not in other
+        other.mark == status.mark
+        and not other.is_on_trial
         and not regressions.problems(other)
         and status.jobs.keys() <= ready
-        and functions[0] <= functions[1]
-        and all(output in other.get("outputs", ()) for output in status.get("outputs", ()))
+        and status.jobs_with_function <= other.jobs_with_function
+        and all(output in other.outputs for output in status.outputs)
     )
 
 

@@ -26,7 +26,7 @@ def one_by_one(
 def _is_leader(job: Job, members: Membership | None) -> bool:
     if members and members.leader:
         return members.leader == job.member.id
-    role = job.reached.status["role"] if job.reached else job.asked and job.asked.runs
+    role = job.reached.status.role if job.reached else job.asked and job.asked.runs
     return role == "leader"
 
 

@@ -3,9 +3,9 @@
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
 
 from host_tools.client import Client, ClusterError, locks
+from host_tools.client.status import NO_STATUS, Status
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.tomlfile import FileError
@@ -40,7 +40,8 @@ def survey(described: Cluster, targets: Collection[int], asked: Mapping[str, Ask
     running = [one for one in members if one.mac not in asked or asked[one.mac].takes_part]
     statuses = _statuses(described, running)
     olds = [
-        _running(described, one, asked.get(one.mac), statuses.get(one.id, {})) for one in members
+        _running(described, one, asked.get(one.mac), statuses.get(one.id, NO_STATUS))
+        for one in members
     ]
     surveyed = [replace(board, old=old) for board, old in zip(planned, olds, strict=True)]
     if any(board.old is None and board.new for board in surveyed):
@@ -76,7 +77,7 @@ def _planned(described: Cluster, member: Member, is_target: bool) -> Board:
 
 
 def _running(
-    described: Cluster, member: Member, asked: Asked | None, status: Mapping[str, Any]
+    described: Cluster, member: Member, asked: Asked | None, status: Status
 ) -> frozenset[Output] | None:
     """By its status, or else by what was deployed from this folder; None if neither says.
 
@@ -84,18 +85,18 @@ def _running(
     """
     if asked and asked.node is None and (asked.micropython or asked.runs == NOTHING):
         return frozenset()
-    mark = asked.deployed if asked else status.get("deployed", "")
-    rows = status.get("outputs") or symbols.outputs(described.path.parent, member.id, mark)
+    mark = asked.deployed if asked else status.mark
+    rows = status.outputs or symbols.outputs(described.path.parent, member.id, mark)
     return None if rows is None else frozenset(Output(*row[:3]) for row in rows)
 
 
-def _statuses(described: Cluster, members: list[Member]) -> dict[int, Mapping[str, Any]]:
+def _statuses(described: Cluster, members: list[Member]) -> dict[int, Status]:
     nodes = [member.id for member in members if not member.is_client]
     reached = ota.reach(described, nodes) if nodes else {}
-    statuses: dict[int, Mapping[str, Any]] = {id: reached[id].status for id in reached}
+    statuses = {id: reached[id].status for id in reached}
     for member in members:
         if member.is_client and not member.sleeps:
-            statuses[member.id] = client_boards.status(described, member.id) or {}
+            statuses[member.id] = client_boards.status(described, member.id) or NO_STATUS
     return statuses
 
 

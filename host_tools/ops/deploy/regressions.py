@@ -7,9 +7,10 @@ exception, by `excused`.
 
 import copy
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import asdict
 from typing import NamedTuple
 
-from host_tools.client.status import NO_MEMBERS, Status
+from host_tools.client.status import Members, Status
 from host_tools.ops.problems import PHRASES
 from host_tools.raftlib import excuses, verdict
 from host_tools.text import reason
@@ -65,7 +66,7 @@ BUSY = Problem("busy", APP)
 
 def problems(status: Status) -> list[Problem]:
     """Those of a board's problems that a version can cause."""
-    errors, found = dict([status["last_failure"]] if "last_failure" in status else []), []
+    errors, found = dict([status.last_failure] if status.last_failure else []), []
     for subject, type_ in _verdict_of(status):
         name = subject.removeprefix(SUBJECTS.get(type_, "") + " ")
         error = errors.get(name, "") if type_ in ("failing", "app_failed", "disabled") else ""
@@ -77,16 +78,16 @@ def problems(status: Status) -> list[Problem]:
         elif not (type_ in UNRELATED or type_ == "failing" and name in OF_BOARD):
             found.append(Problem(type_, name, error))
     # On trial, `last_failure` may still be that of the version before.
-    if status.get("failures") and "trial" not in status:
+    if status.failures and not status.is_on_trial:
         found += [Problem(RAISED, *one) for one in errors.items() if counts(*one)]
     return found
 
 
 def _verdict_of(status: Status) -> list[tuple[str, str]]:
     """The verdict on a cluster of that board alone, whose Raft is sound. APP names the board."""
-    summary, members = copy.copy(status.summary), NO_MEMBERS | {"voters": [1]}
+    summary, members = copy.copy(status.summary), asdict(Members(voters=[1]))
     summary.fault, summary.leader, summary.refused = "", 1, ()
-    if status.get("cause") == "update":
+    if status.is_stopped_for_update:
         summary.app_fault = ""  # It has left its app out to make room for the files.
     return [
         (APP if subject == "node 1" else subject.removesuffix(" on node 1"), type_)

@@ -24,8 +24,8 @@ from typing import Any
 
 from host_tools.client import ClusterError, address_book, busy
 from host_tools.client.membership import Membership
-from host_tools.client.settings import Statuses
-from host_tools.client.status import foreign_of
+from host_tools.client.overview import foreign_of
+from host_tools.client.status import Statuses
 from host_tools.config import boards, cluster, edit
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets
@@ -153,7 +153,7 @@ class Rollout:
         seen = {board.node for board in asked.values() if board.has_vote and board.node}
         seen |= {job.member.id for job in jobs if job.reached and job.reached.has_vote}
         voters = members.voters if members else self._cluster.voters
-        seen |= {node for node in short if node in voters and not short[node].get("doubt")}
+        seen |= {node for node in short if node in voters and not short[node].recovery_index}
         majority = order.Majority(self._cluster, seen - foreign)
 
         is_led = bool(running) and majority.voters().can_lead
@@ -190,7 +190,7 @@ class Rollout:
                 if job.member.sleeps:
                     self._reporter(job)("waiting until it wakes", None)
                 job.reached = client_boards.reach(self._cluster, job.member.id)
-            if job.reached and "trial" in job.reached.status:
+            if job.reached and job.reached.status.is_on_trial:
                 network.await_earlier_trials(
                     job.reached.described, [job.member.id], self._reporter(job)
                 )
@@ -461,8 +461,7 @@ class Rollout:
         if self._force or not (outputs := self._outputs(job)):
             return
         olds = output_survey.reported(self._cluster, job.member, reached)
-        is_out = reached.status.get("left_out") == "app" and reached.status.get("app") != "failed"
-        if olds is None and levels is None and is_out:
+        if olds is None and levels is None and reached.status.is_app_left_out:
             raise DeployError(f"it was left as it is: {output_changes.UNKNOWN_LEVELS}")
         self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels or [])])
         if olds is None:  # The survey may have relied on a stale record for the locks.

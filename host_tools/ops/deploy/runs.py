@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from host_tools.client import Client, ClusterError, schedules
 from host_tools.client.schedules import RUNNING, Job
+from host_tools.client.status import NO_STATUS
 from host_tools.config.cluster import Cluster
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import quorum
@@ -65,7 +66,7 @@ def _running(jobs: list[Job]) -> set[tuple[str, int]]:
 
 def _held_by(board: int, asks: Updater, client: Client) -> list[Job]:
     statuses = asks.statuses([board])
-    if board in asks.busy_nodes or "more" in statuses.get(board, {}):
+    if board in asks.busy_nodes or statuses.get(board, NO_STATUS).lacks_pages:
         # Only the store shows what it runs.
         held = [job for job in client.jobs() if job.holder == board and job.is_schedule]
         return [replace(job, next_in_s=_earliest_run_s(job, client)) for job in held]

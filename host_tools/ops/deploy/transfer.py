@@ -182,7 +182,7 @@ class Transfer:
         while self._asks.now() < since + BEGIN_S:
             self._asks.pause(RESTART_PAUSE_S)
             status = self._asks.statuses([self._node]).get(self._node)
-            if status and status["uptime_ms"] < 1000 * (self._asks.now() - since):
+            if status and status.uptime_ms < 1000 * (self._asks.now() - since):
                 return
 
     def _order(self, what: int, data: bytes = b"") -> bytes:

@@ -7,7 +7,8 @@ from contextlib import suppress
 from typing import Any
 
 from host_tools.aio import AsyncClient, ClusterError, Gone
-from host_tools.client.status import leader_of
+from host_tools.client.overview import leader_of
+from host_tools.client.status import Members, Status, parsed
 from host_tools.config.cluster import LOOPBACK, Cluster
 from host_tools.device import event_words
 from host_tools.device.log_parser import parse
@@ -184,7 +185,7 @@ class Stage:
             others = sorted(set(self.cluster.nodes) - self.nodes.processes.nodes)
             found = {}
             if others and not self.is_own:
-                found = await self._asking.statuses(others)
+                found = parsed(await self._asking.statuses(others))
             now = time.monotonic()
             for node, status in found.items():
                 self._heard[node] = now
@@ -213,15 +214,15 @@ class Stage:
             if advice:
                 self._on_advice(advice)
 
-    def _take_status(self, node: int, status: dict[str, Any]) -> None:
+    def _take_status(self, node: int, status: Status) -> None:
         told = TOLD[AT_ONCE:] if node in self._boards.heard else TOLD
-        state = {name: status[name] for name in told}
-        members = status["members"]
-        state["snapshot"] = status["flash"]["snapshot"]
-        if link := link_of(status):
+        state = {name: status.fields[name] for name in told}
+        members = status.members or Members()
+        state["snapshot"] = status.flash.snapshot_index
+        if link := link_of(status.fields):
             state["link"] = link
-        state["voters"] = members["voters"]
-        state["others"] = [*members["standby"], *members["learners"], *members["dead"]]
+        state["voters"] = members.voters
+        state["others"] = members.non_voters
         self._take_state(node, state)
 
     def _take_state(self, node: int, state: dict[str, Any]) -> None:

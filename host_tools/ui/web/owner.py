@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from host_tools.client import Client, ClusterError, NotCommitted, schedules, settings
+from host_tools.client.status import Status, Statuses
 from host_tools.ops import survey
 from host_tools.raftlib import setting_rules
 
@@ -82,19 +83,19 @@ class Owner:
             ),
         ]
 
-    def _board(self, board: int, status: Mapping[str, Any], idle: set[str]) -> Row:
+    def _board(self, board: int, status: Status, idle: set[str]) -> Row:
         """idle: the schedules that have no run now.
 
         A status has no levels, but the guard keeps an output off outside its lock and its runs.
         """
-        levels, reports = self._levels(board) or {}, status.get("jobs", {})
+        levels, reports = self._levels(board) or {}, status.jobs
         outputs = []
-        for pin, lock, safe in status.get("outputs", ()):
-            is_off = lock in idle or lock in reports and reports[lock][0] != "running"
+        for pin, lock, safe in status.outputs:
+            is_off = lock in idle or lock in reports and reports[lock].state != "running"
             level = levels.get(str(pin), safe if is_off else None)
             outputs.append([pin, lock, None if level is None else level != safe])
-        active = status.get("active")
-        return ["board", board, status["role"], status["leader"], outputs, reports, {}, active]
+        jobs, active = status.job_entries, status.activity
+        return ["board", board, status.role, status.leader, outputs, jobs, {}, active]
 
 
 def _absence(sleeps: bool, is_busy: bool) -> tuple[str, bool]:
@@ -116,7 +117,7 @@ def _exclusive(name: str, holds: list[int] | None) -> Row:
     return ["exclusive", name, {"paused_s": schedules.pause_left_s(paused_s)}]
 
 
-def _settings(client: Client, statuses: settings.Statuses) -> Iterator[Row]:
+def _settings(client: Client, statuses: Statuses) -> Iterator[Row]:
     recorded = client._run(settings.read(client._asks))
     for one in settings.current(client._asks, recorded, statuses):
         declaration = one.fields

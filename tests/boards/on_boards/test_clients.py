@@ -91,7 +91,7 @@ def test_clients_get_new_versions_over_the_network_and_no_node_restarts(tmp_path
         asleep = deploy(site, 21, "every_s = 30", "every_s = 4")
         site.until(lambda: int(site.told(21, "sleep")[-1]["ms"]) <= 6000)
         site.until(lambda: site.told(11, "working"))
-        status = site.do(lambda: client_boards.status(site.described, 11))
+        status = site.do(lambda: client_boards.status(site.described, 11)).fields
 
         assert (awake.problem, asleep.problem) == ("", "")
         assert "raft-node.json" in awake.written and json.dumps(status) and status["leader"]

@@ -7,7 +7,7 @@ import pytest
 
 from host_tools.cli.options import NEGATIVE, NOT_COMMITTED, NOT_POSSIBLE
 from host_tools.client import Client
-from host_tools.client.status import leader_of
+from host_tools.client.overview import leader_of
 from tests.boards.board import several
 from tests.boards.several_boards import Desk
 from tests.support.node_process import Process

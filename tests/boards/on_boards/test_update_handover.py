@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from host_tools.client import Client
+from host_tools.client.status import NO_STATUS
 from host_tools.ops import board_plan
 from host_tools.ops.deploy import network, runs
 from host_tools.ops.deploy.transfer import Transfer
@@ -112,9 +113,9 @@ def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: G
             assert not client.get("water").partition(b" ")[2].startswith(b"%d-" % node)
             client.transfer(node)  # as a higher priority would
             asks.order(node, board_requests.BEGIN)
-            status = asks.statuses([node])[node]
+            status = asks.statuses([node])[node].fields
             assert status["role"] == "follower" and "jobs" not in status
-            while "jobs" not in asks.statuses([node]).get(node, {}):
+            while not asks.statuses([node]).get(node, NO_STATUS).lists_jobs:
                 callers.sleep(5000)
 
     house.do(begin)

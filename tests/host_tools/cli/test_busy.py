@@ -10,6 +10,7 @@ import pytest
 from host_tools.bridge import discovery
 from host_tools.client import NotCommitted, Refused, snapshot
 from host_tools.client.membership import Known
+from host_tools.client.status import Status, parsed
 from host_tools.ops import capacity, jobs, majority, members, quorum, survey, verdict
 from host_tools.ops.deploy import runs
 from host_tools.ops.deploy.order import Majority
@@ -54,7 +55,8 @@ def test_schedules_are_listed_stopped_and_run_while_all_nodes_are_busy(project):
     with pytest.raises(NotCommitted, match="is busy"):
         snapshot.read(client, b"")
     leader = client.cluster.nodes[project.leader.id]
-    assert discovery.node_states(leader, client.short_statuses[leader.id])["role"] == b"leader"
+    short = Status(client.short_statuses[leader.id])
+    assert discovery.node_states(leader, short)["role"] == b"leader"
 
 
 @pytest.mark.parametrize("is_daily", [False, True])
@@ -83,7 +85,7 @@ def test_a_busy_leader_keeps_its_majority(project, count):
     client, leader = project._client, project.leader.id
     alive, dead = {1, 2, 3} - {leader}
     starve(project, [leader, alive][:count])
-    steps = survey.steps(client._asks, client.statuses([leader, dead]), {}, False)
+    steps = survey.steps(client._asks, parsed(client.statuses([leader, dead])), {}, False)
     assert client._run(steps).records
     assert quorum.voters(quorum.membership(client)).can_spare(alive)
     project.boards[dead].cut_power()
@@ -138,7 +140,7 @@ def test_remove_refuses_if_the_leader_sends_no_short_status(tmp_path):
 def follower(node, **fields):
     voters = {"index": 1, "voters": [1, 2, 3], "standby": [], "learners": [], "dead": []}
     status = {"node": node, "role": "follower", "term": 1, "leader": 1, "last": 9, "applied": 9}
-    return status | {"members": voters, "voters": [1, 2, 3]} | fields
+    return Status(status | {"members": voters, "voters": [1, 2, 3]} | fields)
 
 
 def test_a_job_that_a_busy_node_may_hold_is_not_called_abandoned():
@@ -156,7 +158,8 @@ def test_damage_counts_on_a_busy_node_too():
     first, second = (follower(node, leader=0, doubt=20) for node in (1, 2))
 
     assert "nodes 1 and 2" in majority.missing({1: first}, {2: second}).what
-    assert not majority.missing({1: first}, {2: second | {"doubt": 0}, 3: follower(3, leader=0)})
+    trusted = follower(2, leader=0, doubt=0)
+    assert not majority.missing({1: first}, {2: trusted, 3: follower(3, leader=0)})
 
 
 REPORTING = """

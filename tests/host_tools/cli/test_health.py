@@ -3,6 +3,7 @@
 import pytest
 
 from host_tools.client.membership import Known, Membership
+from host_tools.client.status import parsed
 from host_tools.ops import health, jobs
 from host_tools.raftlib import limits, messages
 from tests.host_tools.cli.running import LONG, answers_status, run
@@ -86,4 +87,5 @@ def test_a_member_without_a_status_is_named_if_it_runs_and_lags():
     progress = {1: (500, 0), 2: (100, 50), 3: (100, 60_000), 4: (499, 50)}
     nodes = {n: Known(n, "voter", 0, "", 0, 0, "probe", *progress[n]) for n in progress}
 
-    assert [t.where for t in health.unanswering({1: {}}, Membership(1, 1, nodes))] == ["node 2"]
+    found = health.unanswering(parsed({1: {}}), Membership(1, 1, nodes))
+    assert [trouble.where for trouble in found] == ["node 2"]

@@ -1,10 +1,9 @@
 """How worn a flash is, and how long it lasts: the arithmetic, and what is shown of it."""
 
-from typing import Any
-
 import pytest
 
-from host_tools.client.status import ENDURANCE, LEAST_UPTIME_MS, wear
+from host_tools.client.status import Status
+from host_tools.client.wear import ENDURANCE, LEAST_UPTIME_MS, wear
 from host_tools.text import size
 from host_tools.ui import tables
 
@@ -12,14 +11,14 @@ DAY_MS = 86_400_000
 DAYS_PER_YEAR = 365.25
 
 
-def status(uptime_ms: int = DAY_MS, **flash: int) -> dict[str, Any]:
+def status(uptime_ms: int = DAY_MS, **flash: int) -> Status:
     """Of a node whose ring of 100 sectors has been erased twice in a day, and 10 times before."""
     usual = {
         "sectors": 100, "used": 11, "left_out": 1, "snapshot": 4567, "snapshot_bytes": 3000,
         "written": 1200, "entries": 8000, "erases": 200, "late_erases": 0, "programs": 9000,
         "pages": 9100, "bytes": 900_000,
     }  # fmt: skip
-    return {"uptime_ms": uptime_ms, "flash": {**usual, **flash}}
+    return Status({"uptime_ms": uptime_ms, "flash": {**usual, **flash}})
 
 
 def test_the_years_are_what_is_left_of_its_endurance_at_the_rate_since_start() -> None:

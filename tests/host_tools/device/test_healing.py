@@ -7,6 +7,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.cli.commands import status as command
+from host_tools.client.status import Status
 from host_tools.config.cluster import on_desk
 from host_tools.ops import survey
 from raft.report.status import status
@@ -17,7 +18,7 @@ def test_status_has_the_radios_heap_and_explains_a_self_restart(tmp_path, monkey
     fields = {"idf_free": 30_000, "idf_min": 0, "healed": "deaf"}
     node = largest()
     node.facts = [fields]
-    found = survey.Survey(on_desk(tmp_path / "cluster.toml", 1), {1: status(node)})
+    found = survey.Survey(on_desk(tmp_path / "cluster.toml", 1), {1: Status(status(node))})
     monkeypatch.setattr(survey, "take", lambda client, wait_s: found)
     monkeypatch.setattr(command, "connected", lambda file, timeout: nullcontext())
 

@@ -12,6 +12,7 @@ from click.testing import CliRunner, Result
 from host_tools.cli import main
 from host_tools.cli.commands import doctor as command
 from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
+from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import Cluster, on_desk
 from host_tools.config.secrets_file import Wifi
 from host_tools.device import app_failures, detect, ports
@@ -68,7 +69,8 @@ def with_second(**changes: Any) -> list[Probed]:
 def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
     busy = {node: {"leader": 1} for node in NODES}
     lines = [
-        one.line for one in findings([], [], described(), MARKS, Survey(described(), {}, busy))
+        one.line
+        for one in findings([], [], described(), MARKS, Survey(described(), {}, parsed(busy)))
     ]
 
     assert [line.partition(", but")[0] for line in lines] == [
@@ -78,7 +80,8 @@ def test_nodes_that_are_too_busy_for_a_status_are_not_taken_for_dead():
 
 @pytest.mark.parametrize("idf_min, is_named", [(400, True), (18_000, True), (60_000, False)])
 def test_a_heap_that_has_taken_memory_of_the_radio_is_named(idf_min, is_named):
-    survey = Survey(described(), statuses({}, {"idf_taken": 22_000, "idf_min": idf_min}, {}))
+    nodes = statuses({}, {"idf_taken": 22_000, "idf_min": idf_min}, {})
+    survey = Survey(described(), parsed(nodes))
 
     found = findings([healthy(node) for node in NODES], [], described(), MARKS, survey)
 
@@ -485,7 +488,7 @@ def test_a_client_without_a_cable_is_judged_by_its_status(folder, monkeypatch, o
     status |= {"idf_free": 0, "idf_min": 0, "healed": "deaf"}
     monkeypatch.setattr(ports, "found", list)
     monkeypatch.setattr(
-        command, "_survey", lambda described: Survey(described, {}, {}, {21: status})
+        command, "_survey", lambda described: Survey(described, {}, {}, {21: Status(status)})
     )
 
     shown = json.loads(CliRunner().invoke(main, ["doctor", "--json", *options]).stdout)
@@ -500,7 +503,7 @@ def test_sick_members_and_jobs_are_findings_and_repairs_and_versions_are_notes(f
     status = {"behind": 9, "repaired": 2, "state_version": [2, 1, 3]}
     nodes = statuses({"jobs": {"pump": ["done", 0, ""]}, "state_version": [2, 1, 3]}, status, {})
     monkeypatch.setattr(command, "examine", lambda found, report: with_second())
-    monkeypatch.setattr(command, "_survey", lambda described: Survey(described, nodes))
+    monkeypatch.setattr(command, "_survey", lambda described: Survey(described, parsed(nodes)))
 
     shown = json.loads(run("--json").stdout)
 

@@ -3,6 +3,7 @@
 import pytest
 
 from host_tools.client import Client
+from host_tools.client.status import Status
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.ops import ota, quorum
@@ -68,7 +69,7 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
         symbols.save(tmp_path, 2, "old", symbols.Symbols({}, []), outputs=[PUMP])
     started = []
     monkeypatch.setattr(quorum, "ASK_S", 20)
-    monkeypatch.setattr(output_survey, "_statuses", lambda described, members: {2: status})
+    monkeypatch.setattr(output_survey, "_statuses", lambda described, members: {2: Status(status)})
     monkeypatch.setattr(Rollout, "_run_nodes", lambda *args: started.append(True) or [])
     nodes = {i: Member(i, "auto", 1, 2, f"02:00:00:00:00:0{i}", "esp32_generic") for i in (1, 2)}
     with fake_cluster(tmp_path / "cluster.toml", leads(1)) as fake, Client(fake.file, 20) as client:
@@ -101,7 +102,7 @@ def test_a_board_without_its_app_needs_known_levels(tmp_path, mark, levels, word
     symbols.save(tmp_path, 1, mark, symbols.Symbols({}, []), outputs=[PUMP])
     nodes = {1: Member(1, "auto", 1, 2, "02:00:00:00:00:01", "esp32_generic")}
     described = Cluster(tmp_path / "cluster.toml", "home", nodes, app={"name": "pump"})
-    reached = ota.Reached({"deployed": "now", "left_out": "app"}, described, ())
+    reached = ota.Reached(Status({"deployed": "now", "left_out": "app"}), described, ())
 
     def check(force):
         rollout = Rollout(described, Secrets(KEYS, None), None, force, False, print)

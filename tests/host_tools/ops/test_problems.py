@@ -13,6 +13,7 @@ from host_tools.bridge.health import Health
 from host_tools.bridge.topics import Topics
 from host_tools.cli.commands import doctor
 from host_tools.client import NotCommitted, operations
+from host_tools.client.status import Status, parsed
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import problems
 from host_tools.ops.script_advice import adapted
@@ -104,13 +105,14 @@ async def bridged(file):
     topics = Topics(SimpleNamespace(id="garden", discovery_prefix="homeassistant"))
     async with AsyncClient(file) as client:
         health = Health(client, topics, "presence")
-        await health.update(await client.statuses())
+        await health.update(parsed(await client.statuses()))
     return health.states[topics.health("text")].decode()
 
 
 @pytest.mark.parametrize("type_", problems.PHRASES)
 def test_no_remedy_for_a_script_needs_a_board(type_):
-    remedy = adapted(problems.problem("node 2", type_, board=2), {2: {"library": True}}).remedy
+    statuses = {2: Status({"library": True})}
+    remedy = adapted(problems.problem("node 2", type_, board=2), statuses).remedy
 
     assert not re.search(r"`(raftctl )?(logs|erase|up|deploy)\b|cluster.toml", remedy)
 

@@ -6,6 +6,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
+from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import on_desk
 from host_tools.ops import remote_logs
 from host_tools.ui.monitor import Glance
@@ -17,7 +18,7 @@ END = b" blamed=pump cause=memory leader=1 left_out=task retry_s=60 role=leader 
 def test_a_stat_line_fills_the_table_wherever_it_is_cut(limit, tmp_path, monkeypatch):
     cluster, updater, page = on_desk(tmp_path / "cluster.toml", 1), MagicMock(), MagicMock()
     statuses = updater().__enter__().statuses
-    statuses.return_value = {1: {"role": "leader", "term": 12}}
+    statuses.return_value = {1: Status({"role": "leader", "term": 12})}
     monkeypatch.setattr(remote_logs, "Updater", updater)
     monkeypatch.setattr(remote_logs, "page", page)
     for kept in range(len(END) + 1):
@@ -30,7 +31,7 @@ def test_a_stat_line_fills_the_table_wherever_it_is_cut(limit, tmp_path, monkeyp
             glance.take(item)
 
             assert item.what == "stat"
-            assert glance.statuses() == statuses.return_value
+            assert parsed(glance.statuses()) == statuses.return_value
             assert "in 6 s" not in str(glance.troubles())
         assert statuses.call_count == kept + 1
 

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from host_tools.client.membership import Known, Membership
+from host_tools.client.status import parsed
 from host_tools.config.cluster import Cluster, Member, load
 from host_tools.config.secrets_file import Secrets, Wifi
 from host_tools.device.detect import AT_REPL, Asked
@@ -95,7 +96,9 @@ def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[n
         monkeypatch.setattr(runs, "await_gap", lambda described, board, report: runs.Gap())
         monkeypatch.setattr(judge, "RUN_S", 0)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
-        monkeypatch.setattr(capacity, "replies", lambda described, nodes: ({}, boards.short))
+        monkeypatch.setattr(
+            capacity, "replies", lambda described, nodes: ({}, parsed(boards.short))
+        )
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
         program = f'\n[app]\nname = "{app}"\n' if app else ""
         described.path.write_text(described.to_toml() + program)
@@ -204,7 +207,7 @@ def test_a_board_that_was_busy_during_the_survey_is_checked_for_a_foreign_log(
         3: {"role": "follower", "term": 5, "leader": 0, "last": 7, "foreign": [1, 2]},
     }
     statuses[3] |= {"deployed": "a.b", "interpreter": "MicroPython 1.26.1"}
-    monkeypatch.setattr(Rollout, "_replies", lambda *arguments: (statuses, {}))
+    monkeypatch.setattr(Rollout, "_replies", lambda *arguments: (parsed(statuses), {}))
 
     jobs = roll_out(Boards({1: "leader", 2: "follower"}), nodes=3)
 

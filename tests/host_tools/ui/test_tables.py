@@ -2,6 +2,7 @@
 
 from rich.console import Console
 
+from host_tools.client.status import Status
 from host_tools.ui import tables
 from tests.product.pump import CLIENT, cluster
 
@@ -11,7 +12,7 @@ def test_a_client_under_cpython_has_a_row_without_a_heap():
     console = Console(width=120)
 
     with console.capture() as printed:
-        console.print(tables.client_table(cluster(has_client=True), {CLIENT: status}))
+        console.print(tables.client_table(cluster(has_client=True), {CLIENT: Status(status)}))
 
     assert "awake" in printed.get()
 
