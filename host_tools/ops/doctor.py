@@ -23,7 +23,7 @@ from host_tools.device.detect import (
 )
 from host_tools.device.log_parser import UNPRINTABLE
 from host_tools.device.probe import Link, Probed
-from host_tools.ops import foundings, health, majority, verdict
+from host_tools.ops import foundings, health, majority, quorum, verdict
 from host_tools.ops.deploy.cable import OLDEST
 from host_tools.ops.findings import last_failure
 from host_tools.ops.remote_logs import NETWORK
@@ -456,14 +456,10 @@ def _cluster(
             yield _without_a_vote(board)
     standing = (alive & voters) - {board.asked.node for board in without}
     standing -= majority.unable(statuses, busy).keys()
-    needed = len(voters) // 2 + 1
     if damage:
         yield Finding(ERROR, *damage[:3])
-    elif voters and len(standing) < needed:
-        what = f"{len(standing)} of {len(voters)} voters run, {needed} are needed"
-        yield Finding(ERROR, "cluster", what, "bring up the others")
     else:
-        yield from _leaders([board for board in boards if board.term is not None])
+        yield from _outage([board for board in boards if board.term is not None], voters, standing)
 
 
 def _without_a_vote(board: Probed) -> Finding:
@@ -475,17 +471,24 @@ def _without_a_vote(board: Probed) -> Finding:
     return Finding(WARNING, _name(board), what, remedy)
 
 
-def _leaders(nodes: Sequence[Probed]) -> Iterator[Finding]:
+def _outage(nodes: Sequence[Probed], voters: set[int], standing: set[int]) -> Iterator[Finding]:
+    """Puts the verdict into words, and names rival leaders, which the verdict doesn't know of."""
     newest = max((node.term or 0 for node in nodes), default=0)
+    leader = max((node.leader or 0 for node in nodes if node.term == newest), default=0)
+    type_ = verdict.outage(voters, standing, leader)
     leading = [node for node in nodes if node.runs == "leader"]
     names = " and ".join(_name(node) for node in leading)
-    if sum(node.term == newest for node in leading) > 1:
+    if type_ == "no_majority":
+        needed = quorum.Voters(standing, len(voters)).needed
+        what = f"{len(standing)} of {len(voters)} voters run, {needed} are needed"
+        yield Finding(ERROR, "cluster", what, "bring up the others")
+    elif sum(node.term == newest for node in leading) > 1:
         remedy = "this is a bug: keep all logs (`raftctl monitor --log-dir`), and report it"
         yield Finding(ERROR, "cluster", f"{names} lead in the same term, {newest}", remedy)
     elif len(leading) > 1:
         remedy = "check that they reach each other, and try again in a moment"
         yield Finding(WARNING, "cluster", f"{names} lead, in different terms", remedy)
-    elif nodes and not any(node.leader for node in nodes if node.term == newest):
+    elif nodes and type_ == "no_leader":
         remedy = "check links and timeouts, and watch an election with `raftctl monitor`"
         yield Finding(ERROR, "cluster", "no node leads", remedy)
 

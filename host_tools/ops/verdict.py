@@ -67,6 +67,18 @@ def judge(
     return Verdict(**found)
 
 
+def outage(voters: Collection[int], able: Collection[int], leader: int) -> str:
+    """The verdict on boards that were probed by cable: "no_majority", "no_leader" or "".
+
+    able: the nodes that run and can vote. leader: the one that they follow, or 0.
+    """
+    if not voters:  # Without known voters, no majority can be missed.
+        return "" if leader else "no_leader"
+    summaries = dict.fromkeys(able, summary_rules.Summary("", leader))
+    found = rules.judge(asdict(Members(voters=sorted(voters))), leader, 0, summaries, {})
+    return str(dict(found["problems"]).get("cluster", ""))
+
+
 def _sentence(problems: list[tuple[str, str]]) -> str:
     listed = "; ".join(f"{subject} {PHRASES[type_]}" for subject, type_ in problems)
     return f"Not healthy: {listed}." if problems else "Healthy."
