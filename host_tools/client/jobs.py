@@ -27,7 +27,6 @@ from host_tools.raftlib import (
     kv,
     ledger,
     locking,
-    padded,
 )
 
 if TYPE_CHECKING:
@@ -127,7 +126,7 @@ def stop(client: Client, name: str) -> int | None:
 
 def can_stop_waiting_run(client: Client, name: str) -> bool:
     """Whether a run is requested or waits for its output, and a stop would end that."""
-    record = ledger.Record(record_of(client, name)[0])
+    record = record_of(client, name)[1]
     if record.problem != schedules.WAITING or record.is_requested:
         return bool(record.is_requested)
     return not any(status.lacks_holds for status in statuses(client, STATUS_S).values())
@@ -171,20 +170,20 @@ def _is_schedule(client: Client, name: str) -> bool:
         raise
 
 
-def order(client: Client, name: str, pause_s: int | None, has_record: bool = True) -> ledger.Record:
+def order(client: Client, name: str, pause_s: int | None, has_record: bool = True) -> Record:
     """Store the owner's order (see `control.order_holds`). Returns the record from before it."""
     key, hold_key = schedules.key_of(name)[: kv.MAX_KEY], hold_format.hold_key(name.encode())
-    before = ledger.Record(client.get(key) if has_record else None)
+    before = Record(client.get(key) if has_record else None)
     holds: list[int] = []
 
     def with_order(value: bytes | None) -> bytes:
         holds[:] = schedules.holds(value) or hold_format.first_holds(before.paused_s)
         before.paused_s = max(before.paused_s, schedules.held_s(holds))
         control.order_holds(holds, pause_s, True)
-        return padded.padded(holds, hold_format.SIZE)
+        return hold_format.encoded_holds(holds)
 
     def in_record(value: bytes | None) -> bytes:
-        control.order_record(record := ledger.Record(value), holds, pause_s)
+        control.order_record(record := Record(value), holds, pause_s)
         return record.encoded()
 
     try:

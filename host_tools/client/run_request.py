@@ -10,7 +10,7 @@ from host_tools.client import busy, jobs, schedules
 from host_tools.client.jobs import CAS_ATTEMPTS, CONTENDED, POLL_S
 from host_tools.client.pending import ClusterError, NotCommitted, Refused, Unknown
 from host_tools.client.schedules import Record
-from host_tools.raftlib import control, hold_format, ledger, locking
+from host_tools.raftlib import control, hold_format, locking
 
 if TYPE_CHECKING:
     from host_tools.client.sync import Client
@@ -24,7 +24,7 @@ def start(client: Client, name: str, wait_s: float, board: int = 0) -> Record:
 
     Raises Refused or NotCommitted if no request is left that could start one later, else Unknown.
     """
-    control.request_run(ledger.Record(None), board)  # raises ValueError before anything is sent
+    control.request_run(Record(None), board)  # raises ValueError before anything is sent
     if board:
         _require_able(client, name, board)
     request = _Request(client, name, board)
@@ -102,10 +102,10 @@ class _Request:
             self._was_paused = self._is_paused(found)
             if self._started() or self._was_paused:
                 break
-            if found and found.asked and found.problem == schedules.WAITING:
+            if found and found.order_code() and found.problem == schedules.WAITING:
                 self._waited_under = self._fencing_number()
             # A new holder drops any request, because it may be days old.
-            if found and not found.asked and found.result != schedules.RUNNING:
+            if found and not found.order_code() and found.result != schedules.RUNNING:
                 self._is_stopped = self._was_dropped_by_stop()
                 if self._is_stopped:
                     break
@@ -150,7 +150,7 @@ class _Request:
         )
 
     def _is_paused(self, record: Record | None) -> bool:
-        return record is not None and (record.asked < 0 or self._lock_paused_s() > 0)
+        return record is not None and (record.paused_s > 0 or self._lock_paused_s() > 0)
 
     def _lock_paused_s(self) -> int:
         return jobs.lock_paused_s(self._client, jobs.holds_of(self._client, self._name))

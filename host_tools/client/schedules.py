@@ -4,7 +4,6 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
 
 from host_tools.client.overview import rightful
 from host_tools.client.status import (
@@ -14,6 +13,7 @@ from host_tools.client.status import (
 )
 from host_tools.raftlib import control, counters, hold_format, ledger, padded
 
+Record = ledger.Record
 PREFIX = ledger.PREFIX
 NEW, RUNNING, DONE, CUT, FAILED, MISSED, SKIPPED, STOPPED = RESULTS = (
     "new", "running", "done", "cut", "failed", "missed", "skipped", "stopped",
@@ -30,25 +30,6 @@ REMARKS = PROBLEMS | {
     WAITING: "a run waits for its shared lock, for min_off_s, or for a first reading",
     LOCK_PAUSED: "its shared lock is paused",
 }
-
-
-class Record(NamedTuple):
-    """The value of a key `_jobs/NAME`; firmware/raft/schedules/ledger.py describes the fields."""
-
-    format: int
-    epoch: int
-    number: int
-    result: str
-    board: int
-    due: int
-    done_s: int
-    next: int
-    wait_s: int
-    missed: int
-    cut: int
-    asked: int
-    problem: str
-    every_s: int
 
 
 @dataclass(frozen=True)
@@ -130,11 +111,10 @@ def reports_of(statuses: AnyStatuses, name: str) -> dict[int, JobReport]:
 
 def record(value: bytes | None) -> Record | None:
     """None unless the value is a schedule's record."""
-    if not (fields := padded.fields_in(value, ledger.BLANK)):
-        return None
-    found = Record(*fields)
-    is_bounded = all(abs(field) < MAX_NUMBER for field in found if isinstance(field, int))
-    return found if is_bounded and found.result in RESULTS else None
+    found = Record(value)
+    fields = *vars(found).values(), found.order_code()
+    is_bounded = all(abs(field) < MAX_NUMBER for field in fields if isinstance(field, int))
+    return found if found.is_stored and is_bounded and found.result in RESULTS else None
 
 
 def requesting(
@@ -144,9 +124,8 @@ def requesting(
 
     Raises ValueError if `value` is no record, a run is going on, or the schedule is paused.
     """
-    if not record(value):
+    if not (fields := record(value)):
         raise ValueError("no board has started that schedule yet")
-    fields = ledger.Record(value)
     fields.is_requested = False
     if is_wanted:
         control.request_run(fields, board, lock_paused_s)
@@ -184,12 +163,12 @@ def _job(name: str, reports: Mapping[int, JobReport], last: Record | None) -> Jo
         result=None if last.result == NEW else last.result,
         last_board=last.board or None,
         last_utc=None if last.result == MISSED else last.due or None,
-        done_s=last.done_s if last.done_s < ledger.ALL_DONE_S else 0,
-        next_utc=None if last.problem == "setting" else last.next or None,
+        done_s=last.booked_s if last.booked_s < ledger.ALL_DONE_S else 0,
+        next_utc=None if last.problem == "setting" else last.next_due or None,
         next_in_s=reports[holder].due_s if holder else None,
         missed=last.missed,
-        cut=last.cut,
-        is_requested=last.asked > 0,
+        cut=last.cuts,
+        is_requested=last.is_requested,
         problem=last.problem,
-        paused_s=pause_left_s(-last.asked),
+        paused_s=pause_left_s(last.paused_s),
     )

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from host_tools import text
 from host_tools.client import Client, jobs, schedules
-from host_tools.raftlib import control, hold_format, ledger, padded
+from host_tools.raftlib import control, hold_format, ledger
 
 FIELDS = hold_format.OWNER_S, hold_format.APP_S
 LAG_S = 120  # A record repeats the pause of the holds, and the two are counted down separately.
@@ -17,12 +17,12 @@ def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
         if key.startswith(hold_format.PREFIX) and len(value) == hold_format.SIZE:
             found[key] = _longer(None, value)
     for key, value in values.items():
-        if key.startswith(ledger.PREFIX) and schedules.record(value):
+        if key.startswith(ledger.PREFIX) and (record := schedules.record(value)):
             # Version 0.4.0 keeps a pause only in the schedule's record.
             hold_key = hold_format.hold_key(key.removeprefix(ledger.PREFIX))
-            paused_s, held_s = ledger.Record(value).paused_s, length_s(found.get(hold_key))
+            paused_s, held_s = record.paused_s, length_s(found.get(hold_key))
             if not held_s or paused_s > held_s + LAG_S:
-                owners = padded.padded(hold_format.first_holds(paused_s), hold_format.SIZE)
+                owners = hold_format.encoded_holds(hold_format.first_holds(paused_s))
                 found[hold_key] = _longer(found.get(hold_key), owners)
     return {key: value for key, value in found.items() if length_s(value)}
 
@@ -79,4 +79,4 @@ def _longer(value: bytes | None, other: bytes | None) -> bytes:
     holds = _fields(value)
     for field in FIELDS:
         holds[field] = min(max(holds[field], _fields(other)[field]), hold_format.FOR_EVER_S)
-    return padded.padded(holds, hold_format.SIZE)
+    return hold_format.encoded_holds(holds)

@@ -241,11 +241,12 @@ def test_a_request_that_no_board_takes_is_withdrawn(plain):
 def test_a_request_that_a_new_holder_drops_is_made_again(plain):
     plain.put("_jobs/pump", RECORD)
     before, asked = schedules.record(RECORD), schedules.requesting(RECORD)
-    started = json.dumps(before._replace(number=before.number + 1, result="running", board=1))
+    started = schedules.record(RECORD)
+    started.number, started.result, started.board = before.number + 1, "running", 1
     with ThreadPoolExecutor() as pool, Client(plain.cluster.path) as client:
         request = pool.submit(run_request.start, client, "pump", 60)
         waiting.until(lambda: plain.cas("_jobs/pump", asked, RECORD))
-        waiting.until(lambda: plain.cas("_jobs/pump", asked, started))
+        waiting.until(lambda: plain.cas("_jobs/pump", asked, started.encoded()))
 
         assert request.result().number == before.number + 1
 

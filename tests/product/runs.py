@@ -71,17 +71,17 @@ class Runs:
             return
         has_ended = old.result == schedules.RUNNING and (is_start or new.result != old.result)
         is_done = has_ended and new.result == schedules.DONE
-        if new.cut - old.cut != has_ended - is_done:
-            self._fail(f"run {old.number} is neither done nor cut: {old}, then {new}")
+        if new.cuts - old.cuts != has_ended - is_done:
+            self._fail(f"run {old.number} is neither done nor cut: {before}, then {value}")
         if has_ended:
             self._by_number[old.number].result = result = "done" if is_done else "cut"
             self._count(f"runs {result}")
             self.done_at = now if is_done else self.done_at
         missed = new.missed - old.missed
         self._count("runs missed", missed)
-        if 0 < old.next < new.next < START_UTC + 86400 and old.due:
-            if new.next - old.next != self._timing.period_s * (is_start + missed):
-                self._fail(f"a run is neither started nor missed: {old}, then {new}")
+        if 0 < old.next_due < new.next_due < START_UTC + 86400 and old.due:
+            if new.next_due - old.next_due != self._timing.period_s * (is_start + missed):
+                self._fail(f"a run is neither started nor missed: {before}, then {value}")
 
     def _start(self, record, now):
         timing, self._by_number[record.number] = self._timing, _Run(now)

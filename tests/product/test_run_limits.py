@@ -54,7 +54,7 @@ def test_a_run_that_hangs_holds_up_no_later_one(tmp_path):
     with running(tmp_path, resumable(body, 90), 1, max_on_s=15) as pump:
         until(pump, lambda: said(pump, "number=2 result=done"), 150)
 
-        assert len(lengths_s(pump)) == 2 and record(pump).cut == 1
+        assert len(lengths_s(pump)) == 2 and record(pump).cuts == 1
 
 
 def test_a_run_with_parallel_sleeps_is_cut_and_not_resumed(tmp_path):

@@ -132,7 +132,7 @@ def test_a_run_that_is_cut_is_recorded_and_not_repeated(tmp_path):
         found = ended(pump)
         pump.simulation.run(5)
 
-        assert (found.result, found.cut, found.due, found.next) == ("cut", 1, SIX, SIX + 86400)
+        assert (found.result, found.cuts, found.due, found.next_due) == ("cut", 1, SIX, SIX + 86400)
         assert len(periods(pump)) == 1
 
 
@@ -205,7 +205,7 @@ def test_a_run_that_fails_is_not_repeated_and_another_board_does_the_next(tmp_pa
     with running(tmp_path, watering("every_s=15", "2 / (run.number - 1)")) as pump:
         first, second = ended(pump), ended(pump, 2)
 
-        assert (first.result, second.result, second.cut) == ("failed", "done", 1)
+        assert (first.result, second.result, second.cuts) == ("failed", "done", 1)
         assert first.board != second.board and intervals_s(pump)[0] >= 15
 
 
@@ -228,7 +228,8 @@ def test_a_requested_run_needs_no_time_of_day(tmp_path):
         call(pump, "put", KEY, schedules.requesting(call(pump, "get", KEY)))
         found = ended(pump)
 
-        assert (found.number, found.result, found.problem, found.asked) == (1, "done", "time", 0)
+        assert (found.number, found.result, found.problem) == (1, "done", "time")
+        assert found.order_code() == 0
 
 
 def test_a_request_from_before_an_outage_is_dropped(tmp_path):
@@ -238,7 +239,7 @@ def test_a_request_from_before_an_outage_is_dropped(tmp_path):
         call(pump, "put", KEY, schedules.requesting(call(pump, "get", KEY)))
         pump.simulation.run(15)
 
-        assert not periods(pump) and not record(pump).asked
+        assert not periods(pump) and not record(pump).order_code()
 
 
 def test_a_full_store_stops_no_schedule_not_even_at_its_100000th_run(tmp_path):

@@ -96,7 +96,7 @@ def test_a_server_that_was_wrong_at_first_corrects_the_time_and_hides_no_miss(tm
         until(pump, lambda: len(said(pump, "source=sntp step_s=43")) > 1, 150)
         pump.simulation.run(3)
         found = record(pump)
-        assert (doses(pump), found.missed, found.next) == (0, 5, SIX + DAY_S)
+        assert (doses(pump), found.missed, found.next_due) == (0, 5, SIX + DAY_S)
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_a_jump_and_its_correction_neither_double_nor_mute_a_dose(tmp_path, wron
         read_chip(pump, 0, 2)
 
         found = record(pump)
-        assert (doses(pump), found.missed, found.next) == (1, missed, SIX + DAY_S)
+        assert (doses(pump), found.missed, found.next_due) == (1, missed, SIX + DAY_S)
 
 
 def test_a_first_time_that_was_ahead_mutes_no_hourly_dose_after_a_blackout(tmp_path):
@@ -125,7 +125,7 @@ def test_a_first_time_that_was_ahead_mutes_no_hourly_dose_after_a_blackout(tmp_p
         assert record(pump).problem == "time", "one reading is earlier than the last known time"
         read_chip(pump, 0)
 
-        assert (doses(pump), record(pump).next) == (1, SIX + 3600)
+        assert (doses(pump), record(pump).next_due) == (1, SIX + 3600)
 
 
 @pytest.mark.parametrize("fault, is_kept", [("update", True), ("cut_power", False)])
@@ -189,7 +189,7 @@ def test_a_wrong_first_time_after_a_blackout_doubles_no_dose_and_is_on_record(tm
         found = record(pump)
         assert (doses(pump), found.result, found.missed) == (1, "missed", 1)
         # After a jump forward the last run may just have been, so rule 2 skips the next one.
-        assert found.next == SIX + (DAY_S if wrong_s > 0 else 2 * DAY_S)
+        assert found.next_due == SIX + (DAY_S if wrong_s > 0 else 2 * DAY_S)
         with pump.computer.client() as client:
             assert [run.result for run in client.job_history("pump")] == ["missed", "done"]
 
@@ -216,7 +216,7 @@ def test_a_small_jump_after_a_run_on_request_mutes_no_run(tmp_path):
             client.run_job("pump")
         read_chip(pump, 0, 2)
 
-        assert abs(error_s(pump)) < 2 and record(pump).next == SIX + DAY_S
+        assert abs(error_s(pump)) < 2 and record(pump).next_due == SIX + DAY_S
 
 
 @pytest.mark.parametrize("wrong_s", [-DAY_S, DAY_S])
@@ -228,7 +228,7 @@ def test_a_chip_with_a_wrong_date_may_be_corrected_after_a_blackout(tmp_path, wr
         read_chip(pump, wrong_s, 2)
         read_chip(pump, 0, 2)
 
-        assert (doses(pump), record(pump).next) == (1, SIX + DAY_S)
+        assert (doses(pump), record(pump).next_due) == (1, SIX + DAY_S)
 
 
 def test_an_app_gets_no_time_from_a_chip_that_waits_for_the_server(tmp_path):
@@ -255,7 +255,7 @@ def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_repeats_no_ru
         pump.simulation.run(3)
 
         # By the chip, the last run was an hour ago, so rule 2 skips the one in four hours.
-        assert (doses(pump), record(pump).next) == (1, SIX + 2 * DAY_S)
+        assert (doses(pump), record(pump).next_due) == (1, SIX + 2 * DAY_S)
 
 
 @pytest.mark.parametrize("server_late_s", [0, 10])

@@ -82,7 +82,7 @@ def _earliest_run_s(job: Job, client: Client) -> int | None:
         return None
     if record.every_s:  # The holder counts this time down only at each checkpoint.
         return record.wait_s - decision.CHECKPOINT_S
-    return record.next - int(time.time()) if record.next else None
+    return record.next_due - int(time.time()) if record.next_due else None
 
 
 def _is_in_the_way(job: Job, ended_before: set[tuple[str, int]]) -> bool:

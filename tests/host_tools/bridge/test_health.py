@@ -1,6 +1,5 @@
 """Health and schedules of real nodes, through a real Mosquitto."""
 
-import json
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -55,10 +54,11 @@ def test_a_schedule_is_shown_changed_and_started_and_a_dead_node_is_a_problem(tm
         rig.until_shown("Next run", "None")
         dashboard.command("Unpause pump #1", "PRESS")
         rig.until_shown("Next run", start.isoformat())
-        asked = schedules.record(rig.client.get("_jobs/pump #1"))._replace(asked=200)
-        rig.client.put("_jobs/pump #1", json.dumps(asked))  # for a board that doesn't exist
+        asked = schedules.record(rig.client.get("_jobs/pump #1"))
+        asked.is_requested, asked.wanted = True, 199  # for a board that doesn't exist
+        rig.client.put("_jobs/pump #1", asked.encoded())
         dashboard.command("Stop pump #1", "PRESS")
-        rig.until(lambda: not schedules.record(rig.client.get("_jobs/pump #1")).asked)
+        rig.until(lambda: not schedules.record(rig.client.get("_jobs/pump #1")).order_code())
 
         # The next bridge finds the retained press, and the job's entities.
         bridge.end()

@@ -8,7 +8,6 @@ from host_tools.client import schedules
 from host_tools.ops import verdict
 from host_tools.raftlib import limits
 from raft.schedules import ledger
-from raft.values.padded import padded
 from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
@@ -31,9 +30,9 @@ def statuses(*nodes, **others):
 
 
 def record(result, problem=""):
-    return padded(
-        schedules.Record(*ledger.BLANK)._replace(result=result, problem=problem, cut=2), ledger.SIZE
-    )
+    made = ledger.Record(None)
+    made.result, made.problem, made.cuts = result, problem, 2
+    return made.encoded()
 
 
 @pytest.mark.parametrize(("voters", "spare"), [(1, 0), (2, 0), (3, 1), (4, 1), (5, 2)])

@@ -284,7 +284,7 @@ class Garden(Pump):
             self._records[key], record = value or b"", schedules.record(value)
             if not record:
                 continue
-            if record.next:
+            if record.next_due:
                 self.diary.planned_s.setdefault(name, self.now_s)
             if record.missed > self.diary.missed[name]:
                 self.diary.missed[name], self.diary.missed_s[name] = record.missed, self.now_s
