@@ -172,17 +172,6 @@ class Board:
         return config
 
 
-def chosen_room_kb(keys: Collection[str]) -> int:
-    """By the keys of a board's configuration; 0 if they leave it open."""
-    return next((int(key.removeprefix(ROOM_KEY)) for key in keys if key.startswith(ROOM_KEY)), 0)
-
-
-def heap_bytes(keys: Collection[str]) -> int:
-    """The heap of a board without PSRAM, by the keys of `Board.config`."""
-    sizes = [int(key.removeprefix(HEAP_KEY)) for key in keys if key.startswith(HEAP_KEY)]
-    return max(sizes, default=USUAL_HEAP_BYTES)
-
-
 def _folders(project: Path | None) -> list[Path]:
     return [project / "boards", BOARDS] if project else [BOARDS]
 

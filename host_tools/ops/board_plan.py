@@ -7,7 +7,6 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 import json
 import math
 from collections import Counter, defaultdict
-from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -45,8 +44,8 @@ def assumed_kind(described: Cluster, member: Member, is_flashing: bool = False) 
     return kind
 
 
-def of(described: Cluster, member: Member, built: Built, board: Collection[str]) -> Plan:
-    """built: for that member. board: the keys of its configuration."""
+def of(described: Cluster, member: Member, built: Built) -> Plan:
+    """built: for that member."""
     plan = fresh(described, member, built)
     if member.is_client:
         return plan
@@ -59,7 +58,7 @@ def of(described: Cluster, member: Member, built: Built, board: Collection[str])
             # No release gave more than the files alone leave. With less, the app must have grown.
             is_same = replace(built.memory, min_kb=kept.room_kb).reserve + running >= 0
         else:
-            is_same = kept.inputs == inputs(built, board)
+            is_same = kept.inputs == inputs(built)
         if is_same:
             plan = replace(plan, min_kb=max(plan.min_kb, kept.room_kb))
     return plan
@@ -87,10 +86,10 @@ def own_records(described: Cluster) -> int:
     return sum(size(counts[name], boards[name]) for name in boards for size in places)
 
 
-def inputs(built: Built, board: Collection[str]) -> str:
+def inputs(built: Built) -> str:
     """All that the owner decides of a plan. A new release changes none of it."""
     plan = built.memory
-    options = [key in board for key in ("espnow", "romfs")] + [PAGE_ROW in plan.modules]
+    options = built.board.uses_espnow, built.board.has_romfs, PAGE_ROW in plan.modules
     return json.dumps([built.app_hash, plan.heap, plan.chosen_kb, *options])
 
 

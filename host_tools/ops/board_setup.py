@@ -6,11 +6,11 @@ from typing import Any
 
 from host_tools.config.boards import MACHINE_CODES, ROOM_KEY, Board
 from host_tools.config.cluster import Cluster, Member
+from host_tools.config.target import PAGE_KEY
 from host_tools.device import bluetooth_memory
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.pins import Use
 from host_tools.toolchain.errors import BuildError
-from host_tools.toolchain.firmware import page_server
 
 _compiling = Lock()  # all boards of a deployment ask at once
 
@@ -28,7 +28,7 @@ def node_config(described: Cluster, member: Member, kind: Board) -> dict[str, An
     if described.lease:
         config["lease"] = True
     if described.page_port(member):
-        config[page_server.KEY] = True
+        config[PAGE_KEY] = True
     return config
 
 

@@ -83,12 +83,12 @@ def planned(described: Cluster, member: Member, kind: Board | None = None) -> Ro
     kind = kind or board_plan.assumed_kind(described, member)
     if kind.has_psram:
         return Room(kind.state_kb * 1024, False)
-    board = frozenset(board_setup.node_config(described, member, kind))
+    board = board_setup.node_config(described, member, kind)
     room_kb = described.room_kb or USUAL_ROOM_KB
     with suppress(BuildError):  # `deploy` will say what is wrong with the app
         app = described.app_of(member)
         built = building.build(app.get("name", ""), board, described.folder, app)
-        room_kb = board_plan.of(described, member, built, board).room_kb
+        room_kb = board_plan.of(described, member, built).room_kb
     return Room(room_kb * 1024, True, 0 if described.room_kb else FLASH_KB * 1024)
 
 

@@ -1,12 +1,10 @@
 """Says why an app doesn't fit its board, or hardly does, and what would help."""
 
-from collections.abc import Collection
-
-from host_tools.raftlib import CLIENT
+from host_tools.config.target import Target
 from host_tools.toolchain.firmware.features import COUNTING_PARTS
 from host_tools.toolchain.memory import costs
 from host_tools.toolchain.memory import plan as memory
-from host_tools.toolchain.memory.plan import PAGE_ROW, TLS, TLS_BYTES, Plan
+from host_tools.toolchain.memory.plan import PAGE_ROW, TLS_BYTES, Plan
 
 USE_PSRAM = (
     "use a board with PSRAM, such as the kind esp32_psram "
@@ -30,9 +28,9 @@ FEWER = {
 NOTABLE_BYTES = 1000  # A smaller saving gets no advice.
 
 
-def refusal(plan: Plan, board: Collection[str]) -> str:
-    """One line; empty if the app may fit. board: the keys of its configuration."""
-    if "small_heap" not in board or not plan.missing:
+def refusal(plan: Plan, board: Target) -> str:
+    """One line; empty if the app may fit."""
+    if not board.has_small_heap or not plan.missing:
         return ""
     if 0 < 1024 * plan.chosen_kb < plan.own_keys:
         enough_kb = memory.min_room_kb(plan.own_keys)
@@ -49,12 +47,12 @@ def refusal(plan: Plan, board: Collection[str]) -> str:
     )
 
 
-def warning(plan: Plan, board: Collection[str], fresh: Plan) -> str:
+def warning(plan: Plan, board: Target, fresh: Plan) -> str:
     """Empty unless the reserve is short. fresh: the plan of a board that has no capacity yet."""
-    if "small_heap" not in board or plan.missing or not plan.is_short:
+    if not board.has_small_heap or plan.missing or not plan.is_short:
         return ""
     remedies = _remedies(plan, board)
-    if CLIENT not in board and plan.room_kb > fresh.room_kb:
+    if not board.is_client and plan.room_kb > fresh.room_kb:
         remedies = (
             f"it keeps its capacity of {plan.room_kb} KB until its app changes, or until you set "
             f"`room_kb = {fresh.room_kb}` in cluster.toml"
@@ -96,25 +94,25 @@ def _largest_cost(plan: Plan) -> str:
     return largest if advice[largest] >= NOTABLE_BYTES else ""
 
 
-def _remedies(plan: Plan, board: Collection[str]) -> str:
+def _remedies(plan: Plan, board: Target) -> str:
     """Only those that apply to this board and this app."""
-    is_node = CLIENT not in board
-    may_gain = "released" not in board and plan.heap == memory.HEAP and plan.missing <= memory.GAIN
+    is_node = not board.is_client
+    may_gain = not board.is_released and plan.heap == memory.HEAP and plan.missing <= memory.GAIN
     has_imports = sum(name.endswith(".py") for name in plan.modules) > 1
     shrink = "import less, or smaller libraries" if has_imports else "make the app smaller"
-    roams = "espnow" in board and "offline" not in board
+    roams = board.uses_espnow and not board.is_offline
     has_locks = is_node and any(map(plan.counts.get, COUNTING_PARTS))
     largest = _largest_cost(plan)
     remedies = {
         largest: bool(largest),
         "lower `room_kb` in cluster.toml": plan.chosen_kb > plan.min_kb,
         "on a plain ESP32, let `raftctl up` release Bluetooth's memory": may_gain,
-        f"do without TLS, for which the heap is {TLS_BYTES:,} bytes smaller": TLS in board,
+        f"do without TLS, for which the heap is {TLS_BYTES:,} bytes smaller": board.uses_tls,
         'set link = "wifi" in cluster.toml, since "both" takes more memory': roams,
         "set `page = false` for this board in cluster.toml": PAGE_ROW in plan.modules,
         shrink: sum(plan.modules.values()) > plan.missing,
         "use fewer locks, jobs and counters": has_locks and not largest,
         MORE_MEMORY if is_node else USE_PSRAM: True,
-        "use a MicroPython with ROMFS": is_node and "romfs" not in board,
+        "use a MicroPython with ROMFS": is_node and not board.has_romfs,
     }
     return "; ".join(remedy for remedy, applies in remedies.items() if applies)

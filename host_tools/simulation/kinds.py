@@ -7,6 +7,7 @@ from typing import Any
 from host_tools.config import boards
 from host_tools.config.cluster import Cluster
 from host_tools.config.partitions import RAFT
+from host_tools.config.target import Target
 from host_tools.local.launcher import imitates_board
 from host_tools.simulation.board import Board
 from host_tools.simulation.flash import Flash
@@ -34,5 +35,5 @@ def fit(
     board.flash = Flash(kind.partition(RAFT).size // 1024, board.random)
     if kind.has_psram:
         return config | {"board": settings, "state_kb": kind.state_kb}
-    memory = replace(plan.for_board(kind.config()), chosen_kb=cluster.room_kb)
+    memory = replace(plan.for_board(Target.parse(kind.config())), chosen_kb=cluster.room_kb)
     return config | {"board": settings} | memory.store_config()

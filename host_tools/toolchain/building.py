@@ -6,7 +6,7 @@ shipped apps are found.
 
 import json
 from collections import Counter
-from collections.abc import Hashable, Mapping
+from collections.abc import Collection, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from hashlib import sha256
@@ -15,8 +15,9 @@ from typing import Any
 
 from host_tools.config import app_settings
 from host_tools.config.boards import MACHINE_CODES
+from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import CLIENT, limits
+from host_tools.raftlib import limits
 from host_tools.toolchain.analysis import app_keys, chip_check, conflicts, estimate, pins, tls
 from host_tools.toolchain.analysis.conflicts import Conflict
 from host_tools.toolchain.analysis.description import Description, Recording
@@ -52,6 +53,7 @@ class Built:
     files: Mapping[str, bytes]
     symbols: Symbols
     memory: Plan
+    board: Target
     entry: str = ""
     missing: Mapping[str, Importer] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
@@ -72,16 +74,16 @@ def main_file(app: str, project: Path | None = None) -> Path:
 
 def build(
     app: str,
-    board: frozenset[str],
+    keys: Collection[str],
     project: Path | None = None,
     settings: Mapping[str, Any] | None = None,
 ) -> Built:
-    """app: its name; empty for none. board: the keys of its configuration. Raises BuildError.
+    """app: its name; empty for none. keys: of the board's configuration. Raises BuildError.
 
     settings: the board's table [app], on which the number of its declarations may depend.
     The result is kept until `forget`, so that all boards of a deployment get the same.
     """
-    return _build(app, board, project, _as_key(settings or {}))
+    return _build(app, Target.parse(keys), project, _as_key(settings or {}))
 
 
 def uses_tls(app: str, machine_code: str, project: Path | None = None) -> bool:
@@ -191,20 +193,19 @@ def forget() -> None:
 
 
 @lru_cache(maxsize=32)
-def _build(name: str, board: frozenset[str], project: Path | None, settings: str) -> Built:
-    if not name and page_server.KEY not in board:
+def _build(name: str, board: Target, project: Path | None, settings: str) -> Built:
+    if not name and not board.has_page:
         node = cache.firmware(None, board)
         loaded = [node.files[path] for path in node.loaded]
-        return Built(node.files, node.symbols, _planned(loaded, [], board))
+        return Built(node.files, node.symbols, _planned(loaded, [], board), board)
     main = main_file(name, project) if name else page_server.NO_APP
-    machine_code = min(board & set(MACHINE_CODES.values()), default="")
-    app = compile_app(main, not name or main.parent == FIRMWARE / APPS, machine_code)
-    if page_server.KEY in board:
+    app = compile_app(main, not name or main.parent == FIRMWARE / APPS, board.machine_code)
+    if board.has_page:
         app = page_server.added_to(app)
     app = replace(app, calls=_calls(main, settings))
     computes_names = features.computes_names(app.usage)
     used = features.of(app.usage, app.firmware, everything=computes_names)
-    if "small_heap" in board:
+    if board.has_small_heap:
         built = _for_small_heap(app, used, board)
     else:
         built = _with_firmware(app, shared_links.with_whole_api(used), board)
@@ -213,13 +214,13 @@ def _build(name: str, board: frozenset[str], project: Path | None, settings: str
     return replace(built, conflicts=found, app_hash=sha256(sources).hexdigest()[:16])
 
 
-def _for_small_heap(app: App, used: Features, board: frozenset[str]) -> Built:
+def _for_small_heap(app: App, used: Features, board: Target) -> Built:
     """Use the link that similar apps share, unless the app may need the heap that it adds.
 
     An estimate decides that, because measuring the shared link would often cost a second link.
     """
     unlinked = _assembled(app, used, board, NO_FIRMWARE).memory
-    code = costs.max_code({**unlinked.counts, "espnow": "espnow" in board})
+    code = costs.max_code({**unlinked.counts, "espnow": board.uses_espnow})
     if _is_ample(replace(unlinked, node=unlinked.node + code)):
         built = _with_firmware(app, shared_links.with_small_members(used), board)
         if built.shared == sharing.needed(app.usage, bool(app.missing), board):
@@ -239,22 +240,21 @@ def _is_cramped(memory: Plan) -> bool:
     return has_little_room or memory.reserve < plan.SAFE_RESERVE
 
 
-def _with_firmware(app: App, used: Features, board: frozenset[str]) -> Built:
+def _with_firmware(app: App, used: Features, board: Target) -> Built:
     return _assembled(app, used, board, cache.firmware(used, board))
 
 
-def _assembled(app: App, used: Features, board: frozenset[str], node: Firmware) -> Built:
-    has_page = page_server.KEY in board
-    page = page_server.linked_for(app) if has_page else NO_FIRMWARE
+def _assembled(app: App, used: Features, board: Target, node: Firmware) -> Built:
+    page = page_server.linked_for(app) if board.has_page else NO_FIRMWARE
     own = [*(app.files[path] for path in app.loaded), *(page.files[path] for path in page.loaded)]
     calls = app.calls
     counts = calls | Counter([*used.parts, *["client"] * used.asks, *["clock"] * used.has_clock])
     counts["on_change"] = len(FOLLOWING & set(used.attributes))
     counts["task"] += calls["leader_only"] + calls["on_role"]
-    own_keys = 0 if CLIENT in board else costs.of_parts("store", calls)
+    own_keys = 0 if board.is_client else costs.of_parts("store", calls)
     has_expiry = any((method, "ttl_s") in app.usage.passed for method in ("set", "put"))
     has_expiry = has_expiry or conflicts.has_positional_ttl(app.sources)
-    min_kb = plan.min_room_kb(0 if CLIENT in board else own_keys + costs.EXPIRY_BYTES * has_expiry)
+    min_kb = plan.min_room_kb(0 if board.is_client else own_keys + costs.EXPIRY_BYTES * has_expiry)
     running = costs.of_parts("heap", counts)
     # An app whose files only fit without the modules for sharing gets warnings in their place.
     for shared in (sharing.needed(app.usage, bool(app.missing), board), ()):
@@ -262,7 +262,7 @@ def _assembled(app: App, used: Features, board: frozenset[str], node: Firmware) 
         memory = _planned(
             [*(node.files[path] for path in node.loaded), *added.values()], own, board
         )
-        if "small_heap" not in board or memory.reserve >= limits.SHORT_BYTES:
+        if not board.has_small_heap or memory.reserve >= limits.SHORT_BYTES:
             break
     memory = replace(
         memory, node=memory.node + running, counts=counts, own_keys=own_keys, min_kb=min_kb
@@ -271,24 +271,24 @@ def _assembled(app: App, used: Features, board: frozenset[str], node: Firmware) 
     symbols = Symbols({**node.symbols.functions, **page.symbols.functions}, node.symbols.texts)
     signs = tuple(sign for data in own for sign in tls.in_module(Module(data)))
     return Built(
-        files, symbols, memory, app.entry, app.missing, app.notes, shared, has_expiry, signs
+        files, symbols, memory, board, app.entry, app.missing, app.notes, shared, has_expiry, signs
     )
 
 
-def _planned(firmware: list[bytes], app: list[bytes], board: frozenset[str]) -> Plan:
+def _planned(firmware: list[bytes], app: list[bytes], board: Target) -> Plan:
     """The plan of a board that has loaded those files."""
     linked, modules, names = costs.of_files(firmware, app)
     if page := modules.pop(page_server.MODULE, 0):
         modules[plan.PAGE_ROW] = page + costs.of_parts("heap", {"page": 1})
     if tables := costs.of_tables(names + costs.START_NAMES):
         modules[plan.NAMES_ROW] = tables
-    if CLIENT not in board and (later := costs.of_tables(names + costs.LATER_NAMES) - tables):
+    if not board.is_client and (later := costs.of_tables(names + costs.LATER_NAMES) - tables):
         modules[plan.LATER_NAMES_ROW] = later
     has_thread = any(b"start_new_thread" in data for data in firmware + app)
     return replace(plan.for_board(board, linked, has_thread), modules=modules)
 
 
-def _squeezed(built: Built, app: App, board: frozenset[str]) -> Built:
+def _squeezed(built: Built, app: App, board: Target) -> Built:
     """The same for an app that leaves the node little room or reserve, if anything helps."""
     used = features.of(app.usage, app.firmware, everything=False)
     if features.computes_names(app.usage):

@@ -21,6 +21,7 @@ from host_tools.client import Client, ClusterError
 from host_tools.client.overview import usage_of
 from host_tools.config import cluster
 from host_tools.config.model import BOTH, WIFI
+from host_tools.config.target import Target
 from host_tools.device import heaps
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import board_plan, client_boards
@@ -208,7 +209,9 @@ def _build(app, board):
         (Path(folder) / "apps").mkdir()
         (Path(folder) / "apps" / "empty.py").write_text(EMPTY_APP)
         project = Path(folder) if app == "empty" else deployed.PROGRAMS
-        built = building._build.__wrapped__(app, board, project, json.dumps({"name": app}))
+        built = building._build.__wrapped__(
+            app, Target.parse(board), project, json.dumps({"name": app})
+        )
     firmware, own = of_files.call_args.args
     # The costs that are being replaced must not influence the runs.
     return (
@@ -220,7 +223,7 @@ def _build(app, board):
 
 
 def _shared_build(app, board, project, settings=None):
-    return _build(app, board)[0]
+    return _build(app, frozenset(board))[0]
 
 
 def _code_by_source(firmware, symbols):

@@ -14,6 +14,7 @@ from host_tools import dry_run
 from host_tools.cli.options import NOT_POSSIBLE, Failure
 from host_tools.config.boards import MACHINE_CODES, Board
 from host_tools.config.cluster import AUTO, Cluster, Member
+from host_tools.config.target import Target
 from host_tools.config.tomlfile import FileError
 from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, capacity, memory_advice
@@ -34,17 +35,20 @@ EXPIRY_KB = 3  # of the capacity, while any key expires: CODE_BYTES of firmware/
 
 
 class _Build(NamedTuple):
-    """What a board would get. board: the keys of its configuration. notes: warnings."""
+    """What a board would get. notes: warnings."""
 
     title: str
     built: Built
-    board: frozenset[str]
     memory: Plan
     notes: list[str]
 
     @property
+    def board(self) -> Target:
+        return self.built.board
+
+    @property
     def is_small(self) -> bool:
-        return "small_heap" in self.board
+        return self.board.has_small_heap
 
 
 def warn(described: Cluster, is_flashing: bool = False) -> None:
@@ -94,11 +98,11 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
     rooms = []  # of the nodes with a small heap, in KB
     for member in _boards(described):
         kind = board_plan.assumed_kind(described, member, is_flashing)
-        app, board = _inputs(described, member, kind)
+        app, keys = _inputs(described, member, kind)
         own = app != described.app.get("name", "")
         title = member.board + " client" * member.is_client + f" with {app or 'no app'}" * own
-        built = building.build(app, board, described.folder, described.app_of(member))
-        is_small = "small_heap" in board
+        built = building.build(app, keys, described.folder, described.app_of(member))
+        is_small = built.board.has_small_heap
         notes = list(built.notes)
         notes += board_setup.notes(described, member, kind)
         notes += board_setup.chip_notes(described, member, kind)
@@ -113,14 +117,14 @@ def _builds(described: Cluster, is_flashing: bool = False) -> list[_Build]:
             has_turns = any(map(apps[member.id].names, ("output", "schedule", "exclusive")))
             if member.is_client and member.app is None and has_turns:
                 notes.append(_inherited_note(member, app))
-        memory = board_plan.of(described, member, built, board)
+        memory = board_plan.of(described, member, built)
         fresh = board_plan.fresh(described, member, built)
-        notes += filter(None, [memory_advice.warning(memory, board, fresh)])
+        notes += filter(None, [memory_advice.warning(memory, built.board, fresh)])
         if is_small and not member.is_client:
             notes += _tls_notes(member.board, built, described.app_of(member))
             rooms.append(memory.room_kb)
-        found[title, memory.room_kb, memory.node, *sorted(board), *notes] = _Build(
-            title, built, board, memory, notes
+        found[title, memory.room_kb, memory.node, *sorted(keys), *notes] = _Build(
+            title, built, memory, notes
         )
     builds = [found[key] for key in sorted(found)]
     if rooms and min(rooms) <= EXPIRY_KB + 1:
@@ -268,7 +272,7 @@ def _as_object(build: _Build) -> dict[str, Any]:
         "room_kb": memory.room_kb if is_small else None,
         "reserve": memory.reserve if is_small else None,
         "heap_loan": memory.loan if is_small else 0,
-        "released": "released" in build.board,
+        "released": build.board.is_released,
         "missing": memory.missing if is_small else 0,
         "warnings": build.notes + from_board,
     }
@@ -285,7 +289,7 @@ def _print(build: _Build) -> None:
     for name, size in rows:
         table.add_row(Text(name), f"{size:,}")
     tables.console().print(table)
-    if "released" in build.board:
+    if build.board.is_released:
         click.echo("This assumes that `raftctl up` has released Bluetooth's memory.", err=True)
     elif build.is_small and memory.heap == HEAP:
         click.echo("This assumes a stock MicroPython image, with Bluetooth.", err=True)

@@ -84,7 +84,7 @@ class Baseline:
         if self.is_suspect(job) or old and old.source_id not in (None, job.config["source"]):
             return True
         kept = board_plan.load(self._cluster.folder, job.member.id)
-        inputs = board_plan.inputs(plan.built(job.config, job.project), job.config["board"])
+        inputs = board_plan.inputs(plan.built(job.config, job.project))
         return bool(kept and kept.inputs not in (None, inputs))
 
     def excused(self, job: Job) -> list[str]:

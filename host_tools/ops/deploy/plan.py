@@ -18,6 +18,7 @@ from host_tools.config.boards import (
 from host_tools.config.cluster import Cluster, Member
 from host_tools.config.model import ESPNOW
 from host_tools.config.secrets_file import Secrets, Wifi
+from host_tools.config.target import PAGE_KEY, TLS_KEY
 from host_tools.device import heaps
 from host_tools.ops import board_plan, board_setup, memory_advice, page
 from host_tools.ops.deploy.board_files import CONFIG, sha256
@@ -32,7 +33,7 @@ from host_tools.toolchain.apps.usage import Need
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware import page_server
-from host_tools.toolchain.memory.plan import TLS, TLS_BYTES
+from host_tools.toolchain.memory.plan import TLS_BYTES
 
 CLIENT_WATCHDOG_MS = 60_000
 
@@ -51,7 +52,7 @@ def built(config: Mapping[str, Any], project: Path | None = None) -> Built:
     """
     with _compiling:
         try:
-            app, board = _app_of(config), frozenset(config.get("board", {}))
+            app, board = _app_of(config), config.get("board", {})
             return building.build(app.get("name", ""), board, project, app)
         except BuildError as e:
             raise DeployError(f"{e}: correct it, and deploy again") from e
@@ -81,7 +82,7 @@ def record(folder: Path, config: Mapping[str, Any], deployed: str, has_run: bool
 
 def record_capacity(folder: Path, config: Mapping[str, Any]) -> None:
     if "room_kb" in config:
-        inputs = board_plan.inputs(built(config, folder), config["board"])
+        inputs = board_plan.inputs(built(config, folder))
         board_plan.save(folder, config["id"], board_plan.Kept(config["room_kb"], inputs))
 
 
@@ -121,7 +122,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         made = built(config, described.folder)
         if made.entry != f"apps.{app['name']}":
             config["entry"] = made.entry
-        if page_server.KEY in config["board"]:
+        if PAGE_KEY in config["board"]:
             config["app"][page.SETTING] = page.config(described, member, secrets, made.entry)
             config["entry"] = page_server.MODULE
         if app["name"]:
@@ -130,7 +131,7 @@ def config_of(described: Cluster, member: Member, kind: Board, secrets: Secrets)
         if made.shared:
             config["shared"] = list(made.shared)
     if "small_heap" in config["board"]:
-        memory = board_plan.of(described, member, built(config, described.folder), config["board"])
+        memory = board_plan.of(described, member, built(config, described.folder))
         config |= memory.heap_config() | ({} if member.is_client else memory.store_config())
     elif kind.state_kb != NODE_STATE_KB and not member.is_client:
         config["state_kb"] = kind.state_kb
@@ -141,14 +142,14 @@ def board_config(described: Cluster, member: Member, kind: Board) -> dict[str, A
     """The key `board` of that configuration."""
     if not member.is_client:
         return board_setup.node_config(described, member, kind)
-    with_page = {page_server.KEY: True} if described.page_port(member) else {}
+    with_page = {PAGE_KEY: True} if described.page_port(member) else {}
     kind = board_setup.fitted(described, member, kind)
     # No peer waits for a client, so its app may block: a TLS handshake takes seconds.
     config = {CLIENT: True, "watchdog_ms": CLIENT_WATCHDOG_MS}
     is_scarce = not kind.has_psram and kind.measured_bytes < 2 * USUAL_HEAP_BYTES
     if is_scarce and _uses_tls(described.app_of(member), kind, described.folder):
         kind = replace(kind, measured_bytes=kind.measured_bytes - TLS_BYTES)
-        config[TLS] = True
+        config[TLS_KEY] = True
     config = kind.config() | config | with_page
     is_dark = member.sleeps  # an RGB LED would stay lit through the sleep
     return {key: value for key, value in config.items() if not (is_dark and key.startswith("led"))}
@@ -199,7 +200,8 @@ def config_file(config: Mapping[str, Any], made: Mapping[str, bytes]) -> bytes:
 def too_large(config: Mapping[str, Any], project: Path, has_romfs: bool = False) -> str:
     """Why the app doesn't fit into the heap of its kind of board; empty if it does."""
     board = {**config["board"], "romfs": True} if has_romfs else config["board"]
-    return memory_advice.refusal(built({**config, "board": board}, project).memory, board)
+    made = built({**config, "board": board}, project)
+    return memory_advice.refusal(made.memory, made.board)
 
 
 def check_imports(

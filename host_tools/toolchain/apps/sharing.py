@@ -4,11 +4,12 @@ Each takes the place of a built-in module (board/app/app_*.py). They cost heap, 
 only those that its app is seen to need.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.mpy import compiler
@@ -18,14 +19,14 @@ CHANGING_THE_LINK = {"active", "connect", "disconnect", "config"}
 OFFERING_FILES = {"listdir", "ilistdir", "start_server", "listen"}
 
 
-def needed(usage: Usage, has_unknown_modules: bool, board: Collection[str]) -> tuple[str, ...]:
-    """has_unknown_modules: it imports libraries that only the board has. board: its keys."""
+def needed(usage: Usage, has_unknown_modules: bool, board: Target) -> tuple[str, ...]:
+    """has_unknown_modules: it imports libraries that only the board has."""
     named = usage.read | usage.own | usage.loaded | usage.opaque
     named |= {name for name, _ in usage.aliases}
     uses_link = "WLAN" in named and bool(CHANGING_THE_LINK & named) or has_unknown_modules
     reads_files = "open" in named or has_unknown_modules
     wanted = {
-        WIFI: uses_link and "offline" not in board,
+        WIFI: uses_link and not board.is_offline,
         RTC: {"RTC", "memory"} <= named,
         TIMER: {"Timer", "callback"} <= named | usage.texts,
         FILES: has_unknown_modules or reads_files and bool(OFFERING_FILES & named),

@@ -13,7 +13,7 @@ import tempfile
 import time
 import zipfile
 import zlib
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
@@ -22,6 +22,7 @@ import mpy_cross
 import platformdirs
 
 from host_tools import compat
+from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain.firmware import linked_firmware
 from host_tools.toolchain.firmware.features import Features
@@ -43,12 +44,12 @@ INPUTS = (
 )
 
 
-def firmware(features: Features | None, board: Collection[str]) -> Firmware:
-    """For a board with those keys in its configuration. Raises BuildError."""
+def firmware(features: Features | None, board: Target) -> Firmware:
+    """The firmware for that board. Raises BuildError."""
     return linked_firmware.completed(_linked(features, linked_firmware.deciding(board)), board)
 
 
-def _linked(features: Features | None, board: list[str]) -> Firmware:
+def _linked(features: Features | None, board: Target) -> Firmware:
     """As `linked_firmware.build`. A cache that is damaged, or can't be written, only costs time."""
     key = _digest(repr((_first_inputs(), features, board)).encode())
     file = _folder() / "linked" / f"{key}.zip"

@@ -3,12 +3,13 @@
 import ast
 import re
 from collections import defaultdict
-from collections.abc import Collection, Container, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from host_tools.config.boards import HEAP_KEY, MACHINE_CODES, USUAL_HEAP_BYTES, heap_bytes
+from host_tools.config.boards import USUAL_HEAP_BYTES
+from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
-from host_tools.raftlib import CLIENT, loader
+from host_tools.raftlib import loader
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
@@ -101,10 +102,6 @@ def text(error):
 EXTENSIBLE = "array|binascii|cryptolib|errno|hashlib|io|json|machine|os|select|socket|struct|time"
 EXPORTS = {("raft", "Node"): f"{PROGRAM}:Node"}
 NATIVE = "raft.wire.native"  # compiled as machine code; no part of what is linked
-DECIDING = (
-    CLIENT, "cpu_mhz", "espnow", "lease", "led", "offline", "small_heap", "tls", "usb",
-    "watchdog_ms",
-)  # fmt: skip
 NUMBERED = "definition_%d"  # what a function is called where only that matters
 
 
@@ -150,25 +147,25 @@ def parts() -> tuple[str, ...]:
     raise BuildError("board/boot.py has no PARTS")
 
 
-def heads(features: Features | None, board: Collection[str]) -> dict[str, list[str]]:
-    """See `linker.link`. features: None without an app. board: the keys of its configuration."""
+def heads(features: Features | None, board: Target) -> dict[str, list[str]]:
+    """See `linker.link`. features: None without an app."""
     around = [START, "board.radio.wifi", "board.serial.console"]
-    around += ["board.led"] if "led" in board else []
-    around += ["board.serial.usb"] if "usb" in board else []
-    around += ["board.supervision.watchdog"] if "watchdog_ms" in board else []
-    own = (DRIVER,) if CLIENT in board else parts()
+    around += ["board.led"] if board.has_led else []
+    around += ["board.serial.usb"] if board.has_usb_console else []
+    around += ["board.supervision.watchdog"] if board.has_watchdog else []
+    own = (DRIVER,) if board.is_client else parts()
     found = {INTERPRETER: [INTERPRETER], START: around} | {part: [part] for part in own}
-    if "espnow" in board:
+    if board.uses_espnow:
         found[NODE].append(LINK)
     if features:
-        if CLIENT not in board and COUNTING_PARTS & set(features.parts):
+        if not board.is_client and COUNTING_PARTS & set(features.parts):
             found[NODE].append(COUNTERS)
         modules = [PARTS[part].module for part in features.parts]
         modules += ["board.app.outputs"] * ("output" in features.parts)
         modules += [TIME_OF_DAY, SNTP] * features.has_clock + [DAILY] * ("at" in features.timing)
         modules += [LIMITED] * features.limits_outputs + [RESUME] * ("resume" in features.timing)
         modules += [TURNS] * features.rotates + [PROOF] * features.has_proof
-        modules += ["raft.guarded"] * ("machine" in features.parts and CLIENT not in board)
+        modules += ["raft.guarded"] * ("machine" in features.parts and not board.is_client)
         modules += [SHARING] * ("lock" in features.timing) + [PACER] * bool(features.timing)
         modules += [INTERVAL] * ("every_s" in features.timing)
         modules += ["raft.catalog"] * ("page_catalog" in features.attributes)
@@ -176,7 +173,7 @@ def heads(features: Features | None, board: Collection[str]) -> dict[str, list[s
     return found
 
 
-def link(features: Features | None, board: Collection[str]) -> linker.Linked:
+def link(features: Features | None, board: Target) -> linker.Linked:
     """The sources of the firmware's pieces. Raises LinkError."""
     used = features or Features()
     namesakes = dict(NAMESAKES)
@@ -188,18 +185,18 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
     outside = linker.Outside(
         imports, frozenset(used.attributes), frozenset(used.keywords), frozenset(used.reserved)
     )
-    known = linker.MICROPYTHON | (WITHOUT_PSRAM if "small_heap" in board else {})
-    known |= {"GROWN_BYTES": heap_bytes(board)} if heap_bytes(board) != USUAL_HEAP_BYTES else {}
+    known = linker.MICROPYTHON | (WITHOUT_PSRAM if board.has_small_heap else {})
+    known |= {"GROWN_BYTES": board.heap_bytes} if board.heap_bytes != USUAL_HEAP_BYTES else {}
     known |= {"APP_CREATES_TASKS": used.creates_tasks}
     known |= {"MAY_USE_CLOCK": used.has_clock or bool(CLOCK & set(used.attributes))}
     known |= {"MAY_DECLARE": bool({"setting", "declared"} & set(used.attributes))}
     known |= {"MAY_READ_SENSORS": "reading" in used.parts}
     known |= {"MAY_KEEP_LOCKS": bool({"exclusive", "lock"} & set(used.parts))}
     known |= {"MAY_ADD_MACHINE": "machine" in used.attributes}
-    known |= {"MAY_USE_ESPNOW": "espnow" in board, "MAY_JOIN": "offline" not in board}
-    known |= {"IS_CLIENT": CLIENT in board, "USES_TLS": "tls" in board}
-    known |= {"MAY_LEASE": "lease" in board, "MAY_SET_CLOCK": "cpu_mhz" in board}
-    roots = CLIENT_ROOTS if CLIENT in board else ROOTS
+    known |= {"MAY_USE_ESPNOW": board.uses_espnow, "MAY_JOIN": not board.is_offline}
+    known |= {"IS_CLIENT": board.is_client, "USES_TLS": board.uses_tls}
+    known |= {"MAY_LEASE": board.uses_lease, "MAY_SET_CLOCK": board.sets_cpu_mhz}
+    roots = CLIENT_ROOTS if board.is_client else ROOTS
     readable = (*READABLE, *["raft.fsm.machines"] * ("machine" in used.attributes))
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
@@ -214,7 +211,7 @@ def link(features: Features | None, board: Collection[str]) -> linker.Linked:
         present = [name for name in table.split() if name in sources.keys() - imports.keys()]
         short = "".join(f".{flat(name).rpartition('.')[2]} " for name in present)
         sources[START] = sources[START].replace(table, short)
-    if CLIENT not in board:
+    if not board.is_client:
         sources["raft.server.texts"] = TEXTS.format(texts=refusals)
     if features:
         # In place of raft/__init__.py, which would take heap
@@ -231,7 +228,7 @@ def _built_in(source: str) -> str:
     return re.sub(rf"^( *)(import|from) ({EXTENSIBLE}) ", r"\1\2 u\3 ", source, flags=re.M)
 
 
-def build(features: Features | None, board: Collection[str]) -> Firmware:
+def build(features: Features | None, board: Target) -> Firmware:
     """The linked files alone. See `heads` for the arguments. Raises BuildError."""
     board = deciding(board)
     files, functions = {}, {}
@@ -253,7 +250,7 @@ def build(features: Features | None, board: Collection[str]) -> Firmware:
     loaded = [*heads(features, board), *(module for module, _ in used.imports)]
     loaded += FEED if "dict" in used.parts and FOLLOWING & set(used.attributes) else ()
     loaded += [WORKER] if "in_thread" in used.attributes else []
-    loaded += CLIENT_LAZY if CLIENT in board else ()
+    loaded += CLIENT_LAZY if board.is_client else ()
     paths = tuple(path for path in dict.fromkeys(map(file_of, loaded)) if path in files)
     return Firmware(files, paths, Symbols(functions, linked.texts))
 
@@ -262,16 +259,19 @@ def _keywords(source: str) -> set[str]:
     return {node.arg or "" for node in ast.walk(ast.parse(source)) if isinstance(node, ast.keyword)}
 
 
-def deciding(board: Collection[str]) -> list[str]:
-    """Those keys of a board's configuration on which `build` depends."""
-    return sorted(key for key in board if key in DECIDING or key.startswith(HEAP_KEY))
+def deciding(board: Target) -> Target:
+    """The board without what `build` doesn't depend on, so that more boards share a link."""
+    return replace(
+        board, chosen_room_kb=0, machine_code="", has_romfs=False, is_released=False, has_page=False
+    )
 
 
-def completed(made: Firmware, board: Collection[str]) -> Firmware:
+def completed(made: Firmware, board: Target) -> Firmware:
     """Add the files that aren't linked: main.py, and the chip's machine code. Raises BuildError."""
-    codes = set(board) & set(MACHINE_CODES.values())
     files = {MAIN: (FIRMWARE / MAIN).read_bytes(), **made.files}
-    return replace(made, files=files | {file_of(NATIVE): native(code) for code in codes})
+    if board.machine_code:
+        files[file_of(NATIVE)] = native(board.machine_code)
+    return replace(made, files=files)
 
 
 def told_apart(

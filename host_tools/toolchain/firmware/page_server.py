@@ -22,7 +22,6 @@ from host_tools.toolchain.firmware import features
 from host_tools.toolchain.firmware.linked_firmware import Firmware, told_apart
 from host_tools.toolchain.symbols import Symbols
 
-KEY = "page"  # among the keys of a board's configuration
 PACKAGE, START = "raft_page", "raft_page.start"
 MODULE, CODE, REPLY = "board.page", "board/page.mpy", "board/page.http"  # on a board
 NO_APP = FIRMWARE / PACKAGE / "no_app.py"

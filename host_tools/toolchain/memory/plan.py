@@ -4,11 +4,12 @@ It is one sum: node, app, store and reserve, against heap and loan. `for_board` 
 client board and Bluetooth's memory into its inputs. All sizes are in bytes.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from host_tools.config import boards
-from host_tools.raftlib import CLIENT, interpreter, limits
+from host_tools.config.target import Target
+from host_tools.raftlib import interpreter, limits
 from host_tools.toolchain.memory import costs
 
 HEAP = boards.USUAL_HEAP_BYTES
@@ -19,7 +20,7 @@ MAX_LOAN = 13_312  # from the radio (firmware/board/memory/heap_loan.py)
 SAFE_LOAN = 11_264  # An ESP32's radio can spare this much under every MicroPython.
 STACK = 6_200  # A thread's stack comes from the radio's memory too.
 IN_ROMFS = 35_000  # of the node's code
-TLS, TLS_BYTES = "tls", 32_000  # the key of a client board that leaves TLS so much of its heap
+TLS_BYTES = 32_000  # A client board that uses TLS leaves it so much of its heap.
 
 # The reserve holds code that is loaded on demand, clients and garbage. The heap borrows for the
 # full reserve, and the store leaves at least the safe one.
@@ -106,16 +107,16 @@ class Plan:
         return [("node", self.node), *modules, keys, ("reserve", self.reserve)]
 
 
-def for_board(board: Collection[str], linked: int = 0, has_thread: bool = False) -> Plan:
-    """The plan without an app. board: the keys of its configuration. linked: its files' heap."""
-    heap, gain, stack = boards.heap_bytes(board), GAIN * ("released" in board), STACK * has_thread
-    bare = {"client_board" if CLIENT in board else "node": 1, "espnow": int("espnow" in board)}
+def for_board(board: Target, linked: int = 0, has_thread: bool = False) -> Plan:
+    """The plan without an app. linked: its files' heap."""
+    heap, gain, stack = board.heap_bytes, GAIN * board.is_released, STACK * has_thread
+    bare = {"client_board" if board.is_client else "node": 1, "espnow": int(board.uses_espnow)}
     node = linked + linked * costs.MEASURED["code"]["overhead_percent"] // 100
     node += costs.of_parts("heap", bare) + costs.CHIP_ALLOWANCE
-    if CLIENT in board:  # Its app may need the radio's memory, so it borrows only Bluetooth's.
-        loan = 0 if TLS in board else gain
+    if board.is_client:  # Its app may need the radio's memory, so it borrows only Bluetooth's.
+        loan = 0 if board.uses_tls else gain
         return Plan(node, heap=heap, safe_loan=loan, max_loan=loan, max_kb=0)
-    in_flash = IN_ROMFS * ("romfs" in board)
+    in_flash = IN_ROMFS * board.has_romfs
     # A larger heap takes its second half from the radio too.
     safe_loan = min(max(0, SAFE_LOAN + gain - stack - (heap - HEAP) // 2), MAX_LOAN)
     # The store gets half of any further heap, since a snapshot keeps old values beside new ones.
@@ -123,7 +124,7 @@ def for_board(board: Collection[str], linked: int = 0, has_thread: bool = False)
     max_kb = min(USUAL_ROOM_KB + (heap - HEAP + in_flash) // 2048, limits.STATE_KB)
     return Plan(
         node - in_flash, heap=heap + gain, gain=gain, safe_loan=safe_loan, stack=stack,
-        max_kb=max_kb, chosen_kb=boards.chosen_room_kb(board),
+        max_kb=max_kb, chosen_kb=board.chosen_room_kb,
     )  # fmt: skip
 
 

@@ -9,6 +9,7 @@ from click.testing import CliRunner
 from host_tools.cli import main
 from host_tools.cli.commands.check import warn
 from host_tools.cli.options import NOT_POSSIBLE
+from host_tools.config.target import Target
 from host_tools.device.log_parser import Item
 from host_tools.ops import memory_advice
 from host_tools.raftlib import FIRMWARE, limits
@@ -99,20 +100,21 @@ def test_a_scheduled_pump_with_a_setting_runs_even_on_a_stock_esp32(build, tmp_p
 
 
 def test_a_cache_that_is_damaged_or_can_not_be_written_only_costs_time(tmp_path, monkeypatch):
-    made = cache.firmware(None, BOARD)
+    board = Target.parse(BOARD)
+    made = cache.firmware(None, board)
     links = []
     monkeypatch.setattr(linked_firmware, "build", lambda *given: links.append(given) or made)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert cache.firmware(None, BOARD) == cache.firmware(None, BOARD) == made and len(links) == 1
+    assert cache.firmware(None, board) == cache.firmware(None, board) == made and len(links) == 1
 
     (file,) = tmp_path.glob("raftctl/linked/*")
     whole = file.read_bytes()
     for damaged in b"", whole[:-100], whole[:9000] + bytes(50) + whole[9050:]:
         file.write_bytes(damaged)
-        assert cache.firmware(None, BOARD) == made
+        assert cache.firmware(None, board) == made
     monkeypatch.setenv("XDG_CACHE_HOME", str(file))
 
-    assert cache.firmware(None, BOARD) == made and len(links) == 5
+    assert cache.firmware(None, board) == made and len(links) == 5
 
 
 def test_the_table_of_the_api_has_every_public_method():
@@ -258,7 +260,7 @@ def test_check_warns_if_keys_that_expire_have_no_room(tmp_path, room_kb):
 def test_a_small_app_is_told_what_makes_its_node_large():
     plan = memory.Plan(memory.HEAP + 20_000, {"mine.py": 480}, {"lock": 1})
 
-    refusal = memory_advice.refusal(plan, BOARD | {"espnow"})
+    refusal = memory_advice.refusal(plan, Target.parse(BOARD | {"espnow"}))
 
     assert 'link = "wifi"' in refusal and "locks" in refusal
     assert not re.search("import less|app smaller", refusal)

@@ -6,6 +6,7 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.config.model import BOTH
+from host_tools.config.target import Target
 from host_tools.ops import memory_advice
 from host_tools.ops.deploy import plan
 from host_tools.toolchain.memory import plan as memory
@@ -54,6 +55,6 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
     assert config(f"room_kb = {more}")["room_kb"] == more
     assert not plan.too_large(config(f"room_kb = {more}"), tmp_path)
     largest = config("room_kb = 24")
-    planned, board = plan.built(largest, tmp_path).memory, largest["board"]
+    planned, board = plan.built(largest, tmp_path).memory, Target.parse(largest["board"])
     advice = plan.too_large(largest, tmp_path) or memory_advice.warning(planned, board, planned)
     assert "lower `room_kb`" in advice

@@ -7,6 +7,7 @@ import pytest
 
 from host_tools.config import boards
 from host_tools.config.boards import ANY_PSRAM, OCTAL, QUAD
+from host_tools.config.target import Target
 from host_tools.device import flashing, heaps
 from host_tools.device.heaps import Measured
 from tests.boards import deployed
@@ -37,7 +38,7 @@ def test_a_measurement_changes_the_kind_of_that_board_alone(tmp_path: Path) -> N
 
     assert first.has_psram and first.micropython == "ESP32_GENERIC-SPIRAM"
     assert first.partitions == third.partitions and first.state_kb == 24
-    assert boards.heap_bytes(second.config()) == 128_000 and not second.has_psram
+    assert Target.parse(second.config()).heap_bytes == 128_000 and not second.has_psram
     assert third == replace(boards.load(deployed.KIND), is_released=False)
 
     heaps.save(described, described.nodes[1], Measured())
@@ -52,7 +53,8 @@ def test_a_board_has_its_chips_heap_until_it_is_measured(tmp_path: Path, kind: s
 
     kinds = [heaps.kind_of(described, member) for member in described.nodes.values()]
 
-    assert [boards.heap_bytes(kind.config()) for kind in kinds] == [128_000, 112_000, 256_000]
+    sizes = [Target.parse(kind.config()).heap_bytes for kind in kinds]
+    assert sizes == [128_000, 112_000, 256_000]
 
 
 @pytest.mark.parametrize(

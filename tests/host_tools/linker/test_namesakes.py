@@ -2,6 +2,7 @@
 
 import pytest
 
+from host_tools.config.target import Target
 from host_tools.toolchain.apps.usage import Usage
 from host_tools.toolchain.firmware import features, linked_firmware
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
@@ -32,7 +33,7 @@ def test_unused_methods_are_removed(
     monkeypatch.setattr(flatten, "merge", stop)
 
     with pytest.raises(Stopped) as stopped:
-        linked_firmware.link(used, board.split())
+        linked_firmware.link(used, Target.parse(board.split()))
 
     kept = {f"{owner}.{name}" for owner, own in stopped.value.args[0].items() for name in own}
     parts = {f"raft.program:Node.{name}" for name in features.PARTS.keys() - named - {"client"}}

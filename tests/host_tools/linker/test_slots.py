@@ -4,6 +4,7 @@ import ast
 
 import pytest
 
+from host_tools.config.target import Target
 from host_tools.toolchain import building
 from host_tools.toolchain.apps.app import compile_app
 from host_tools.toolchain.firmware import features, linked_firmware
@@ -12,7 +13,7 @@ from host_tools.toolchain.linker.scopes import Function
 from host_tools.toolchain.mpy import compiler
 from host_tools.toolchain.mpy.bytecode import Module
 
-BOARD = frozenset(("led", "small_heap", "watchdog_ms"))
+BOARD = Target(has_led=True, has_small_heap=True, has_watchdog=True)
 HANDLER = 3  # places for whatever may catch an exception
 
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from host_tools.config import cluster
+from host_tools.config.target import Target
 from host_tools.ops import board_plan, health, memory_advice, survey
 from host_tools.raftlib import kv
 from host_tools.testing import Project
@@ -86,6 +87,6 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
 def test_a_warning_names_the_largest_cost_first(counts, modules, first):
     plan = Plan(HEAP + 3000 - sum(modules.values()), modules, counts)
 
-    warning = memory_advice.warning(plan, {"small_heap"}, plan)
+    warning = memory_advice.warning(plan, Target(has_small_heap=True), plan)
 
     assert first in warning.split(";")[0]

@@ -7,6 +7,7 @@ import pytest
 from host_tools import page as html
 from host_tools.client import address_book
 from host_tools.config import boards, cluster, secrets_file
+from host_tools.config.target import PAGE_KEY
 from host_tools.config.tomlfile import FileError
 from host_tools.ops import page
 from host_tools.ops.deploy import plan
@@ -49,7 +50,7 @@ def test_only_the_boards_that_are_named_and_able_get_the_server(
 
     assert page.serving(described) == ports
     for board, member in described.everyone.items():
-        assert (page_server.KEY in plan.board_config(described, member, kind)) == (board in ports)
+        assert (PAGE_KEY in plan.board_config(described, member, kind)) == (board in ports)
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,7 @@ from host_tools.client.membership import Known, Membership
 from host_tools.client.status import parsed
 from host_tools.config.cluster import Cluster, Member, load
 from host_tools.config.secrets_file import Secrets, Wifi
+from host_tools.config.target import Target
 from host_tools.device.detect import AT_REPL, Asked
 from host_tools.device.flashing import Report
 from host_tools.ops import capacity, ota, quorum
@@ -155,7 +156,7 @@ def test_when_one_does_not_come_up_the_majority_is_kept(roll_out) -> None:  # ty
 def test_a_program_that_fails_on_one_board_gets_onto_no_other(
     roll_out, monkeypatch: pytest.MonkeyPatch
 ) -> None:  # type: ignore[no-untyped-def]
-    built = Built({}, Symbols({}, []), Plan())
+    built = Built({}, Symbols({}, []), Plan(), Target())
     monkeypatch.setattr(plan, "built", lambda *args: built)
     for roles in ("leader", "follower", "follower"), (AT_REPL, AT_REPL, AT_REPL):
         boards = Boards(dict(enumerate(roles, 1)), failing=(1, 2, 3))
@@ -178,7 +179,7 @@ def test_a_program_that_fails_on_one_board_gets_onto_no_other(
 
 
 def test_blank_boards_are_written_at_the_same_time(roll_out, monkeypatch):
-    monkeypatch.setattr(plan, "built", lambda *args: Built({}, Symbols({}, []), Plan()))
+    monkeypatch.setattr(plan, "built", lambda *args: Built({}, Symbols({}, []), Plan(), Target()))
     boards = Boards(dict.fromkeys((1, 2, 3), AT_REPL), new=(1, 2, 3))
     together, deploy = threading.Barrier(3, timeout=PATIENCE_S), boards.deploy
     boards.deploy = lambda *arguments: (together.wait(), deploy(*arguments))[1]

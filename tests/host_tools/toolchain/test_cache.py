@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain.firmware import cache, linked_firmware
 from host_tools.toolchain.firmware.linked_firmware import MAIN, Firmware
@@ -32,7 +33,7 @@ def links(source, monkeypatch):
     """The links after a first one."""
     made = []
     monkeypatch.setattr(linked_firmware, "build", lambda *given: made.append(given) or MADE)
-    cache.firmware(None, ())
+    cache.firmware(None, Target())
     made.clear()
     return made
 
@@ -51,14 +52,14 @@ def links(source, monkeypatch):
 )
 def test_only_an_edit_of_code_needs_a_new_link(source, links, old, new, count):
     source.write_text(SOURCE.replace(old, new))
-    cache.firmware(None, ())
+    cache.firmware(None, Target())
 
     assert len(links) == count
 
 
 def test_a_renamed_module_needs_a_new_link(source, links):
     source.rename(source.with_stem("b"))
-    cache.firmware(None, ())
+    cache.firmware(None, Target())
 
     assert links
 
@@ -66,9 +67,9 @@ def test_a_renamed_module_needs_a_new_link(source, links):
 @pytest.mark.parametrize("damage", ["", "[1]", "null"])
 def test_the_key_needs_no_parser_once_its_damaged_file_is_rewritten(links, monkeypatch, damage):
     next(cache._folder().glob("*.json")).write_text(damage)
-    cache.firmware(None, ())
+    cache.firmware(None, Target())
     monkeypatch.setattr(cache, "ast", None)
-    cache.firmware(None, ())
+    cache.firmware(None, Target())
 
     assert not links
 
@@ -77,9 +78,9 @@ def test_a_link_is_not_stored_under_the_key_of_older_sources(source, links, monk
     before = cache._inputs()
     monkeypatch.setattr(cache, "_first_inputs", lambda: before)
     source.write_text("edited = True")
-    cache.firmware(None, ["led"])
+    cache.firmware(None, Target(has_led=True))
     source.write_text(SOURCE)
-    cache.firmware(None, ["led"])
+    cache.firmware(None, Target(has_led=True))
 
     assert len(links) == 2
 
@@ -92,7 +93,7 @@ def test_a_process_links_only_if_the_one_that_it_waits_for_fails(links, monkeypa
 
     def link_slowly():
         linked_firmware.build = lambda *_: has_started.set() or may_finish.wait(60) and MADE
-        cache.firmware(None, ["led"])
+        cache.firmware(None, Target(has_led=True))
 
     def sleep(seconds):
         if fate != "hangs":
@@ -106,7 +107,7 @@ def test_a_process_links_only_if_the_one_that_it_waits_for_fails(links, monkeypa
         monkeypatch.setattr(cache, "time", SimpleNamespace(sleep=sleep))
         monkeypatch.setattr(cache, "MAX_WAIT_S", 3 * cache.POLL_S)
 
-        assert cache.firmware(None, ["led"]).files["a.mpy"] == b"code"
+        assert cache.firmware(None, Target(has_led=True)).files["a.mpy"] == b"code"
         assert len(links) == (fate != "finishes")
     finally:
         other.kill()
@@ -117,7 +118,7 @@ def test_a_process_links_only_if_the_one_that_it_waits_for_fails(links, monkeypa
 def test_the_cache_gives_the_files_and_symbols_of_a_new_link_after_lines_have_moved(
     tmp_path, monkeypatch
 ):
-    board = ["small_heap"]
+    board = Target(has_small_heap=True)
     cache.firmware(None, board)
     moved = shutil.copytree(FIRMWARE, tmp_path / "firmware")
     for file in *moved.glob("raft/**/*.py"), *moved.glob("board/**/*.py"), moved / MAIN:

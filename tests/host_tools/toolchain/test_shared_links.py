@@ -6,6 +6,7 @@ import pytest
 
 from host_tools import starter
 from host_tools.config import boards
+from host_tools.config.target import PAGE_KEY
 from host_tools.folders import FIRMWARE
 from host_tools.toolchain import building
 from host_tools.toolchain.apps.app import compile_app
@@ -47,7 +48,7 @@ def links(monkeypatch):
 
 @pytest.mark.slow
 def test_the_starter_with_the_page_links_once(links, tmp_path):
-    building.build(edited(tmp_path).stem, BOARD | {page_server.KEY}, tmp_path)
+    building.build(edited(tmp_path).stem, BOARD | {PAGE_KEY}, tmp_path)
 
     assert len(links) == 1
 
