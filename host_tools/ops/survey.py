@@ -135,8 +135,11 @@ def steps(
 def _updated(
     asks: Exchange, nodes: Statuses, ids: Iterable[int], deadline: float
 ) -> Steps[Statuses]:
-    """Return `nodes` with the statuses that the nodes with those ids send now."""
-    return {**nodes, **parsed((yield from operations.statuses(asks, ids, deadline)))}
+    """Return `nodes` with the statuses that those ids send now, but keep whole ones over parts."""
+    latest = parsed((yield from operations.statuses(asks, ids, deadline)))
+    whole = {node: status for node, status in nodes.items() if not status.lacks_pages}
+    cut = {node for node, status in latest.items() if status.lacks_pages and node in whole}
+    return {**nodes, **{node: latest[node] for node in latest if node not in cut}}
 
 
 def _at_one_index(asks: Exchange, nodes: Statuses) -> Steps[Statuses]:

@@ -18,12 +18,7 @@ from host_tools.cli.options import (
     json_option,
 )
 from host_tools.client import Client, schedules
-from host_tools.client.status import (
-    NO_STATUS,
-    Fields,
-    Status,
-    parsed,
-)
+from host_tools.client.status import NO_STATUS, Fields, Status, parsed
 from host_tools.client.wear import wear
 from host_tools.config.cluster import Cluster
 from host_tools.device import search
@@ -35,6 +30,8 @@ from host_tools.ops.survey import Survey
 from host_tools.ui import tables
 
 WAIT_S = 1.0
+# A node that has replied gets longer for each further request: a short heap has to load code.
+REPLY_S = 3.0
 
 
 @click.command()
@@ -74,12 +71,12 @@ def status(
     """
     if flash and check:
         raise click.UsageError("--check doesn't judge the wear of the flash: leave out one of them")
-    timeout = timeout or (TIMEOUT_S if check else WAIT_S)
-    with connected(cluster_file, timeout) as client:
+    wait_s = timeout or (TIMEOUT_S if check else WAIT_S)
+    with connected(cluster_file, wait_s if timeout or flash else max(wait_s, REPLY_S)) as client:
         if flash:
             found = client._run(survey.steps(client._asks, parsed(client.statuses()), {}, False))
         else:
-            found = survey.take(client, timeout)
+            found = survey.take(client, wait_s)
         if not (flash or check or as_json):
             survey.measure_records(client, found)
     cluster, verdict = found.cluster, found.verdict
