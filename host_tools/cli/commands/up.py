@@ -210,7 +210,12 @@ def _roll_out(
         console.print(_table(jobs))
         if released := [job.member.title for job in jobs if job.flashed and job.releases]:
             click.echo(f"{', '.join(released)}: {bluetooth_memory.RELEASED}")
-        if heaps := [f"{job.heap.free:,} on {job.member.title}" for job in jobs if job.heap]:
+        heaps = [
+            f"{job.heap.free:,} on {job.member.title}" + " during its trial" * job.heap.during_trial
+            for job in jobs
+            if job.heap
+        ]
+        if heaps:
             click.echo(f"bytes of heap free after the start: {', '.join(heaps)}")
         running = {job.member.id: job.address for job in jobs if not job.problem}
         if line := page.line(described, running):

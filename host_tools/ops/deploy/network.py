@@ -94,7 +94,7 @@ def await_trial(
                     return TrialEnd(Heap(*status.start_heap) if status.start_heap else None)
                 if status.mark == mark and status.leader and not status.lacks_pages:
                     if may_leave(status) and (heap := _facts(asks, node).get("heap")):
-                        return TrialEnd(Heap(heap, 0), is_on_trial=True)
+                        return TrialEnd(Heap(heap, 0, during_trial=True), is_on_trial=True)
                 if status.mark != mark:
                     raise UpdateError(
                         f"node {node} has not started the new version, and goes on with what it "

@@ -23,12 +23,14 @@ class ProgramError(VersionInDoubt):
 class Heap(NamedTuple):
     """As a board has measured it, in bytes. room: what more keys and values may take of `free`.
 
-    radio: what the radio has left, if the heap has grown beyond its plan.
+    radio: what the radio has left, if the heap has grown beyond its plan. during_trial: the code of
+    the trial and of the update was still loaded, which takes about 5 KB.
     """
 
     free: int
     room: int
     radio: int | None = None
+    during_trial: bool = False
 
     @classmethod
     def of(cls, fields: Mapping[str, Any]) -> "Heap":
@@ -52,8 +54,8 @@ class Heap(NamedTuple):
 
     @property
     def warning(self) -> str:
-        """Empty unless the heap is low."""
-        if self.free - self.room >= SAFE_RESERVE:
+        """Empty unless the heap is low. A version's first board is measured after its trial."""
+        if self.during_trial or self.free - self.room >= SAFE_RESERVE:
             return ""
         return (
             f"the heap is low: {self.free:,} bytes are free, and the node needs "

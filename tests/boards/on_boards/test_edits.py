@@ -96,6 +96,7 @@ def test_a_good_edit_takes_one_restart_and_one_trial_and_the_next_may_follow_at_
     assert [job.problem for job in jobs] == [""] * 3 and restarts(house) == [1, 1, 1]
     assert house.world.timeline.now - began < 50_000
     assert sum(job.is_on_trial for job in jobs) == 2
+    assert [job.heap.during_trial for job in jobs] == [job.is_on_trial for job in jobs]
     (note,) = [note for job in jobs for note in job.notes]
     assert note.startswith("job water") and "`raftctl jobs --run water`" in note
 

@@ -7,6 +7,7 @@ import pytest
 from host_tools.config import cluster
 from host_tools.config.target import Target
 from host_tools.ops import board_plan, health, memory_advice, survey
+from host_tools.ops.deploy.outcome import Heap
 from host_tools.raftlib import kv
 from host_tools.testing import Project
 from host_tools.toolchain.memory.plan import HEAP, Plan
@@ -90,3 +91,8 @@ def test_a_warning_names_the_largest_cost_first(counts, modules, first):
     warning = memory_advice.warning(plan, Target(has_small_heap=True), plan)
 
     assert first in warning.split(";")[0]
+
+
+def test_a_low_heap_is_reported_unless_a_trial_has_taken_it():
+    assert "the heap is low: 8,200 bytes" in Heap(8200, 0).warning
+    assert not Heap(8200, 0, during_trial=True).warning
