@@ -17,9 +17,9 @@ EXPIRY_BYTES: int = expiry.CODE_BYTES + 256  # of the store, for the first key t
 # The sizes of MicroPython's own objects, with 32 bits
 FUNCTION, MODULE, NAME = 32, 100, 8
 TABLES = {620: 5_000, 1270: 10_000}  # It adds a table at so many names outside its ROM.
-# Code that was unloaded leaves its names behind: so many after the start, and so many on an
-# emulated chip that has led a cluster and run its schedules.
-START_NAMES, LATER_NAMES = 100, 240
+# Code that was unloaded leaves its names behind: at least so many after the start, and so many
+# later. An emulated chip had 141 after an hour as a leader and holder, without a radio's faults.
+START_NAMES, LATER_NAMES = 100, 170
 
 
 def of_files(firmware: Iterable[bytes], app: Iterable[bytes]) -> tuple[int, dict[str, int], int]:

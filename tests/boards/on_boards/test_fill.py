@@ -56,5 +56,12 @@ def test_cluster_toml_can_trade_the_reserve_for_keys(tmp_path):
     assert not plan.too_large(config(f"room_kb = {more}"), tmp_path)
     largest = config("room_kb = 24")
     planned, board = plan.built(largest, tmp_path).memory, Target.parse(largest["board"])
-    advice = plan.too_large(largest, tmp_path) or memory_advice.warning(planned, board, planned)
-    assert "lower `room_kb`" in advice
+    assert "lower `room_kb`" in memory_advice.warning(planned, board, planned)
+
+
+def test_a_capacity_that_the_heap_has_no_room_for_is_refused(tmp_path):
+    described = deployed.cluster(tmp_path, NODES, deployed.settings_of("lock"))
+    text = described.path.read_text("utf-8").replace("[cluster]\n", "[cluster]\nroom_kb = 24\n")
+    chosen = replace(cluster.parse(described.path, text), app=described.app)
+
+    assert "lower `room_kb`" in plan.too_large(deployed.config(chosen, 1), tmp_path)
