@@ -364,9 +364,10 @@ class Status:
         return self.fields.get("heap_free")
 
     @property
-    def start_heap(self) -> Sequence[int] | None:
-        """What it has measured after its start, as the fields of a deployment's `Heap`."""
-        return self.fields.get("start_heap")
+    def start_heap(self) -> tuple[int, int] | None:
+        """The free heap after its start, and how much of that more keys may take."""
+        heap = self.fields.get("start_heap")
+        return (heap[0], heap[1]) if heap else None
 
     @property
     def radio_free(self) -> int | None:
