@@ -6,7 +6,7 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 
 import json
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -18,6 +18,7 @@ from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.raftlib import kv, limits
 from host_tools.toolchain import building, symbols
+from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory import costs, records
@@ -77,13 +78,13 @@ def fresh(described: Cluster, member: Member, built: Built) -> Plan:
 
 def own_records(described: Cluster) -> int:
     """What the records of all boards' apps take of the capacity. Each node stores them all."""
-    counts, boards = defaultdict[str, Counter[str]](Counter), Counter[str]()
-    for app in filter(None, map(described.app_of, described.everyone.values())):
-        with suppress(BuildError):  # That board's build reports it.
-            counts[app["name"]] |= building.calls_of(app, described.folder)
-            boards[app["name"]] += 1
-    places = [records.in_ram, records.in_flash] if described.room_kb else [records.in_ram]
-    return sum(size(counts[name], boards[name]) for name in boards for size in places)
+    apps = defaultdict[str, list[Description]](list)
+    for member in described.everyone.values():
+        if app := described.app_of(member):
+            with suppress(BuildError):  # That board's build reports it.
+                apps[app["name"]].append(building.declared(app, member.id, described.folder))
+    sizes = [records.of_app(boards) for boards in apps.values() if boards]
+    return sum(size.ram + size.flash * bool(described.room_kb) for size in sizes)
 
 
 def inputs(built: Built) -> str:

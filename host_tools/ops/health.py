@@ -18,6 +18,8 @@ from host_tools.text import duration, reason, size
 
 HEARD_MS = 2000  # a member that has replied to the leader since then is running
 FAR_BEHIND = 20  # entries; fewer may be in flight
+OWNER_BYTES = 1024  # of the store, beside the records of the apps
+NOTABLE_KEY_BYTES = 256  # Deleting less of the owner's keys would hardly help.
 EASY_RADIO_BYTES = 24_000  # a chip whose heap wasn't measured may have this much to spare
 
 
@@ -104,13 +106,20 @@ def _store(survey: Survey) -> Iterator[Trouble]:
         what = f"keys and values take {size(usage.used)} of {size(newest.store.limit)}"
         if any(other.capacity_or(usage.ram) != usage.ram for other in survey.boards.values()):
             what += f", the room of node {newest.smallest_member}"
-        remedy = "delete some (`raftctl keys`)"
-        if 2 * survey.own_records > usage.used:
-            what += f", and {size(survey.own_records)} are the records of the app's "
+        records, remedy = survey.own_records, "delete some (`raftctl keys`)"
+        are_records_most = 2 * records > usage.used
+        if are_records_most:
+            what += f", and {size(records)} are the records of the app's "
             what += "settings, readings and jobs"
             remedy = "those can't be deleted, so raise `room_kb` if you have set it, or declare "
             remedy += "fewer (`raftctl manual limits capacity`)"
-        yield Trouble("cluster", what, f"a full store refuses new keys and longer values; {remedy}")
+            if (others := usage.used - records) >= NOTABLE_KEY_BYTES:
+                remedy = f"delete some of the other {size(others)} (`raftctl keys`); the records "
+                remedy += "can't be deleted (`raftctl manual limits capacity`)"
+        # The memory plan accepts any records that leave this much.
+        if not (are_records_most and usage.ram - usage.in_ram(usage.flash) >= OWNER_BYTES):
+            remedy = f"a full store refuses new keys and longer values; {remedy}"
+            yield Trouble("cluster", what, remedy)
     for node, room in [(n, one.capacity) for n, one in survey.nodes.items() if one.is_overfull]:
         what = f"it was handed more than its {size(room)} of keys and values, and applies nothing"
         remedy = REMEDIES["overfull"]

@@ -46,8 +46,12 @@ def is_internal(key: bytes, value: bytes) -> bool:
 def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
     """What these keys, the settings and the jobs' locks take of the store. Raises ClusterError."""
     locks = {name.encode() for status in boards.values() for name in status.jobs}
+    names = {name.encode() for status in boards.values() for name in status.summary.uses}
     total = 0
     for key in client.keys(b""):
+        prefix, _, name = key.partition(b"/")
+        if prefix + b"/" in (reading.PREFIX, reading.SENSORS) and name not in names:
+            continue  # No board declares that reading any more, so the owner may delete it.
         is_declared = key in locks or key.startswith(setting_rules.PREFIX)
         if is_declared or key.startswith((b"_", reading.PREFIX)):
             value = client.get(key) or b""

@@ -163,11 +163,6 @@ def missing_of(app: str, machine_code: str, project: Path | None) -> Mapping[str
     return compile_app(main, main.parent == FIRMWARE / APPS, machine_code).missing
 
 
-def calls_of(settings: Mapping[str, Any], project: Path | None = None) -> Counter[str]:
-    """How often that app calls each method of its node. Links nothing. Raises BuildError."""
-    return _calls(main_file(settings["name"], project), _as_key(settings))
-
-
 def _calls(main: Path, settings: str) -> Counter[str]:
     """The maximum of all boards with those settings, so that they get the same deployment."""
     recordings = [*_recordings.get((main.resolve(), settings), {}).values()] or [Recording()]

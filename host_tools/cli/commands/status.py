@@ -77,7 +77,7 @@ def status(
             found = client._run(survey.steps(client._asks, parsed(client.statuses()), {}, False))
         else:
             found = survey.take(client, wait_s)
-        if not (flash or check or as_json):
+        if not (check or as_json):
             survey.measure_records(client, found)
     cluster, verdict = found.cluster, found.verdict
     clients = {} if flash else {board: found.clients.get(board) for board in cluster.clients}

@@ -74,7 +74,7 @@ def test_what_depends_on_an_imitated_input_is_counted_but_not_believed(tmp_path)
     file = project(tmp_path, "LOW = machine.Pin(4).value()" + ZONES)
 
     assert outputs(file) == {(None, None, None)}
-    assert building.calls_of(cluster.load(file).app, tmp_path)["schedule"] == 2
+    assert building.declared(cluster.load(file).app, 1, tmp_path).counts["schedule"] == 2
 
 
 @pytest.mark.slow

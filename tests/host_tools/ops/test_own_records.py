@@ -36,6 +36,14 @@ def garden(folder, nodes=3):
     return cluster.load(projects.make(folder, GARDEN, nodes, CLOCK) / "cluster.toml")
 
 
+def stored_bytes(project):
+    """What the store takes of a board's RAM, and with its long values."""
+    stored = {key: len(project._client.get(key)) for key in project._client.keys(b"")}
+    heads = sum(kv.KEY_RAM_BYTES + len(key) for key in stored)
+    in_ram = heads + sum(IN_RAM_BYTES if n > LONG_BYTES else n for n in stored.values())
+    return in_ram, heads + sum(stored.values())
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("nodes", [1, 5])
 def test_the_plan_covers_all_records_of_a_garden_in_use(tmp_path, nodes):
@@ -47,13 +55,34 @@ def test_the_plan_covers_all_records_of_a_garden_in_use(tmp_path, nodes):
             project.set(f"settings/{name}_at", "07:30")
         project.jump_to_run("herbs")
         project.run(70)
-        stored = {key: len(project._client.get(key)) for key in project._client.keys(b"")}
+        in_ram, whole = stored_bytes(project)
 
-    heads = sum(kv.KEY_RAM_BYTES + len(key) for key in stored)
-    in_ram = heads + sum(IN_RAM_BYTES if n > LONG_BYTES else n for n in stored.values())
-    whole = heads + sum(stored.values())
     assert in_ram <= board_plan.own_records(described) <= in_ram + 1024
     assert whole <= board_plan.own_records(replace(described, room_kb=8)) <= whole + 1536
+
+
+ROOMS = """
+MODES = "off", "frost_protection", "economy", "comfort", "boost", "follow_schedule"
+for room in "living", "kitchen", "bath", "bed", "kids", "office":
+    node.setting(room + "_mode_while_nobody_is_in", "comfort", options=MODES)
+    node.setting(room + "_target", 21.5, min=5, max=30, unit="°C")
+    node.setting(room + "_label", "", max=40)
+"""
+
+
+@pytest.mark.slow
+def test_the_plan_covers_long_names_options_and_texts(tmp_path):
+    described = cluster.load(projects.make(tmp_path, ROOMS, 5) / "cluster.toml")
+    with Project(tmp_path) as project:
+        project.run(20)
+        for room in "living", "kitchen", "bath", "bed", "kids", "office":
+            project.set(f"settings/{room}_mode_while_nobody_is_in", "frost_protection")
+            project.set(f"settings/{room}_target", 21.25)
+            project.set(f"settings/{room}_label", "x" * 40)
+        in_ram, whole = stored_bytes(project)
+
+    assert in_ram <= board_plan.own_records(described) <= in_ram + 1024
+    assert whole <= board_plan.own_records(replace(described, room_kb=8)) <= 1.2 * whole
 
 
 @pytest.mark.slow
@@ -65,7 +94,8 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
 
     file = garden(tmp_path).path
     text = file.read_text()
-    for room_kb, notes, is_own in (4, 0, True), (12, 70, False):
+    cases = (4, 0, True, False), (6, 16, True, True), (12, 70, False, True), (6, 8, False, False)
+    for room_kb, notes, names_records, says_delete in cases:
         file.write_text(text.replace("[cluster]\n", f"[cluster]\nroom_kb = {room_kb}\n"))
         with Project(tmp_path) as project:
             project.jump_to_run("herbs")
@@ -73,8 +103,9 @@ def test_status_says_whose_keys_fill_the_store(tmp_path):
             for number in range(notes):
                 project.set(f"notes/{number}", "." * 50)
 
-            assert ("are the records of the app" in advice()) == is_own
-            assert ("delete some" in advice()) != is_own
+            said = advice()
+            assert ("are the records of the app" in said) == names_records, room_kb
+            assert ("delete some" in said) == says_delete, room_kb
 
 
 @pytest.mark.parametrize(
