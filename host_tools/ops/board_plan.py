@@ -6,7 +6,6 @@ estimate shrinks no store. A file beside cluster.toml records that capacity for 
 
 import json
 import math
-from collections import defaultdict
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -18,7 +17,6 @@ from host_tools.device import heaps
 from host_tools.ops import board_setup
 from host_tools.raftlib import kv, limits
 from host_tools.toolchain import building, symbols
-from host_tools.toolchain.analysis.description import Description
 from host_tools.toolchain.building import Built
 from host_tools.toolchain.errors import BuildError
 from host_tools.toolchain.memory import costs, records
@@ -78,13 +76,13 @@ def fresh(described: Cluster, member: Member, built: Built) -> Plan:
 
 def own_records(described: Cluster) -> int:
     """What the records of all boards' apps take of the capacity. Each node stores them all."""
-    apps = defaultdict[str, list[Description]](list)
+    boards = []
     for member in described.everyone.values():
         if app := described.app_of(member):
             with suppress(BuildError):  # That board's build reports it.
-                apps[app["name"]].append(building.declared(app, member.id, described.folder))
-    sizes = [records.of_app(boards) for boards in apps.values() if boards]
-    return sum(size.ram + size.flash * bool(described.room_kb) for size in sizes)
+                boards.append(building.declared(app, member.id, described.folder))
+    size = records.of_cluster(boards)
+    return size.ram + size.flash * bool(described.room_kb)
 
 
 def inputs(built: Built) -> str:

@@ -17,6 +17,10 @@ from host_tools.raftlib import (
     setting_rules,
 )
 
+JOB_PREFIXES = (
+    ledger.PREFIX, ledger.MEMORY_PREFIX, ledger.PLACE_PREFIX, history.PREFIX, hold_format.PREFIX,
+)  # fmt: skip
+
 
 def is_internal(key: bytes, value: bytes) -> bool:
     """Whether it is the time of day, a schedule's record, a reading or a board's declarations.
@@ -44,20 +48,24 @@ def is_internal(key: bytes, value: bytes) -> bool:
 
 
 def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
-    """What these keys, the settings and the jobs' locks take of the store. Raises ClusterError."""
-    locks = {name.encode() for status in boards.values() for name in status.jobs}
-    names = {name.encode() for status in boards.values() for name in status.summary.uses}
-    total = 0
-    for key in client.keys(b""):
-        prefix, _, name = key.partition(b"/")
-        if prefix + b"/" in (reading.PREFIX, reading.SENSORS) and name not in names:
-            continue  # No board declares that reading any more, so the owner may delete it.
-        is_declared = key in locks or key.startswith(setting_rules.PREFIX)
-        if is_declared or key.startswith((b"_", reading.PREFIX)):
-            value = client.get(key) or b""
-            if is_declared or is_internal(key, value):
-                total += kv.KEY_RAM_BYTES + len(key) + len(value)
-    return total
+    """What the keys of these boards' settings, readings and jobs take. Raises ClusterError.
+
+    The keys of what no board declares any more don't count, since the owner may delete them.
+    """
+    jobs = {name.encode() for status in boards.values() for name in status.jobs}
+    sensors = {name.encode() for status in boards.values() for name in status.summary.uses}
+    declared = settings.current(client._asks, client._run(settings.read(client._asks)), boards)
+    keys = {*jobs, clock.KEY, setting_rules.FORMAT_KEY, *(one.key for one in declared)}
+    keys |= {prefix + name for prefix in JOB_PREFIXES for name in jobs}
+    keys |= {prefix + name for prefix in (reading.PREFIX, reading.SENSORS) for name in sensors}
+
+    def is_record(key: bytes) -> bool:
+        if key.startswith(hold_format.ON_PREFIX):
+            return key.rpartition(b"/")[2] in jobs
+        return key in keys or key.startswith((setting_rules.PAGES, reading.PAGES))
+
+    records = filter(is_record, client.keys(b""))
+    return sum(kv.KEY_RAM_BYTES + len(key) + len(client.get(key) or b"") for key in records)
 
 
 def for_backup(entries: dict[bytes, Entry], prefix: bytes = b"") -> dict[bytes, Entry]:

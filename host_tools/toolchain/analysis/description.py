@@ -13,12 +13,6 @@ from typing import Any, NamedTuple
 from host_tools.toolchain.apps.app_folder import APPS
 
 COMPUTED = ...  # stands for an argument whose value is unknown, or is no plain data
-# The parts of the API that an argument turns on, each with its method and its parameter
-OPTIONS = {
-    "proof": ("output", "proof"),
-    "max_on": ("output", "max_on_s"),
-    "daily": ("schedule", "at"),
-}
 
 
 class Output(NamedTuple):
@@ -79,11 +73,8 @@ class Description:
     def counts(self) -> Counter[str]:
         """How often the app uses each part of the API."""
         counts = Counter(call.method for call in self.calls)
-        for part, (method, parameter) in OPTIONS.items():
-            given = (call.arguments.get(parameter) for call in self.node_calls(method))
-            counts[part] = sum(value is not None for value in given)
-        shared = {str(call.get("lock") or "") for call in self.node_calls("schedule")}
-        counts["shared_lock"] = len(shared - {"", *self.locks("exclusive", "schedule")})
+        proofs = [call.arguments.get("proof") for call in self.node_calls("output")]
+        counts["proof"] = sum(proof is not None for proof in proofs)
         return +counts
 
     @property

@@ -6,7 +6,7 @@ costs.toml has what one board writes at its start, and this adds the keys that a
 
 import json
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from host_tools.raftlib import clock, history, hold_format, kv, ledger
@@ -20,6 +20,7 @@ PAGE_RAM_BYTES, MAX_PAGE_BYTES = KEY_BYTES + 24, 400  # Each board stores its de
 ROW_BYTES = 32  # of a declaration, beside its arguments
 NUMBER_BYTES, TIME_BYTES, TEXT_BYTES = 11, 10, 60  # of a setting's longest value, as JSON
 READING_BYTES = 2 * kv.KEY_RAM_BYTES + 72  # its value and the state of its sensors
+LOCK_BYTES = 32  # of its value
 KEYS_PER_JOB = {"exclusive": 3, "schedule": 7}
 SCHEDULE_FLASH_BYTES: int = history.SIZE + ledger.SIZE + ledger.PLACE_SIZE
 
@@ -31,44 +32,57 @@ class Size(NamedTuple):
     flash: int
 
 
-def of_app(boards: Sequence[Description]) -> Size:
-    """`boards` has the app's description for each board that runs it."""
-    counts, shared, ram, flash = Counter[str](), dict[tuple[str, object], Size](), 0, 0
+def of_cluster(boards: Iterable[Description]) -> Size:
+    """`boards` has one description for each board with an app. A name counts once for all."""
+    shared, pages = dict[Hashable, Size](), list[Size]()
     for board in boards:
-        counts |= board.counts
-        for number, call in enumerate(board.node_calls("setting", "reading", *KEYS_PER_JOB)):
-            key = call.method, call.name or number
-            shared[key] = max(shared.get(key, Size(0, 0)), _shared_keys(call))
+        for subject, size in _shared_keys(board):
+            shared[subject] = max(shared.get(subject, size), size)
         for method in "setting", "reading":
             for page in _pages(board.node_calls(method)):
-                ram += PAGE_RAM_BYTES if page > MAX_RAM_VALUE else KEY_BYTES + page
-                flash += page
-    ram += _jobs(counts) + KEY_BYTES * bool(counts["setting"])
-    flash += SCHEDULE_FLASH_BYTES * counts["schedule"]
-    return Size(*map(sum, zip((ram, flash), *shared.values(), strict=True)))
+                ram = PAGE_RAM_BYTES if page > MAX_RAM_VALUE else KEY_BYTES + page
+                pages.append(Size(ram, page))
+    sizes = [*shared.values(), *pages]
+    return Size(sum(size.ram for size in sizes), sum(size.flash for size in sizes))
 
 
-def _jobs(counts: Counter[str]) -> int:
-    jobs = {
-        "schedule": counts["schedule"],
-        "exclusive": counts["exclusive"] + counts["shared_lock"],
-    }
-    size = costs.of_parts("store", jobs)
-    size += counts["daily"] * (KEY_BYTES + int(ledger.MEMORY_SIZE))
-    size += counts["max_on"] * (KEY_BYTES + int(hold_format.ON_SIZE))
-    return size + (KEY_BYTES + int(clock.SIZE) if counts["daily"] else 0)
+def _shared_keys(board: Description) -> Iterator[tuple[Hashable, Size]]:
+    """The keys of each thing that the board declares, by a subject that all boards agree on."""
+    outputs = Counter[Hashable]()  # by lock
+    for number, call in enumerate(board.calls):
+        unknown = call.path, call.line, number
+        name = call.name or unknown
+        lock = call.get("lock") if isinstance(call.get("lock"), str) else unknown
+        if call.method == "setting":
+            value, head = _longest_value(call), kv.KEY_RAM_BYTES + len("settings/") + _bytes(name)
+            in_ram = min(value, MAX_RAM_VALUE)
+            yield ("setting", name), Size(head + in_ram, value - in_ram)
+            yield "format of declarations", Size(KEY_BYTES, 0)
+        elif call.method == "reading":
+            yield ("reading", name), Size(READING_BYTES + 2 * _bytes(name), 0)
+        elif call.method == "lock":
+            yield ("lock", name), Size(kv.KEY_RAM_BYTES + _bytes(name) + LOCK_BYTES, 0)
+        elif call.method == "exclusive":
+            yield ("lock", name), Size(_job("exclusive", name), 0)
+        elif call.method == "schedule":
+            yield ("lock", name), Size(_job("schedule", name), SCHEDULE_FLASH_BYTES)
+            if call.arguments.get("lock"):
+                yield ("lock", lock), Size(_job("exclusive", lock), 0)
+            if call.arguments.get("at") is not None:
+                yield ("last run", name), Size(KEY_BYTES + ledger.MEMORY_SIZE, 0)
+                yield "time of day", Size(KEY_BYTES + clock.SIZE, 0)
+        elif call.method == "output" and call.arguments.get("max_on_s") is not None:
+            outputs[lock] += 1
+            yield ("time on", lock, outputs[lock]), Size(KEY_BYTES + hold_format.ON_SIZE, 0)
 
 
-def _shared_keys(call: Call) -> Size:
-    """What one declaration adds to the store, however many boards make it."""
-    name = len(call.name.encode()) if call.name else USUAL_NAME_BYTES
-    if call.method == "reading":
-        return Size(READING_BYTES + 2 * name, 0)
-    if call.method != "setting":
-        return Size(KEYS_PER_JOB[call.method] * max(0, name - USUAL_NAME_BYTES), 0)
-    value = _longest_value(call)
-    head = kv.KEY_RAM_BYTES + len("settings/") + name
-    return Size(head + min(value, MAX_RAM_VALUE), max(0, value - MAX_RAM_VALUE))
+def _bytes(name: object) -> int:
+    return len(name.encode()) if isinstance(name, str) else USUAL_NAME_BYTES
+
+
+def _job(method: str, name: object) -> int:
+    excess = max(0, _bytes(name) - USUAL_NAME_BYTES)
+    return costs.of_parts("store", {method: 1}) + KEYS_PER_JOB[method] * excess
 
 
 def _longest_value(setting: Call) -> int:
@@ -79,7 +93,10 @@ def _longest_value(setting: Call) -> int:
         return NUMBER_BYTES
     if isinstance(default, str) and high is None and default.replace(":", "").isdigit():
         return TIME_BYTES
-    return (high if isinstance(high, int) else TEXT_BYTES) + len('""')
+    # `max` counts characters, and the default shows how many bytes those of its language take.
+    letters = default if isinstance(default, str) else ""
+    width = max([1, *(len(letter.encode(errors="replace")) for letter in letters)])
+    return width * (high if isinstance(high, int) else TEXT_BYTES) + len('""')
 
 
 def _pages(declarations: Sequence[Call]) -> Iterator[int]:

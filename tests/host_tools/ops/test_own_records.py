@@ -6,7 +6,7 @@ import pytest
 
 from host_tools.config import cluster
 from host_tools.config.target import Target
-from host_tools.ops import board_plan, health, memory_advice, survey
+from host_tools.ops import board_plan, health, internal_keys, memory_advice, survey
 from host_tools.ops.deploy.outcome import Heap
 from host_tools.raftlib import kv
 from host_tools.testing import Project
@@ -83,6 +83,45 @@ def test_the_plan_covers_long_names_options_and_texts(tmp_path):
 
     assert in_ram <= board_plan.own_records(described) <= in_ram + 1024
     assert whole <= board_plan.own_records(replace(described, room_kb=8)) <= 1.2 * whole
+
+
+FANS = """
+fan = node.output(26, lock="fan%d" % node.id, max_on_s=900)
+@node.schedule("fan%d" % node.id, at="06:00", resume=True)
+async def blow(run):
+    fan.on()
+    await run.sleep(3)
+"""
+
+
+@pytest.mark.slow
+def test_the_plan_covers_jobs_that_each_board_names_differently(tmp_path):
+    described = cluster.load(projects.make(tmp_path, FANS, 5, CLOCK) / "cluster.toml")
+    with Project(tmp_path) as project:
+        project.jump_to_run("fan1")
+        project.run(20)
+        in_ram, whole = stored_bytes(project)
+
+    assert in_ram <= board_plan.own_records(described) <= in_ram + 1024
+    assert whole <= board_plan.own_records(replace(described, room_kb=8)) <= whole + 1536
+
+
+@pytest.mark.slow
+def test_what_no_board_declares_is_no_record_of_the_app(tmp_path):
+    def records():
+        return internal_keys.total_bytes(client, survey.take(client, 2).boards)
+
+    garden(tmp_path)
+    with Project(tmp_path) as project:
+        project.jump_to_run("herbs")
+        project.run(20)
+        client = project._client
+        before, record = records(), client.get("_jobs/herbs")
+        assert abs(before - stored_bytes(project)[1]) < 16  # A lock's value may change meanwhile.
+        for key in "settings/old_zone", "_jobs/former", "readings/former", "_on/0/former":
+            client.put(key, record)
+
+        assert abs(records() - before) < 16
 
 
 @pytest.mark.slow
