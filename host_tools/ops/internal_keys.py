@@ -1,6 +1,6 @@
 """The keys that describe what one cluster is doing now, and so belong in no backup."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from host_tools.client import Client, readings, schedules, settings
 from host_tools.client.status import Status
@@ -54,6 +54,11 @@ def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
     """
     jobs = {name.encode() for status in boards.values() for name in status.jobs}
     sensors = {name.encode() for status in boards.values() for name in status.summary.uses}
+    stored = client.keys(b"")
+    if not all(board in boards and boards[board].is_complete for board in client.cluster.everyone):
+        # Any job or reading in the store may be that of a board which hasn't reported its own.
+        jobs |= _names_under(JOB_PREFIXES, stored)
+        sensors |= _names_under((reading.PREFIX, reading.SENSORS), stored)
     declared = settings.current(client._asks, client._run(settings.read(client._asks)), boards)
     keys = {*jobs, clock.KEY, setting_rules.FORMAT_KEY, *(one.key for one in declared)}
     keys |= {prefix + name for prefix in JOB_PREFIXES for name in jobs}
@@ -64,8 +69,12 @@ def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
             return key.rpartition(b"/")[2] in jobs
         return key in keys or key.startswith((setting_rules.PAGES, reading.PAGES))
 
-    records = filter(is_record, client.keys(b""))
+    records = filter(is_record, stored)
     return sum(kv.KEY_RAM_BYTES + len(key) + len(client.get(key) or b"") for key in records)
+
+
+def _names_under(prefixes: tuple[bytes, ...], keys: Iterable[bytes]) -> set[bytes]:
+    return {key.partition(b"/")[2] for key in keys if key.startswith(prefixes)}
 
 
 def for_backup(entries: dict[bytes, Entry], prefix: bytes = b"") -> dict[bytes, Entry]:

@@ -35,8 +35,8 @@ class Size(NamedTuple):
 def of_cluster(boards: Iterable[Description]) -> Size:
     """`boards` has one description for each board with an app. A name counts once for all."""
     shared, pages = dict[Hashable, Size](), list[Size]()
-    for board in boards:
-        for subject, size in _shared_keys(board):
+    for index, board in enumerate(boards):
+        for subject, size in _shared_keys(board, index):
             shared[subject] = max(shared.get(subject, size), size)
         for method in "setting", "reading":
             for page in _pages(board.node_calls(method)):
@@ -46,11 +46,11 @@ def of_cluster(boards: Iterable[Description]) -> Size:
     return Size(sum(size.ram for size in sizes), sum(size.flash for size in sizes))
 
 
-def _shared_keys(board: Description) -> Iterator[tuple[Hashable, Size]]:
+def _shared_keys(board: Description, index: int) -> Iterator[tuple[Hashable, Size]]:
     """The keys of each thing that the board declares, by a subject that all boards agree on."""
     outputs = Counter[Hashable]()  # by lock
     for number, call in enumerate(board.calls):
-        unknown = call.path, call.line, number
+        unknown = index, number  # Such a name may differ on each board, as one with its MAC does.
         name = call.name or unknown
         lock = call.get("lock") if isinstance(call.get("lock"), str) else unknown
         if call.method == "setting":

@@ -106,6 +106,28 @@ def test_the_plan_covers_jobs_that_each_board_names_differently(tmp_path):
     assert whole <= board_plan.own_records(replace(described, room_kb=8)) <= whole + 1536
 
 
+def test_a_name_that_cannot_be_known_counts_for_each_board(tmp_path):
+    def records(name):
+        source = f"import machine\nme = {name}\n" + FANS.replace('"fan%d" % node.id', "me")
+        folder = projects.make(tmp_path, source, 5, CLOCK)
+        return board_plan.own_records(cluster.load(folder / "cluster.toml"))
+
+    assert records("machine.unique_id().hex()") >= records('"fan%d" % node.id')
+
+
+@pytest.mark.slow
+def test_the_records_of_a_silent_board_still_count(tmp_path):
+    projects.make(tmp_path, FANS, 3, CLOCK)
+    with Project(tmp_path) as project:
+        project.jump_to_run("fan1")
+        project.run(20)
+        boards = survey.take(project._client, 2).boards
+        whole = internal_keys.total_bytes(project._client, boards)
+        del boards[3]
+
+        assert abs(internal_keys.total_bytes(project._client, boards) - whole) < 16
+
+
 @pytest.mark.slow
 def test_what_no_board_declares_is_no_record_of_the_app(tmp_path):
     def records():
