@@ -25,11 +25,14 @@ pytestmark = pytest.mark.slow
 
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
+# The large app's plan counts on a loan of 12 KB. Its start needs so much of that, and gets no more.
+LOAN = KB
+HEAP = f"{int(SCARCE_HEAP.removesuffix('k')) + LOAN // KB}k"
 
 
 @pytest.fixture
 def house(tmp_path):
-    made = Greenhouse(tmp_path, 3, {}, SCARCE_HEAP)
+    made = Greenhouse(tmp_path, 3, {}, HEAP)
     yield made
     made.end()
     building.forget()
@@ -84,7 +87,7 @@ def test_an_app_that_leaves_too_little_is_refused_and_if_forced_nothing_is_lost(
     polled = len(house.boards[0].log.read_text())  # Polls keep the evictable status code loaded.
     house.world.timeline.run_until(house.world.timeline.now + 20_000)
     waiting = re.findall(r"stat applied=0 .* heap=(\d+)", house.boards[0].log.read_text()[polled:])
-    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES
+    assert median(map(int, waiting)) > SNAPSHOT_BYTES + ROOM + SLACK_BYTES + LOAN
 
     # and a board that leads brings it back as soon as the keys fit
     def keep_ten() -> None:
