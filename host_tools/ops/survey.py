@@ -135,11 +135,12 @@ def steps(
 def _updated(
     asks: Exchange, nodes: Statuses, ids: Iterable[int], deadline: float
 ) -> Steps[Statuses]:
-    """Return `nodes` with the statuses that those ids send now, but keep whole ones over parts."""
-    latest = parsed((yield from operations.statuses(asks, ids, deadline)))
-    whole = {node: status for node, status in nodes.items() if not status.lacks_pages}
-    cut = {node for node, status in latest.items() if status.lacks_pages and node in whole}
-    return {**nodes, **{node: latest[node] for node in latest if node not in cut}}
+    """Request those nodes' statuses again. One that lacks a page doesn't replace a whole one."""
+    updated = dict(nodes)
+    for node, status in parsed((yield from operations.statuses(asks, ids, deadline))).items():
+        if not status.lacks_pages or updated.get(node, status).lacks_pages:
+            updated[node] = status
+    return updated
 
 
 def _at_one_index(asks: Exchange, nodes: Statuses) -> Steps[Statuses]:

@@ -54,7 +54,11 @@ class Heap(NamedTuple):
 
     @property
     def warning(self) -> str:
-        """Empty unless the heap is low. A version's first board is measured after its trial."""
+        """Empty unless the heap is low.
+
+        A figure from a trial is too low to judge by. The first board that gets a version is
+        measured after its trial, so a real shortage still gets its warning there.
+        """
         if self.during_trial or self.free - self.room >= SAFE_RESERVE:
             return ""
         return (

@@ -13,9 +13,10 @@ from host_tools.raftlib import clock, history, hold_format, kv, ledger
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Description
 from host_tools.toolchain.memory import costs
 
-USUAL_NAME_BYTES = 8  # The costs of jobs allow for so many, and an unknown name counts so.
+# The costs of jobs include names of this length. An unknown name is assumed to have it too.
+USUAL_NAME_BYTES = 8
 KEY_BYTES: int = kv.KEY_RAM_BYTES + 8 + USUAL_NAME_BYTES  # with a prefix
-MAX_RAM_VALUE = 60  # A longer value stays in flash, and leaves less than this in RAM.
+MAX_RAM_VALUE: int = kv.SHORT_VALUE  # A longer value stays in flash, and takes less RAM than this.
 PAGE_RAM_BYTES, MAX_PAGE_BYTES = KEY_BYTES + 24, 400  # Each board stores its declarations in pages.
 ROW_BYTES = 32  # of a declaration, beside its arguments
 NUMBER_BYTES, TIME_BYTES, TEXT_BYTES = 11, 10, 60  # of a setting's longest value, as JSON
