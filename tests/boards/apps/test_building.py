@@ -47,10 +47,14 @@ def check(folder, *arguments, setting="keep_bluetooth = true"):
 
 
 def steps(count, more=""):
-    """A program of many small functions with long names, the last of which fails."""
+    """A program of many small functions with long names. The last one fails if it is called."""
     step = "def take_the_step_number_{0}(litres_{0}):\n    return litres_{0} // ({0} % {1})\n"
     text = "".join(step.format(i, count) for i in range(1, count + 1))
-    return f"{text}print(take_the_step_number_2(8))\n{more}\ntake_the_step_number_{count}(1)\n"
+    return f"{text}print(take_the_step_number_2(8))\n{more}\n"
+
+
+def failing_steps(count, more=""):
+    return f"{steps(count, more)}take_the_step_number_{count}(1)\n"
 
 
 def test_an_edit_of_the_app_changes_one_file_and_links_nothing(build, monkeypatch):
@@ -267,7 +271,7 @@ def test_a_small_app_is_told_what_makes_its_node_large():
 
 
 def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(build, tmp_path):
-    built = build(steps(170))
+    built = build(failing_steps(170))
 
     (note,) = built.notes
     assert "shortened" in note and not built.memory.missing
@@ -290,7 +294,7 @@ def test_an_app_that_only_fits_with_short_names_runs_and_its_traceback_is_read(b
     ],
 )
 def test_names_that_could_be_observed_stay(build, observer):
-    built = build(steps(170, observer))
+    built = build(failing_steps(170, observer))
 
     assert b"take_the_step_number_100" in built.files["apps/mine.mpy"]
     assert built.memory.reserve < memory.RESERVE
@@ -302,7 +306,7 @@ def test_names_in_texts_keywords_and_tasks_stay(build):
         "async def water_the_garden(): pass"
     )
 
-    code = build(steps(170, more)).files["apps/mine.mpy"]
+    code = build(failing_steps(170, more)).files["apps/mine.mpy"]
 
     assert b"take_the_step_number_100" not in code
     assert code.count(b"take_the_step_number_4\0") == 1
@@ -329,7 +333,7 @@ def test_the_estimate_is_close_to_what_a_board_measures_and_not_below_it(build, 
         return memory.HEAP - estimated.free - only_on_chips, int(measured)
 
     small = used("")
-    similar = [used(steps(count).rpartition("take_the")[0]) for count in (79, 80, 81)]
+    similar = [used(steps(count)) for count in (79, 80, 81)]
 
     # The estimate is that of a leader of five, and this node is alone.
     most = sizes.cluster_bytes() + memory.ERROR

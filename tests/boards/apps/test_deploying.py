@@ -143,7 +143,8 @@ def test_blocking_is_warned_of_and_a_board_with_a_thread_can_be_deployed_again(d
 def test_a_task_that_hangs_at_once_fails_its_deployment(desk):
     write(desk, "@node.task\nasync def spin():\n    while True:\n        pass\n")
 
-    assert "task spin has blocked the node until the watchdog" in desk.refusal("deploy")
+    assert "a loop without `await`" in desk.run("deploy").stderr
+    assert "task spin has blocked the node until the watchdog" in desk.refusal("deploy", "--force")
     assert not desk.board.events("safe_mode")
 
 
