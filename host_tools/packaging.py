@@ -28,14 +28,22 @@ class BuildWhole(build_py):  # type: ignore[misc]
     """Builds the package with all that it needs."""
 
     def run(self) -> None:
-        super().run()
         if self.editable_mode:
+            super().run()
             self._write_paths()
         else:
+            self._remove_earlier_build()
+            super().run()
             for file in files():
                 self._copy(file, SHIPPED / file)
                 if file.is_relative_to(LIBRARY):  # for `import raft`, in an editor or a test
                     self._copy(file, file.relative_to(LIBRARY.parent))
+
+    def _remove_earlier_build(self) -> None:
+        """pip builds inside a checkout, and would also install what an older version left there."""
+        for package in SHIPPED.parent.name, LIBRARY.name:
+            if (folder := Path(self.build_lib, package)).exists():
+                shutil.rmtree(folder)
 
     def _write_paths(self) -> None:
         """Name the checkout in a .pth file: type checkers can't follow setuptools' import hook."""

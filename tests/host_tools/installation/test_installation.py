@@ -1,6 +1,7 @@
 """Installed, the project does without its checkout."""
 
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 
@@ -44,3 +45,19 @@ def test_a_wheel_tests_and_simulates_the_starter_project(raftctl, tmp_path):
         return ways.run(raftctl.with_name(program), *words, cwd=tmp_path, status=status)
 
     trial.try_starter(call, tmp_path)
+
+
+def test_a_second_build_in_a_checkout_leaves_out_the_files_that_have_gone(tmp_path):
+    sources = ways.copied(tmp_path)
+    former = sources / "host_tools" / "gone.py", sources / "firmware" / "raft" / "gone.py"
+
+    def built_copies():
+        with ZipFile(ways.wheel_of(sources, tmp_path, "--no-build-isolation")) as wheel:
+            return [name for name in wheel.namelist() if name.endswith("/gone.py")]
+
+    for file in former:
+        file.touch()
+    assert len(built_copies()) == 3  # The library is in the wheel twice.
+    for file in former:
+        file.unlink()
+    assert built_copies() == []

@@ -32,8 +32,12 @@ def copied(folder: Path) -> Path:
 
 
 def wheel(folder: Path, *options: str) -> str:
+    return wheel_of(copied(folder), folder, *options)
+
+
+def wheel_of(sources: Path, folder: Path, *options: str) -> str:
     pip = (sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", *options)
-    run(*pip, "--wheel-dir", folder, copied(folder))
+    run(*pip, "--wheel-dir", folder, sources)
     return str(next(folder.glob("*.whl")))
 
 
