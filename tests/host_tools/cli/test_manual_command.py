@@ -56,12 +56,14 @@ def test_a_former_name_shows_the_section_that_has_its_text_now():
 
 
 def test_every_page_and_section_of_version_0_6_is_still_shown(tmp_path):
-    files = list(checked_out(tmp_path, "a132bb72").glob("host_tools/manual/*.md"))
+    release = checked_out(tmp_path, "a132bb72")
+    files = list(release.glob("host_tools/manual/*.md"))
 
     assert len(files) == 57
-    for file in files:
+    for file in *files, release / "README.md":
+        page = file.stem.lower()
         headings = {heading for _, heading in manual.HEADING.findall(file.read_text("utf-8"))}
-        assert [one for one in {"", *headings} if not manual.text(file.stem, one)] == [], file.name
+        assert [one for one in {"", *headings} if not manual.text(page, one)] == [], file.name
 
 
 def test_each_result_of_a_search_is_a_command_that_shows_the_words():
