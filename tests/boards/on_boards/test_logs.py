@@ -41,12 +41,16 @@ async def talk():
 @node.leader_only
 async def lead():
     open("led.txt", "w").close()
-    node.settings["for_leaders"]
+    need("for_leaders")
 
 @node.exclusive("job")
 async def hold(number):
-    node.settings["for_holders"]
+    need("for_holders")
     await asyncio.sleep(3600)
+
+def need(setting):
+    if orders.local("armed"):  # A dry run has an empty store, so only boards get here.
+        node.settings[setting]
 
 node.run()
 """
@@ -70,6 +74,8 @@ def desk(tmp_path_factory):
         configure(made, "for_leaders", "for_holders")
         made.told("deploy", *made.ports)
         assert "warning" not in made.said[-1]
+        with Client(made.file, 60) as client:
+            client.put("orders/armed", "1")
         yield made
 
 
