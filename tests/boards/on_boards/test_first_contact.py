@@ -222,7 +222,7 @@ def test_init_says_what_it_goes_without_and_add_says_what_it_needs(plug_in, tmp_
     first = plug_in()
     desk = Desk(tmp_path, [first])
     desk.init("--port", str(tmp_path / "absent"))
-    assert "only 1 of 2 boards" in desk.said[-1] and "survives no failure" in desk.said[-1]
+    assert "only 1 of 2 ports" in desk.said[-1] and "survives no failure" in desk.said[-1]
     first.unplug()
     second = plug_in()
 
