@@ -26,6 +26,11 @@ def library() -> set[str]:
     return {path for path in files if path.startswith(("raft/", "board/"))}
 
 
+def beside_rare_code(paths):
+    """The usual ROMFS is too small for the modules of board/, so they stay in files."""
+    return [path for path in paths if not path.startswith("board/")]
+
+
 @pytest.fixture
 def desk(tmp_path: Path) -> Iterator[OneBoard]:
     """With a blank board, and two firmware files: `plain`, and `rom`, which knows ROMFS."""
@@ -56,9 +61,10 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
     # when it gets one that does
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    # then its library is there, and nowhere else, and takes far less of the heap
+    # then all code that stays loaded is there, and nowhere else, and takes far less of the heap
     assert done["flashed"] == ["partition table", "application"] and not done["wiped"]
-    assert done["written"] == [ROM, "raft-node.json", "main.py"]
+    assert beside_rare_code(done["written"]) == [ROM, "raft-node.json", "main.py"]
+    rare_code = {path for path in done["written"] if path.startswith("board/")}
     assert set(done["removed"]) == library() and done["room_kb"] == 24
     heap = heap_of_leader(desk.board)
     print(f"\nheap of a leader: {usual} bytes in use, with its code in ROMFS {heap}")
@@ -73,20 +79,18 @@ def test_code_runs_in_flash_where_micropython_can_and_all_else_stays(desk: OneBo
 
     # when it gets the old one again, its library is a file system's as before
     done = desk.done("up", "--firmware", str(desk.folder / "plain"))
-    assert (
-        set(done["written"]) == library() | {"main.py", "raft-node.json"} and done["room_kb"] == 15
-    )
+    assert set(done["written"]) == library() | {"main.py", "raft-node.json"}
+    assert set(done["removed"]) == rare_code and done["room_kb"] == 15
     with desk.client() as client:
         assert client.get("lamp") == b"on"
 
 
-def test_rare_code_runs_from_files_if_romfs_lacks_the_room(desk, monkeypatch):
-    fitted = romfs.fitted
-    monkeypatch.setattr(romfs, "fitted", lambda library, size: fitted(library, 0))
+def test_a_larger_romfs_also_holds_the_rare_code(desk, monkeypatch):
+    monkeypatch.setattr(romfs, "BYTES", 192 * 1024)
 
     done = desk.done("up", "--firmware", str(desk.folder / "rom"))
 
-    assert {ROM, "board/start.py", "board/boot.mpy"} <= set(done["written"])
+    assert done["written"] == [ROM, "raft-node.json", "main.py"]
     with desk.client() as client:
         client.put("lamp", b"on")
         assert client.get("lamp") == b"on"
@@ -122,7 +126,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     place = KIND.partitions[2].end - romfs.BYTES
 
     def pull() -> None:
-        desk.board.until(lambda: b"board.flash" in desk.board.flash.read(place, romfs.BYTES))
+        desk.board.until(lambda: b".mpy" in desk.board.flash.read(place, romfs.BYTES))
         desk.board.unplug()
 
     hand = threading.Thread(target=pull)
@@ -136,7 +140,7 @@ def test_half_a_library_is_none_until_the_next_deploy(desk: OneBoard) -> None:
     desk.board.plug_in()
     desk.board.until(lambda: desk.board.text[said:].endswith(PROMPT))
     assert "Traceback" not in desk.board.text[said:]
-    assert desk.done("deploy")["written"] == [ROM, "raft-node.json", "main.py"]
+    assert beside_rare_code(desk.done("deploy")["written"]) == [ROM, "raft-node.json", "main.py"]
 
 
 def test_a_board_that_has_lost_its_library_says_what_to_do(desk: OneBoard) -> None:
