@@ -31,6 +31,7 @@ APP_WRITES = 10
 COUNTING_APP = f"""
 import asyncio
 from raft import Node
+from raft.requests import NotCommitted
 
 node = Node.from_config()
 
@@ -38,7 +39,10 @@ node = Node.from_config()
 async def count():
     client, done = node.client(), None
     while True:
-        turn = await client.get(b"turn")
+        try:
+            turn = await client.get(b"turn")
+        except NotCommitted:  # The other nodes may take any time to start.
+            continue
         if turn and turn != done:
             sums = [await client.add(b"%s/%d" % (turn, node.id)) for _ in range({APP_WRITES})]
             print("app:", turn.decode(), sums)
