@@ -51,8 +51,9 @@ class Flash(NorFlash):
 
     start, size: the part of the file that it is (bytes); all of it if no size is given.
 
-    Erasing sets a block to 0xFF, programming clears bits; whatever isn't erased can't be
-    programmed, which raises OSError. All is on the disk when a call returns. Raises OSError
+    Erasing sets a block to 0xFF, and programming clears bits. A byte that isn't erased can only
+    be set to zero, as the log's journal does before an erase. Any other value raises OSError,
+    because a chip would spoil it. All is on the disk when a call returns. Raises OSError
     if the file can't be used. slow: whether the process stands still for as long as with a
     board's flash, and `kill -9` meanwhile leaves what a power cut would: some bits of the page
     or block under way are new.
@@ -75,19 +76,22 @@ class Flash(NorFlash):
 
     def _program(self, at, buf):
         if not _is_erased(self._file, len(buf), self.start + at):
-            self._complain(at, bytearray(len(buf)))
+            self._check_overwrite(at, buf)
         self._write(at, buf, PAGE_BYTES, PAGE_MS)
 
     def close(self):
         self._file.close()
 
-    def _complain(self, at, old):
+    def _check_overwrite(self, at: int, new: bytes) -> None:
+        old = bytearray(len(new))
         self._read(at, old)
-        i = next(i for i in range(len(old)) if old[i] != 0xFF)
-        raise OSError(
-            "programmed onto bytes that are not erased: offset 0x%x (block %d, byte %d) "
-            "holds 0x%02x" % (at + i, (at + i) // BLOCK_BYTES, (at + i) % BLOCK_BYTES, old[i])
-        )
+        for i, byte in enumerate(old):
+            if byte != 0xFF and new[i]:
+                block, offset = divmod(at + i, BLOCK_BYTES)
+                raise OSError(
+                    "programmed onto bytes that are not erased: offset 0x%x (block %d, byte %d) "
+                    "holds 0x%02x" % (at + i, block, offset, byte)
+                )
 
     def _read(self, at, buf):
         if _read_at(self._file, buf, self.start + at) != len(buf):

@@ -51,6 +51,20 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
         assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
 
 
+def test_the_only_node_repairs_a_flipped_bit(tmp_path):
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1)
+        nodes.client.put("victim", "a flipped bit")
+        nodes.client.put("later", "intact")
+        nodes.kill(1)
+        flash = state_folder(nodes.cluster, 1) / FLASH_FILE
+        flash.write_bytes(flash.read_bytes().replace(b"flipped", b"Flipped"))
+        nodes.run(1)
+
+        assert values_of(nodes.client) == {b"victim": b"a flipped bit", b"later": b"intact"}
+        assert nodes.client.statuses()[1]["repaired"] == 1
+
+
 @pytest.mark.slow
 def test_a_damaged_majority_is_recovered_from_the_intact_node(tmp_path):
     with cluster_of(3, folder=tmp_path, sources=tmp_path) as nodes:

@@ -71,7 +71,7 @@ def test_programming_what_is_not_erased_says_where_and_changes_nothing() -> None
         flash = Flash(path)
         flash.writeblocks(2, b"\xf0", 16)
 
-        for value in (b"\xff", b"\x0f", b"\x00", b"\xf0"):  # even if no bit had to be set
+        for value in (b"\xff", b"\x0f", b"\x10", b"\xf0"):  # even if no bit had to be set
             error = raises(OSError, flash.writeblocks, 2, b"ab" + value, 14)
             assert "0x2010" in str(error) and "block 2, byte 16" in str(error), error
 
@@ -79,12 +79,24 @@ def test_programming_what_is_not_erased_says_where_and_changes_nothing() -> None
         flash.close()
 
 
+def test_zeros_can_be_programmed_over_anything() -> None:
+    for slow in (False, True):
+        with Chip() as path:
+            flash = Flash(path, slow)
+            flash.writeblocks(2, b"header", 0)
+
+            flash.writeblocks(2, bytes(4), 0)
+
+            assert read(flash, 2, 7) == bytes(4) + b"er\xff"
+            flash.close()
+
+
 def test_a_long_program_is_checked_to_its_last_byte() -> None:
     with Chip() as path:
         flash = Flash(path)
         flash.writeblocks(0, b"\xfe", 600)
 
-        assert "byte 600" in str(raises(OSError, flash.writeblocks, 0, bytes(601), 0))
+        assert "byte 600" in str(raises(OSError, flash.writeblocks, 0, b"a" * 601, 0))
         flash.writeblocks(0, bytes(600), 0)
         flash.close()
 
