@@ -2,13 +2,14 @@
 
 NOR flash's rule takes any broken end for a torn write. A disk rewrites whole blocks, so it can also
 destroy what was acknowledged before. But its torn writes have a shape: any of their blocks, or all
-bytes from some point on, still have the old contents. Anything else is damage.
+bytes from some point on, still have the old contents. Anything else is damage, except for one
+flipped bit: in a record it is repaired, and in blank space it has destroyed nothing.
 """
 
 from binascii import crc32
 
 from raft.storage.recovery import _VOTE_UNKNOWN, journal_in
-from raft.storage.repair import _flipped_bit
+from raft.storage.repair import flipped_bit
 from raft.storage.sector import (
     BLANK,
     ENTRY,
@@ -39,11 +40,20 @@ def damaged_sectors(store: Store, reached: int = -1) -> list:
     return [following] if reached > store.newest or _has_damaged_header(store.reader) else []
 
 
+def is_unwritten(data: bytes) -> bool:
+    """Whether the data is blank, apart from at most one flipped bit."""
+    stray = data.strip(BLANK)
+    cleared = stray[0] ^ 0xFF if stray else 0
+    return len(stray) <= 1 and not cleared & (cleared - 1)
+
+
 def _has_damaged_header(reader: Reader) -> bool:
     """Whether the sector behind the log's end may have been a part of the log."""
     if reader.has_header():
         return False
     header = bytes(reader.buf[:HEADER_BYTES])
+    if is_unwritten(header):
+        return False
     written = header.rstrip(BLANK)
     # An erase was cut short, or the clearing of four bytes with which a journal prepares one.
     if header[0] in (0, 0xFF) and header[3] in (0, 0xFF, MAGIC[3]):
@@ -58,14 +68,16 @@ def _has_lost_nothing(store: Store) -> bool:
     if at + RECORD_BYTES > SECTOR_BYTES:
         return True  # No record fits there.
     store.opens(store.newest)
-    return _is_torn(reader, at, store.newest) or _flipped_bit(reader, at) >= 0
+    return _is_torn(reader, at, store.newest) or flipped_bit(reader, at) >= 0
 
 
 def _is_torn(reader: Reader, at: int, sequence: int) -> bool:
     size = RECORD_BYTES + reader.data_bytes(at)
     longest = min(MAX_RECORD_BYTES, SECTOR_BYTES - at)
     written = _read(reader, at, min(_first_gap(reader, at) - at, longest))
-    if written and not ENTRY <= written[0] & ~FIRST <= SNAPSHOT:
+    if is_unwritten(written):
+        return True
+    if not ENTRY <= written[0] & ~FIRST <= SNAPSHOT:
         return False
     if len(written) < 4:
         return True  # Even the length is incomplete.

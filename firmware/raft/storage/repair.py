@@ -22,7 +22,7 @@ def repair(store, device) -> bool:
         at = _first_unsound(store, sequence)
         if at >= 0 and searches < MAX_SEARCHES:
             searches += 1
-            bit = _flipped_bit(store.reader, at)
+            bit = flipped_bit(store.reader, at)
             if bit >= 0:
                 _rewrite(store, device, sequence, 8 * at + bit)
                 return True
@@ -40,8 +40,8 @@ def _first_unsound(store, sequence: int) -> int:
     return at if at < end and not reader.is_blank(at) else -1
 
 
-def _flipped_bit(reader, at: int) -> int:
-    """Counted from `at`; -1 if there is none."""
+def flipped_bit(reader, at: int) -> int:
+    """The bit that spoils the header or record at `at`, counted from there, or else -1."""
     longest = min(MAX_RECORD_BYTES, SECTOR_BYTES - at)
     start, buf = reader.see(at, longest), reader.buf
     size = RECORD_BYTES + buf[start + 2] + 256 * buf[start + 3] if at else HEADER_BYTES

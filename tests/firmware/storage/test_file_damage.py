@@ -100,6 +100,23 @@ def test_each_garbled_byte_of_the_last_record_is_damage():
             assert is_damaged(overwritten(flash, 0, [(at, garbled)])), (at - start, mask)
 
 
+def test_a_flipped_bit_in_blank_space_is_no_damage_but_two_are():
+    flash, start = logged(b"a" * 420, b"last")
+    end = start + 20
+    places = [(0, at) for at in (end, end + 1, end + 3, end + 4, end + 40, 1023, 1024)]
+    for sector, at in places + [(1, at) for at in (0, 1, 3, 4, HEADER_BYTES - 1, HEADER_BYTES)]:
+        for byte in b"\xfe", b"\xfb", b"\x7f":
+            flipped = overwritten(flash, sector, [(at, byte)])
+            assert not is_damaged(flipped), (sector, at, byte)
+
+            Store(flipped, NODE).append(False, 0, 0, 3, [(1, COMMAND, b"next")])
+            assert not is_damaged(flipped) and Store(flipped, NODE).last == 3, (sector, at, byte)
+
+    assert is_damaged(overwritten(flash, 0, [(end, b"\xfc")]))
+    assert is_damaged(overwritten(flash, 0, [(end, b"\xfe\xfe")]))
+    assert is_damaged(overwritten(flash, 1, [(0, b"\xfc")]))
+
+
 def test_a_crc_that_ends_like_blank_bytes_hides_no_damage():
     for number in range(10_000):
         flash, at = logged(b"a", b"%04d" % number)
