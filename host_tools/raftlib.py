@@ -26,7 +26,7 @@ from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
 from raft.settings import reading, reading_form, reading_keys, sensors
 from raft.settings import rules as setting_rules
-from raft.storage import file_damage, sector
+from raft.storage import file_damage, repair, sector
 from raft.storage import files as log_files
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
@@ -85,6 +85,7 @@ __all__ = [
     "reading_form",
     "reading_keys",
     "records",
+    "repair",
     "requests",
     "seal",
     "sector",

@@ -2,6 +2,7 @@
 
 Unlike a node, this also reads the sectors before the newest header's floor: they can replace a
 damaged snapshot, and a node that restarts with damage moves its floor behind all its data.
+Like a node, it corrects one flipped bit in a header or record, but only in its own copy.
 """
 
 # mypy: allow-untyped-calls
@@ -10,7 +11,7 @@ import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from host_tools.raftlib import sector
+from host_tools.raftlib import file_damage, repair, sector
 
 SECTOR_BYTES = sector.SECTOR_BYTES
 
@@ -68,7 +69,7 @@ def scan(image: bytes) -> list[Item]:
         raise NoLog("it holds no record of a flash log")
     items: list[Item] = []
     following = sectors[(max(used) + 1) % len(sectors)]
-    if following not in used.values() and following.data.strip(sector.BLANK):
+    if following not in used.values() and not file_damage.is_unwritten(following.data):
         items.append(Hole(SECTOR_BYTES))
     before, end, low = max(used), None, 0
     for sequence in sorted(used, reverse=True):
@@ -105,19 +106,30 @@ class _Sector:
         self.data = data
         self.header: Header | None = None
         self._reader = reader = sector.Reader(self)
+        if not reader.has_header():
+            self._correct(0, 0)
         if reader.has_header():
-            if data[4] != sector.VERSION:
-                raise NoLog(f"its log has format {data[4]}, and raftctl reads {sector.VERSION}")
+            if (version := self.data[4]) != sector.VERSION:
+                raise NoLog(f"its log has format {version}, and raftctl reads {sector.VERSION}")
             (index, term), (before, end) = reader.next_index(), reader.before()
-            (low,) = struct.unpack_from("<I", data, 40)
+            (low,) = struct.unpack_from("<I", self.data, 40)
             self.header = Header(reader.sequence(), index - 1, term, before, end, low)
 
     def readblocks(self, block: int, buf: memoryview, offset: int) -> None:
         buf[:] = self.data[offset : offset + len(buf)]
 
+    def _correct(self, at: int, sequence: int) -> None:
+        """Correct the header or record at `at`, if one flipped bit is all that is wrong."""
+        if (bit := repair.flipped_bit(self._reader, at)) >= 0:
+            data = bytearray(self.data)
+            data[at + bit // 8] ^= 1 << bit % 8
+            self.data = bytes(data)
+        self._reader.open(0, sequence)
+
     def items(self, sequence: int, end: int | None = None, low: int = 0) -> Iterator[Item]:
         """end, low: from the next sector's header, if that is intact."""
-        if end is None or end > SECTOR_BYTES:
+        is_end_known = end is not None and end <= SECTOR_BYTES
+        if end is None or not is_end_known:
             end = len(self.data.rstrip(sector.BLANK))
         # A node that restarted with damage knew no index in the hole.
         low = 0 if low == sector.NONE else low
@@ -125,6 +137,8 @@ class _Sector:
         reader.open(0, sequence)
         at = intact = sector.HEADER_BYTES
         while at < end:
+            if at == intact and not reader.is_record(at):
+                self._correct(at, sequence)
             if not reader.is_record(at):
                 at += 4
                 continue
@@ -134,5 +148,5 @@ class _Sector:
             data = bytes(reader.data_view(at, reader.data_bytes(at)))
             yield Record(type_, kind, index, term, data)
             at = intact = at + sector.record_bytes(len(data))
-        if intact < at:
+        if intact < at and (is_end_known or not file_damage.is_unwritten(self.data[intact:])):
             yield Hole(at - intact, self.data[intact:at], low)

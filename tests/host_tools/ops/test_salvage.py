@@ -153,6 +153,23 @@ def test_damaged_bytes_cost_only_the_keys_of_their_record_which_are_named(old, t
     assert result.contents.locks == {b"pump"} and result.contents.entries[b"alive"].ttl_s == 30
 
 
+def test_a_flipped_bit_costs_nothing_wherever_it_is(old):
+    image, store, rng = image_of(old.flash), old.node.store, random.Random(1)
+    intact = salvage(bytes(image))
+    newest = store.newest % SECTORS * SECTOR_BYTES
+    following = (store.newest + 1) % SECTORS * SECTOR_BYTES
+    places = [newest, newest + 4, newest + 47, newest + store.end - 5, newest + SECTOR_BYTES - 1]
+    places += [following, following + 100, *rng.sample(range(len(image)), 20)]
+    for at in places:
+        flipped = bytearray(image)
+        flipped[at] ^= 1 << rng.randrange(8)
+
+        assert salvage(bytes(flipped)) == intact, at
+
+    assert salvage(bytes(image.replace(b"<value 030>", b"<Value 030>"))) == intact
+    assert b"setting/030" in salvage(bytes(image.replace(b"<value 030>", b"<VAlue 030>"))).lost
+
+
 def test_keys_right_behind_a_lost_sector_are_saved_only_on_request(old):
     image, store = image_of(old.flash), old.node.store
     for sequence in (*range(store.oldest, store.snapshot.first), store.snapshot.first + 1):
