@@ -94,7 +94,7 @@ def _by_sequence(sectors: list["_Sector"]) -> dict[int, "_Sector"]:
     newest, count = max(used, default=0), len(sectors)
     for sequence in range(max(0, newest - count + 1), newest + count):
         each = sectors[sequence % count]
-        if not each.header and any(isinstance(item, Record) for item in each.items(sequence)):
+        if not each.header and each.has_record(sequence):
             used[sequence] = each
     return used
 
@@ -118,6 +118,15 @@ class _Sector:
     def readblocks(self, block: int, buf: memoryview, offset: int) -> None:
         buf[:] = self.data[offset : offset + len(buf)]
 
+    def has_record(self, sequence: int) -> bool:
+        """Whether a record is intact under this sequence number.
+
+        Nothing is corrected here, because a wrong number can look exactly like a flipped bit.
+        """
+        self._reader.open(0, sequence)
+        end = len(self.data.rstrip(sector.BLANK))
+        return any(map(self._reader.is_record, range(sector.HEADER_BYTES, end, 4)))
+
     def _correct(self, at: int, sequence: int) -> None:
         """Correct the header or record at `at`, if one flipped bit is all that is wrong."""
         if (bit := repair.flipped_bit(self._reader, at)) >= 0:
@@ -126,7 +135,7 @@ class _Sector:
             self.data = bytes(data)
         self._reader.open(0, sequence)
 
-    def items(self, sequence: int, end: int | None = None, low: int = 0) -> Iterator[Item]:
+    def items(self, sequence: int, end: int | None, low: int) -> Iterator[Item]:
         """end, low: from the next sector's header, if that is intact."""
         is_end_known = end is not None and end <= SECTOR_BYTES
         if end is None or not is_end_known:

@@ -197,6 +197,23 @@ def follower():
     return flash, store
 
 
+@pytest.mark.parametrize("sectors", [40, 64, 128, 256, 1024])
+def test_a_wrong_guess_of_a_lost_header_is_not_taken_for_a_flipped_bit(sectors):
+    """The sequence number seeds each CRC, and that of the next lap may differ in only one bit."""
+    flash = RamFlash(sectors)
+    store = Store(flash, 1)
+    store.append(True, 1, 1, 1, [(1, messages.COMMAND, sessions.entry(0, sessions.OPEN))])
+    for number in range(1, 13):
+        store.append(False, 1, 1, number + 1, [put(1, number, b"k%d" % number, b"v" * 900)])
+    intact = salvage(bytes(image_of(flash)))
+    assert len(values(intact)) == 12
+    for sector in range(store.newest + 1):
+        image = image_of(flash)
+        struct.pack_into("4s", image, sector * SECTOR_BYTES, b"")
+
+        assert values(salvage(bytes(image))) == values(intact), sector
+
+
 def test_a_replaced_entry_stays_out_even_if_its_replacement_is_lost(follower):
     flash, store = follower
     store.append(True, 2, 0, 10, [put(2, 9, b"c", b"replacement"), put(2, 10, b"d", b"new")])
