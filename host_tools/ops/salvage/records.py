@@ -119,10 +119,7 @@ class _Sector:
         buf[:] = self.data[offset : offset + len(buf)]
 
     def has_record(self, sequence: int) -> bool:
-        """Whether a record is intact under this sequence number.
-
-        Nothing is corrected here, because a wrong number can look exactly like a flipped bit.
-        """
+        """Whether a record is intact under this sequence number."""
         self._reader.open(0, sequence)
         end = len(self.data.rstrip(sector.BLANK))
         return any(map(self._reader.is_record, range(sector.HEADER_BYTES, end, 4)))
@@ -146,7 +143,8 @@ class _Sector:
         reader.open(0, sequence)
         at = intact = sector.HEADER_BYTES
         while at < end:
-            if at == intact and not reader.is_record(at):
+            # Without a header, `sequence` is a guess, and a wrong one can look like a flipped bit.
+            if self.header and at == intact and not reader.is_record(at):
                 self._correct(at, sequence)
             if not reader.is_record(at):
                 at += 4

@@ -214,6 +214,26 @@ def test_a_wrong_guess_of_a_lost_header_is_not_taken_for_a_flipped_bit(sectors):
         assert values(salvage(bytes(image))) == values(intact), sector
 
 
+@pytest.mark.parametrize("sectors", [128, 256])
+def test_a_record_that_suggests_the_wrong_lap_hides_no_loss(sectors):
+    flash = RamFlash(sectors)
+    store = Store(flash, 1)
+    store.append(True, 1, 1, 1, [(1, messages.COMMAND, sessions.entry(0, sessions.OPEN))])
+    for number in range(1, 9):
+        store.append(False, 1, 1, number + 1, [put(1, number, b"k%d" % number, b"1" * 900)])
+    for number in range(8, 14):  # the next leader replaces the last entry
+        store.append(True, 2, 2, number + 1, [put(2, number, b"k%d" % number, b"2" * 900)])
+    image = image_of(flash)
+    latest = values(salvage(bytes(image)))
+    image[SECTOR_BYTES + 20] ^= 3
+    byte, bit = divmod(sectors.bit_length() - 1, 8)
+    image[SECTOR_BYTES + 48 + byte] ^= 1 << bit
+
+    result = salvage(bytes(image))
+
+    assert result.is_end_lost or values(result) == latest
+
+
 def test_a_replaced_entry_stays_out_even_if_its_replacement_is_lost(follower):
     flash, store = follower
     store.append(True, 2, 0, 10, [put(2, 9, b"c", b"replacement"), put(2, 10, b"d", b"new")])
