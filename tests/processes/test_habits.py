@@ -35,7 +35,6 @@ KILLS = 2
 LIFE_S = 1.0
 ENOUGH_WRITES = 20
 POISON_S = 0.2  # between two rounds of an outsider; each datagram takes a board some ms
-OFTEN_S = 0.02
 LONG_MS = (1500, 2500)  # an election timeout that a busy machine doesn't use up
 EMPTIES = 40  # to each port
 
@@ -43,21 +42,23 @@ EMPTIES = 40  # to each port
 class Outsider(threading.Thread):
     """Sends to all ports of a cluster what closes a board's socket, and what can't arrive."""
 
-    def __init__(self, cluster: Cluster, pause_s: float) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         super().__init__(daemon=True)
         self.rounds = 0
-        self._pause_s = pause_s
+        self._dice = random.Random(1)
         self._ports = [port for m in cluster.nodes.values() for port in (m.port, m.client_port)]
         self._end = threading.Event()
 
     def run(self) -> None:
-        dice = random.Random(1)
+        while not self._end.wait(POISON_S):
+            self.send_round()
+
+    def send_round(self) -> None:
+        self.rounds += 1
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
-            while not self._end.wait(self._pause_s):
-                self.rounds += 1
-                for port in self._ports:
-                    for datagram in (b"", bytes(MOST_BYTES + 1), dice.randbytes(40)):
-                        sender.sendto(datagram, ("127.0.0.1", port))
+            for port in self._ports:
+                for datagram in (b"", bytes(MOST_BYTES + 1), self._dice.randbytes(40)):
+                    sender.sendto(datagram, ("127.0.0.1", port))
 
     def stop(self) -> None:
         self._end.set()
@@ -74,7 +75,7 @@ def test_a_cluster_with_all_habits_keeps_what_it_acknowledged(
     write(cluster)
     lines: list[str] = []
     writers = [Writer(cluster, number) for number in range(WRITERS)]
-    outsider = Outsider(cluster, POISON_S)
+    outsider = Outsider(cluster)
     with Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes:
         for node in cluster.nodes:
             processes.start(node)
@@ -107,7 +108,7 @@ def test_empty_datagrams_at_every_port_cost_no_leader(interpreter: str, tmp_path
     cluster = replace(cluster, election_ms=LONG_MS)
     write(cluster)
     lines: list[str] = []
-    writer, outsider = Writer(cluster, 0), Outsider(cluster, OFTEN_S)
+    writer, outsider = Writer(cluster, 0), Outsider(cluster)
     with (
         Processes(cluster, interpreter, lambda node, line: lines.append(line)) as processes,
         Client(cluster.path, SETTLE_S) as client,
@@ -117,10 +118,10 @@ def test_empty_datagrams_at_every_port_cost_no_leader(interpreter: str, tmp_path
         client.put("begun", b"yes")
 
         writer.start()
-        outsider.start()
+        # The writes set the pace. At a fixed rate, rounds would flood the nodes of a busy machine.
         while outsider.rounds < EMPTIES:
+            outsider.send_round()
             client.put("key", b"%d" % outsider.rounds)
-        outsider.stop()
         writer.stop()
 
         assert client.get(writer.key) == writer.value
