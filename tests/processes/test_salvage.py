@@ -49,6 +49,8 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
         nodes.run(1)
 
         assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
+        report = CliRunner().invoke(main, ["salvage", str(flash)]).stderr
+        assert "the latest writes may be missing" in report
 
 
 def test_the_only_node_repairs_a_flipped_bit(tmp_path):

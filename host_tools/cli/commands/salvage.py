@@ -53,7 +53,8 @@ def salvage(flash: Path | None, port: str | None, output: str, unverified: bool)
     if output != STDOUT and Path(output).is_file():
         raise Failure(f"{output} exists, and may be a backup: choose another name", NOT_POSSIBLE)
     try:
-        result = replay.salvage(_of_file(flash) if flash else _of_board(str(port)), unverified)
+        image = _of_file(flash) if flash else _of_board(str(port))
+        result = replay.salvage(image, unverified, _newest_sector(flash) if flash else -1)
     except NoLog as e:
         raise Failure(f"{flash or port} can't be salvaged: {e}", NOT_POSSIBLE) from e
     for sentence in report.sentences(result, unverified):
@@ -91,6 +92,16 @@ def _of_sector_files(folder: Path) -> bytes:
             data = bytes(SECTOR_BYTES)
         image += data[:SECTOR_BYTES].ljust(SECTOR_BYTES, b"\0")  # 0xFF would pass for unused.
     return bytes(image)
+
+
+def _newest_sector(folder: Path) -> int:
+    """The sequence number that a script's log is known to have reached, or -1 (storage.md)."""
+    try:
+        with (folder / log_files.NEWEST_FILE).open("rb") as file:
+            first, second = file.read(10), file.read(10)
+        return min(int(first), int(second or first))
+    except (OSError, ValueError):
+        return -1
 
 
 def _of_board(name: str) -> bytes:

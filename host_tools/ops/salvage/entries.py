@@ -12,12 +12,13 @@ class Entries:
 
     unusable: by index, the data of commands that are damaged or may have been replaced; good only
     for naming keys. is_alone: the node was its cluster's only member, so no leader replaced any.
+    doubt: the node last recorded that it may have lost entries up to this index (see `Store`).
     """
 
     def __init__(self, items: Iterable[Item], is_alone: bool) -> None:
         self.intact: dict[int, Record] = {}
         self.unusable: dict[int, bytes] = {}
-        self.last = 0
+        self.last = self.doubt = 0
         self._is_alone = is_alone
         self._committed = 0
         self._holes: list[Hole] = []  # since the log's end was last known
@@ -26,9 +27,12 @@ class Entries:
             if isinstance(item, Hole):
                 self._take_hole(item)
             elif isinstance(item, Header):
+                self.doubt = item.doubt
                 # After a restart with damage, a header has only the end of the intact part.
                 if item.last >= self.last or self._conflicts(item.last, item.last_term):
                     self._reach(item.last, item.last_term)
+            elif item.type == sector.STATE:
+                self.doubt = item.index
             elif item.type == sector.ENTRY:
                 self._reach(item.index, item.term)
                 self.intact[item.index] = item

@@ -22,7 +22,7 @@ class NoLog(Exception):
 
 @dataclass(frozen=True)
 class Header:
-    """last, last_term: the log's end when the sector was started.
+    """last, last_term, doubt: the log's end and the store's doubt when the sector was started.
 
     before, end, low: the sequence number of the previous sector, where its records end, and the
     lowest index of an entry in it.
@@ -31,6 +31,7 @@ class Header:
     sequence: int
     last: int
     last_term: int
+    doubt: int
     before: int
     end: int
     low: int
@@ -59,8 +60,11 @@ class Hole:
 Item = Header | Record | Hole
 
 
-def scan(image: bytes) -> list[Item]:
-    """In the order in which they were written. Raises NoLog."""
+def scan(image: bytes, reached: int = -1) -> list[Item]:
+    """In the order in which they were written. Raises NoLog.
+
+    reached: a sequence number that the log is known to have had.
+    """
     if not image or len(image) % SECTOR_BYTES:
         raise NoLog("its size is not that of a flash log")
     sectors = [_Sector(image[at : at + SECTOR_BYTES]) for at in range(0, len(image), SECTOR_BYTES)]
@@ -69,7 +73,8 @@ def scan(image: bytes) -> list[Item]:
         raise NoLog("it holds no record of a flash log")
     items: list[Item] = []
     following = sectors[(max(used) + 1) % len(sectors)]
-    if following not in used.values() and not file_damage.is_unwritten(following.data):
+    is_unreadable = following not in used.values() and not file_damage.is_unwritten(following.data)
+    if is_unreadable or reached > max(used):
         items.append(Hole(SECTOR_BYTES))
     before, end, low = max(used), None, 0
     for sequence in sorted(used, reverse=True):
@@ -112,8 +117,8 @@ class _Sector:
             if (version := self.data[4]) != sector.VERSION:
                 raise NoLog(f"its log has format {version}, and raftctl reads {sector.VERSION}")
             (index, term), (before, end) = reader.next_index(), reader.before()
-            (low,) = struct.unpack_from("<I", self.data, 40)
-            self.header = Header(reader.sequence(), index - 1, term, before, end, low)
+            doubt, low = struct.unpack_from("<I12xI", self.data, 24)
+            self.header = Header(reader.sequence(), index - 1, term, doubt, before, end, low)
 
     def readblocks(self, block: int, buf: memoryview, offset: int) -> None:
         buf[:] = self.data[offset : offset + len(buf)]

@@ -21,8 +21,9 @@ class Salvaged:
     """last: the log's last index. gaps: the indexes of lost entries that no snapshot covers.
 
     is_snapshot_damaged: and older records don't replace it. is_end_lost: unreadable records follow
-    the last entry. Keys: stale ones may have changed later, lost ones have no value, and unverified
-    ones have one that may never have been stored.
+    the last entry. is_in_doubt: the node has recorded that it may have lost later entries.
+    Keys: stale ones may have changed later, lost ones have no value, and unverified ones have one
+    that may never have been stored.
     """
 
     contents: Contents
@@ -30,14 +31,15 @@ class Salvaged:
     gaps: list[range]
     is_snapshot_damaged: bool
     is_end_lost: bool
+    is_in_doubt: bool
     stale: set[bytes]
     lost: set[bytes]
     unverified: set[bytes]
 
 
-def salvage(image: bytes, with_unverified: bool = False) -> Salvaged:
-    """Raises NoLog."""
-    items = scan(image)
+def salvage(image: bytes, with_unverified: bool = False, reached: int = -1) -> Salvaged:
+    """reached: as for `scan`. Raises NoLog."""
+    items = scan(image, reached)
     fragments = snapshots.fragments(items)
     entries = Entries(items, _is_alone(items, fragments))
     last = max([entries.last, *(fragment.index for fragment in fragments)])
@@ -58,6 +60,7 @@ def salvage(image: bytes, with_unverified: bool = False) -> Salvaged:
         gaps=[gap for gap in gaps if gap.start > covered],
         is_snapshot_damaged=any(gap.start <= covered for gap in gaps),
         is_end_lost=entries.is_end_lost,
+        is_in_doubt=entries.doubt > last,
         stale=unknown & saved,
         lost=unknown - saved - state.unverified.keys(),
         unverified=unknown & state.unverified.keys(),

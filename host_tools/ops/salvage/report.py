@@ -20,7 +20,12 @@ def sentences(result: Salvaged, with_unverified: bool) -> Iterator[str]:
             "The end of the log is unreadable, from damage or a power cut: the latest writes may "
             "be missing, so any value may be stale."
         )
-    if not (result.is_snapshot_damaged or result.gaps or result.is_end_lost):
+    elif result.is_in_doubt:
+        yield (
+            "The node was waiting for others to bring it up to date, as it does after damage: "
+            "the latest writes may be missing, so any value may be stale."
+        )
+    elif not (result.is_snapshot_damaged or result.gaps):
         yield f"Nothing is lost up to log entry {result.last}, the last in this flash."
     if result.lost:
         yield f"Lost (a name may be damaged too): {_names(result.lost)}."

@@ -11,7 +11,7 @@ from host_tools.cli.commands import salvage as salvage_command
 from host_tools.config import export_file
 from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
 from host_tools.ops.salvage.replay import salvage
-from host_tools.raftlib import Store, kv, log_files, messages, requests, sessions
+from host_tools.raftlib import Store, file_damage, kv, log_files, messages, requests, sessions
 from tests.support.flash import RamFlash
 from tests.support.solo import Solo, found
 
@@ -123,6 +123,7 @@ def test_every_value_was_stored_and_is_the_latest_unless_reported(seed):
             for key, value in values(result).items():
                 assert value in history.stored[key]
                 assert key in result.stale or value == history.latest.get(key)
+            assert not result.is_in_doubt
             if not (result.gaps or result.is_snapshot_damaged):
                 assert result.contents == intact.contents
             assert len(values(result)) > len(history.latest) // 2
@@ -268,16 +269,52 @@ def test_other_files_are_refused(size):
         salvage(bytes(size))
 
 
-def test_an_emptied_newest_file_is_reported_as_a_loss(tmp_path):
-    history = History()
-    for number in range(20):
-        history.send(requests.put(b"key", b"%200d" % number))
-    for sector in range(SECTORS):
-        file = tmp_path.joinpath(*map(str, divmod(sector, log_files.GROUP)))
-        file.parent.mkdir(exist_ok=True)
-        data = bytes(history.flash.sector(sector))
-        file.write_bytes(b"" if history.latest[b"key"] in data else data)
+def test_a_node_that_has_caught_up_after_damage_has_lost_nothing(follower):
+    flash, store = follower
+    store.append(True, 1, 0, 0, (), 11)
+    assert salvage(bytes(image_of(flash))).is_in_doubt
+    store.append(False, 1, 0, 11, [put(1, 10, b"c", b"new")])
+    assert not salvage(bytes(image_of(flash))).is_in_doubt
+
+    file_damage.record_damage(store)
+    assert salvage(bytes(image_of(flash))).is_in_doubt
+    store.append(True, 1, 0, 0, (), 0)
+    assert not salvage(bytes(image_of(flash))).is_in_doubt
+
+
+def start_in(folder):
+    """Opens the folder's log as a script's node does, and returns its store."""
+    files = log_files.FileDevice(str(folder), 8)
+    store = Store(files, 1)
+    if files.short_files() or file_damage.damaged_sectors(store, files.reached):
+        file_damage.record_damage(store)
+        files.extend_files()
+    return store, files
+
+
+DAMAGE_TO_THE_NEWEST_FILE = {
+    "emptied": lambda data: b"",
+    "zeroed": lambda data: bytes(len(data)),
+    "erased": lambda data: log_files.ERASED,
+    "erased but for a bit": lambda data: b"\xfe" + log_files.ERASED[1:],
+    "last value zeroed": lambda data: data.replace(b"<12>" * 200, bytes(800)),
+}
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+@pytest.mark.parametrize("how", DAMAGE_TO_THE_NEWEST_FILE)
+def test_damage_to_the_newest_file_is_reported_as_a_loss(tmp_path, how, is_restarted):
+    store, files = start_in(tmp_path)
+    store.append(True, 1, 1, 1, [(1, messages.COMMAND, sessions.entry(0, sessions.OPEN))])
+    for number in range(1, 13):
+        store.append(False, 1, 1, number + 1, [put(1, number, b"key", b"<%d>" % number * 200)])
+    files.close()
+    assert "Nothing is lost" in CliRunner().invoke(salvage_command.salvage, [str(tmp_path)]).output
+    newest = tmp_path / "0" / str(store.newest)
+    newest.write_bytes(DAMAGE_TO_THE_NEWEST_FILE[how](newest.read_bytes()))
+    if is_restarted:
+        start_in(tmp_path)[1].close()
 
     output = CliRunner().invoke(salvage_command.salvage, [str(tmp_path)]).output
 
-    assert "the latest writes may be missing" in output
+    assert "the latest writes may be missing" in output and "Nothing is lost" not in output
