@@ -68,7 +68,7 @@ ON_DEMAND = (
     "raft.schedules.commands raft.schedules.due raft.schedules.leads raft.schedules.transitions "
     "raft.remote.agent raft.report.app_fields raft.report.node_fields raft.report.pages "
     "raft.report.incidents raft.report.fixed_fields raft.report.job_fields "
-    "raft.report.machine_fields raft.report.member_states "
+    "raft.report.machine_fields raft.report.member_states raft.report.peer_fields "
     "raft.report.status raft.report.store_fields "
     "raft.report.task_fields raft.server.admin raft.server.handover "
     "raft.server.reaper raft.server.stuck "
@@ -145,6 +145,7 @@ def keep_status_code(is_needed: bool) -> None:
     """`keep` the modules that answer a request for the status."""
     keep("raft.report.status", is_needed)
     keep("raft.report.node_fields", is_needed)
+    keep("raft.report.peer_fields", is_needed)
     keep("raft.report.fixed_fields", is_needed)
     keep("raft.report.app_fields", is_needed)
     keep("raft.report.job_fields", is_needed)

@@ -1,36 +1,16 @@
-"""The fields of a status that describe a node's peers, store and faults."""
+"""The fields of a status that describe a node's store and faults."""
 
-from raft.members import DEAD, LEARNER, STANDBY
 from raft.version import STATE_VERSION
 from raft.wire.messages import MAX_DATA
-from raft.wire.udp import host_of
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Raft
     from raft.node import Node
 
 
 def node_fields(node: "Node") -> list:
     """Return several small dicts, because a fragmented heap has no room for a large one."""
-    return [_peers(node), _state(node), _trouble(node)]
-
-
-def _peers(node: "Node") -> dict:
-    core = node.core
-    return {
-        "out": core.is_out,
-        "members": _roles(core),
-        "silent": {
-            str(peer): core.peers[peer].silent
-            for peer in core.members.voters
-            if peer in core.peers and core.peers[peer].silent >= node.dead_ms
-        },
-        # For clients that broadcasts don't reach.
-        "hosts": {
-            str(peer): host_of(at) for peer, at in node.clients.items() if at and peer != node.id
-        },
-    }
+    return [_state(node), _trouble(node)]
 
 
 def _state(node: "Node") -> dict:
@@ -67,11 +47,3 @@ def _trouble(node: "Node") -> dict:
         found["foreign"] = sorted(node.greeter.foreign)
         found["foreign_heard"] = node.greeter.foreign_checks > 0
     return found
-
-
-def _roles(core: "Raft") -> dict:
-    members = core.members
-    roles = {"index": core.members_index, "voters": members.voters}
-    for name, role in (("standby", STANDBY), ("learners", LEARNER), ("dead", DEAD)):
-        roles[name] = [node for node in members.others if members.role(node) == role]
-    return roles

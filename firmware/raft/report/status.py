@@ -40,7 +40,7 @@ def parts(node, has_checksums: bool = True) -> list:
     """Dicts with all but the fixed fields and the jobs. Later pages omit the slow checksums."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep_status_code(True)  # whoever requests a status usually polls
-    found = _node(node) + [_app(node)]
+    found = _node(node) + [_peers(node), _app(node)]
     if has_checksums:
         found.append(_store(node))
     if MAY_ADD_MACHINE and has_checksums:
@@ -50,12 +50,19 @@ def parts(node, has_checksums: bool = True) -> list:
 
 # Each module is imported in a function of its own, so a short heap holds only one at a time.
 # A stale pointer on the stack often keeps the previous one, so large and small ones alternate.
+# Now and then it keeps one until the reply is complete, so the largest one sets the peak.
 
 
 def _node(node) -> list:
     from raft.report.node_fields import node_fields
 
     return node_fields(node)
+
+
+def _peers(node) -> dict:
+    from raft.report.peer_fields import peer_fields
+
+    return peer_fields(node)
 
 
 def _write_fixed(node, room: memoryview) -> int:
