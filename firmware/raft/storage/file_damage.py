@@ -63,12 +63,15 @@ def _has_damaged_header(reader: Reader) -> bool:
 
 
 def _has_lost_nothing(store: Store) -> bool:
-    """Whether the broken record at the end can be repaired, or was never written completely."""
+    """Whether each broken record at the end can be repaired, or was never written completely."""
     reader, at = store.reader, store.ends[store.newest % store.sectors]
-    if at + RECORD_BYTES > SECTOR_BYTES:
-        return True  # No record fits there.
     store.opens(store.newest)
-    return _is_torn(reader, at, store.newest) or flipped_bit(reader, at) >= 0
+    while at + RECORD_BYTES <= SECTOR_BYTES and not reader.is_blank(at):
+        # A bit that is found stays corrected in the reader's buffer, so the length is right.
+        if not reader.is_record(at) and flipped_bit(reader, at) < 0:
+            return _is_torn(reader, at, store.newest)
+        at = reader.next(at)
+    return True
 
 
 def _is_torn(reader: Reader, at: int, sequence: int) -> bool:

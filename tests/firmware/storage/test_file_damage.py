@@ -117,6 +117,18 @@ def test_a_flipped_bit_in_blank_space_is_no_damage_but_two_are():
     assert is_damaged(overwritten(flash, 1, [(0, b"\xfc")]))
 
 
+def test_a_flipped_bit_hides_no_damage_behind_it():
+    flash, last = logged(b"a" * 420, b"before", b"the last one")
+    before = last - 24
+    for at in range(before, before + 22):
+        for mask in 0x01, 0x40:
+            flipped = overwritten(flash, 0, [(at, bytes([flash.sector(0)[at] ^ mask]))])
+            for rest, is_lost in (bytes(16), True), (b"\xff" * 16, False):
+                spoiled = overwritten(flipped, 0, [(last + 12, rest)])
+
+                assert bool(damaged_sectors(Store(spoiled, NODE))) == is_lost, (at - before, mask)
+
+
 def test_a_crc_that_ends_like_blank_bytes_hides_no_damage():
     for number in range(10_000):
         flash, at = logged(b"a", b"%04d" % number)
