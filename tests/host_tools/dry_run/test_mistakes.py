@@ -62,7 +62,9 @@ WARNINGS = {
     'pin = {b"abc": 26}[machine.unique_id()]  # here': "only its sources",
     "import driver\ndriver.start()  # here": "only its sources",
     'print(b"a" + "b")  # here': "only its sources",
-    "while machine.Pin(4).value(): pass  # here": "got no further",
+    "while machine.Pin(4).value(): time.sleep(1)  # here": "got no further",
+    # The computer's speed decides whether the limit on statements or on time ends this one.
+    "while machine.Pin(4).value(): pass  # here": "only its sources",
     "@micropython.viper\ndef first(b) -> uint: return ptr8(b)[0]  # here\nfirst(b'a')": "ptr8",
     "class A:\n _X = const(1)\n def x(self): return _X  # here\nA().x()": "only its sources",
     "print(machine.mem8[0])  # here": "only its sources",
