@@ -380,12 +380,10 @@ class Recovery:
         # One program alone may be torn, and its header with it.
         reader = self.reader
         reader.open(sequence % self.store.sectors, sequence)
-        at = HEADER_BYTES
-        while reader.is_record(at):
-            at = reader.next(at)
-            if reader.is_record(at) and reader.begins_program(at):
-                return True
-        return False
+        # The search is slow, so it leaves out unused sectors and those of the ring's last round.
+        if reader.has_header() or reader.is_blank(HEADER_BYTES):
+            return False
+        return reader.later_program(HEADER_BYTES) is not None
 
     def _find_older(self):
         """Sectors from before the snapshot that haven't been erased yet: their headers tell."""

@@ -359,6 +359,26 @@ def test_the_first_sector_without_its_head_is_not_taken_for_an_empty_flash() -> 
     assert store.term == 3 and store.vote != 0
 
 
+def test_a_newest_sector_that_has_lost_its_start_is_damage_and_is_not_reused():
+    writes = [Write(False, 1, 1, i, commands(i, 1, size=300)) for i in range(1, 21)]
+    flash = Flash([Write(True, 1, 1)] + writes)
+    sector, last_at, _, _ = flash.programmed[-1]
+    data = flash.sector(sector)
+    assert sector == 1 and last_at > 1024
+
+    for fill in b"\0", b"\xff", b"U":
+        for size in range(4, last_at + 1, 8 * STRIDE):
+            spoilt = flash.copy()
+            spoilt.fill(sector, fill * size + data[size:])
+
+            store = Store(spoilt, NODE)
+
+            assert (store.damage, store.doubt) == (20, Store.ALL), (fill, size)
+            store.append(True, 2, 0, 0, ())
+            assert spoilt.sector(sector)[size:] == data[size:]
+            assert Store(spoilt, NODE).doubt == Store.ALL
+
+
 def test_an_entry_lost_before_a_vote_is_damage() -> None:
     flash = Flash([Write(True, 1, 1), Write(False, 1, 1, 1, commands(1, 1)), Write(True, 2, 3)])
     sector, offset, _, _ = flash.programmed[1]
