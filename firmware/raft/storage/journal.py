@@ -17,7 +17,7 @@ import struct
 from binascii import crc32
 
 from raft.storage.ring import StoreError
-from raft.storage.sector import HEADER_BYTES, JOURNAL_MAGIC, MAGIC, SECTOR_BYTES, VERSION
+from raft.storage.sector import BLANK, HEADER_BYTES, JOURNAL_MAGIC, MAGIC, SECTOR_BYTES, VERSION
 
 PIECE_BYTES = 184  # copied at a time; it divides what follows a header
 ERASE = 6
@@ -92,8 +92,19 @@ class Journal:
 
     def _erase_all(self, first: int, last: int) -> None:
         for sequence in range(first, last + 1):
-            if sequence % self._store.sectors != self._spare:
-                self._erase(sequence % self._store.sectors)
+            sector = sequence % self._store.sectors
+            if sector != self._spare:
+                self._erase(sector)
+                self._clear(sector)
+
+    def _clear(self, sector: int) -> None:
+        """Overwrite what an erase has left, or recovery would take those records for lost ones."""
+        for at in range(HEADER_BYTES, SECTOR_BYTES, PIECE_BYTES):
+            if self._read(sector, at) != BLANK * PIECE_BYTES:
+                try:
+                    self._device.writeblocks(sector, bytes(PIECE_BYTES), at)
+                except OSError:
+                    pass  # the node is untrusted then, which is safe
 
     def _erase(self, sector: int) -> None:
         self._store.reader.open(sector)

@@ -185,6 +185,32 @@ def test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently():
             assert store.doubt or contents(store) == expected, seed
 
 
+def test_records_that_a_reclaim_cannot_erase_are_no_damage():
+    flash = RamFlash(SECTORS)
+    store = Store(flash, 1)
+    store.append(True, 1, 1, 1, [(1, COMMAND, b"first")])
+    store.begin_snapshot(1, 1)
+    for _ in range(20):
+        store.add_to_snapshot(b"s" * 512)
+        store.append(False, 0, 0, store.last + 1, [(1, COMMAND, b"beside")])
+    expected = contents(store)
+    assert store.newest == 2
+
+    for worn in (1,), (2,), (1, 2):
+        for budget in range(0, 1200, 23):
+            cut = flash.copy()
+            cut.bad_erases, cut.power_bytes, cut.half_erased = set(worn), budget, 1024
+            try:
+                started(cut)
+            except PowerCut:
+                cut = cut.copy()
+
+            assert contents(started(cut)) == expected, (worn, budget)
+        cut = flash.copy()
+        cut.bad_erases = set(worn)
+        assert started(cut).newest == 0 and contents(started(cut)) == expected, worn
+
+
 def test_a_flipped_bit_is_repaired_also_under_power_cuts():
     damaged = 0
     for seed in SEEDS:
