@@ -13,7 +13,7 @@ import sys
 import tempfile
 from collections import Counter
 from dataclasses import replace
-from itertools import pairwise
+from itertools import cycle, pairwise
 from pathlib import Path
 
 from host_tools.client import Client
@@ -134,6 +134,8 @@ def pull_batteries(site, dice, sleepers):
     """Cut a sleeper's power within a few ms of some of its commands. Returns a list of the cuts."""
     world, send, cuts = site.world, site.world.send, []
     hosts = {site.boards[number].host: site.boards[number] for number in sleepers}
+    # The writes are counted, since a short run could end without a cut if each drew lots.
+    is_due = cycle([False] * (2 * PULLED_ONE_IN - 1) + [True])
 
     def pull(board):
         if board.is_on and not site.is_over:
@@ -142,7 +144,7 @@ def pull_batteries(site, dice, sleepers):
             world.timeline.at(site.now + dice.draw(100, 20_000), board.power_on)
 
     def watch(data, sender, to):
-        if sender[0] in hosts and data[1] == messages.WRITE and dice.one_in(2 * PULLED_ONE_IN):
+        if sender[0] in hosts and data[1] == messages.WRITE and next(is_due):
             world.timeline.at(site.now + dice.draw(1, 40), pull, hosts[sender[0]])
         send(data, sender, to)
 
