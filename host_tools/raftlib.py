@@ -4,6 +4,7 @@ import ast
 import sys
 from functools import cache
 
+from host_tools import syntax
 from host_tools.folders import FIRMWARE
 
 sys.path.insert(0, str(FIRMWARE))
@@ -113,7 +114,7 @@ __all__ = [
 @cache
 def node_parameters(method: str) -> tuple[str, ...]:
     """The named parameters of that method of an app's node; empty if there is no such method."""
-    for node in ast.walk(ast.parse((FIRMWARE / "raft" / "program.py").read_bytes())):
+    for node in ast.walk(syntax.parse((FIRMWARE / "raft" / "program.py").read_bytes())):
         if isinstance(node, ast.FunctionDef) and node.name == method:
             return tuple(arg.arg for arg in node.args.args[1:] + node.args.kwonlyargs)
     return ()

@@ -1,10 +1,8 @@
 """The REPL of a board, through mpremote."""
 
-import ast
 import binascii
 import hashlib
 import struct
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -16,6 +14,7 @@ from mpremote import transport_serial
 from mpremote.transport import TransportError, TransportExecError
 from mpremote.transport_serial import SerialTransport
 
+from host_tools import syntax
 from host_tools.device import ports, usb
 from host_tools.device.workers import checkpoint
 
@@ -41,9 +40,6 @@ STORM = 20 * CTRL_C + CTRL_B
 MISSING = "ImportError", "AttributeError"  # errors of a MicroPython that lacks a feature
 ISOLATED = "import builtins\nbuiltins.exec({!r}, builtins.globals().setdefault('_raftctl', {{}}))"
 NO_SPACE = 28  # ENOSPC, as MicroPython's OSError tells it
-
-# Each board has a thread, and CPython 3.11 can raise SystemError if two of them parse at once.
-_parsing = threading.Lock()
 
 # Before it raises, mpremote prints what the board has sent last.
 transport_serial.print = lambda *said: None
@@ -212,8 +208,7 @@ class Repl:
         """The value whose `repr` the code prints."""
         printed = self.run(code, size).strip()
         try:
-            with _parsing:
-                return ast.literal_eval(printed)
+            return syntax.literal(printed)
         except (ValueError, SyntaxError):
             raise ReplError(
                 f"{self.port}: {printed[:60]!r} is not a valid reply: check the cable and try again"

@@ -13,6 +13,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
+from host_tools import syntax
 from host_tools.simulation import instrument
 from host_tools.virtual.hardware.modules import MISSING_MODULES, missing_module
 
@@ -184,7 +185,7 @@ def _firmware_text(file: Path) -> str:
 def _compiled(text: str, file: str, counts_turns: bool, has_probes: bool, flags: int) -> CodeType:
     if not counts_turns:
         return compile(text, file, "exec")
-    tree = ast.parse(text, file)
+    tree = syntax.parse(text, file)
     if has_probes:
         instrument.add_probes(tree, file)
     instrument.add_turns(tree)

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
+from host_tools import syntax
 from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.toolchain.apps import app_folder, sharing
 from host_tools.toolchain.apps.app_folder import APPS, LIB, RESERVED
@@ -124,7 +125,7 @@ def parsed(file: Path) -> ast.Module:
     """Empty if it can't be read, which compiling it reports."""
     try:
         with warnings.catch_warnings(action="ignore"):
-            return ast.parse(app_folder.source(file))
+            return syntax.parse(app_folder.source(file))
     except (BuildError, SyntaxError, ValueError, RecursionError):
         return ast.Module([], [])
 

@@ -21,7 +21,7 @@ from pathlib import Path
 import mpy_cross
 import platformdirs
 
-from host_tools import compat
+from host_tools import compat, syntax
 from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain.firmware import linked_firmware
@@ -96,7 +96,7 @@ def _inputs() -> str:
             own = _digest(source := file.read_bytes())
             with suppress(SyntaxError):  # The linker reports it.
                 if file.suffix == ".py":
-                    known[own] = known.pop(own, "") or _digest(_dump(ast.parse(source)).encode())
+                    known[own] = known.pop(own, "") or _digest(_dump(syntax.parse(source)).encode())
             digests += file.relative_to(folder).as_posix(), known.get(own, own)
     if len(known) > count:
         with suppress(OSError), _replacing(memo) as new:

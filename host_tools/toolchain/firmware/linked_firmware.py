@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from host_tools import syntax
 from host_tools.config.boards import USUAL_HEAP_BYTES
 from host_tools.config.target import Target
 from host_tools.folders import FIRMWARE
@@ -140,7 +141,7 @@ class Public:
 
 def parts() -> tuple[str, ...]:
     """What a node is loaded in, as board/boot.py has it."""
-    tree = ast.parse((FIRMWARE / "board" / "boot.py").read_text(encoding="utf-8"))
+    tree = syntax.parse((FIRMWARE / "board" / "boot.py").read_text(encoding="utf-8"))
     for node in tree.body:
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "PARTS":
             return tuple(ast.literal_eval(node.value))
@@ -256,7 +257,8 @@ def build(features: Features | None, board: Target) -> Firmware:
 
 
 def _keywords(source: str) -> set[str]:
-    return {node.arg or "" for node in ast.walk(ast.parse(source)) if isinstance(node, ast.keyword)}
+    nodes = ast.walk(syntax.parse(source))
+    return {node.arg or "" for node in nodes if isinstance(node, ast.keyword)}
 
 
 def deciding(board: Target) -> Target:
@@ -287,7 +289,7 @@ def told_apart(
     """
     lines = source.split("\n")
     numbered: dict[str | int, Origin] = {}
-    for definition, origin in zip(definitions(ast.parse(source)), origins, strict=True):
+    for definition, origin in zip(definitions(syntax.parse(source)), origins, strict=True):
         at, new = definition.lineno - 1, NUMBERED % len(numbered)
         lines[at] = re.sub(r"(?<=def )\w+|(?<=class )\w+", new, lines[at], count=1)
         numbered[new] = origin

@@ -7,6 +7,7 @@ because the linker renames them.
 import ast
 from collections.abc import Container, Mapping
 
+from host_tools import syntax
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
 
@@ -32,7 +33,7 @@ class Expander(Transformer):
     def visit_Expr(self, node: ast.Expr) -> ast.AST | list[ast.stmt]:
         match node.value:
             case ast.Call(ast.Name("free_code"), [ast.Name(table)]):
-                return ast.parse(self._source(self._tables[table])).body
+                return syntax.parse(self._source(self._tables[table])).body
         return node
 
     def _source(self, table: str) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from host_tools import syntax
 from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
 
 _COMPARES = {ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Is: operator.is_}
@@ -22,7 +23,7 @@ def read(path: Path, module: str, known: Mapping[str, object]) -> ast.Module:
     {"sys.implementation.name": "micropython"}. Raises LinkError.
     """
     try:
-        tree = ast.parse(path.read_bytes(), str(path))
+        tree = syntax.parse(path.read_bytes(), str(path))
     except SyntaxError as e:
         raise LinkError(f"{path}, line {e.lineno}: {e.msg}") from e
     parts = module.split(".") + ["__init__"] * (path.name == "__init__.py")

@@ -5,6 +5,7 @@ import builtins
 import symtable
 from collections.abc import Iterator, Mapping
 
+from host_tools import syntax
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.traversal import STATEMENTS, walk
 
@@ -19,7 +20,7 @@ def check(sources: Mapping[str, str]) -> None:
         for function, symbol in _globals(table):
             if symbol not in defined[name] and symbol not in BUILTINS:
                 raise LinkError(f"{name}: {function} asks for {symbol}, which nobody defines")
-        for node in walk(ast.parse(sources[name]), STATEMENTS):
+        for node in walk(syntax.parse(sources[name]), STATEMENTS):
             if isinstance(node, ast.ImportFrom) and node.module in defined:
                 for alias in node.names:
                     if alias.name not in defined[node.module]:
