@@ -360,8 +360,7 @@ def test_the_first_sector_without_its_head_is_not_taken_for_an_empty_flash() -> 
 
 
 def test_a_newest_sector_that_has_lost_its_start_is_damage_and_is_not_reused():
-    writes = [Write(False, 1, 1, i, commands(i, 1, size=300)) for i in range(1, 21)]
-    flash = Flash([Write(True, 1, 1)] + writes)
+    flash = Flash([Write(i == 1, 1, 1, i, commands(i, 1, size=300)) for i in range(1, 21)])
     sector, last_at, _, _ = flash.programmed[-1]
     data = flash.sector(sector)
     assert sector == 1 and last_at > 1024
