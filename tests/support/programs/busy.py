@@ -122,6 +122,11 @@ def do_fragment(size: str) -> None:
     except MemoryError:
         while holes:  # one by one: a stale pointer on the stack could keep the whole chain
             holes[1], holes = None, holes[0]
+    try:
+        while True:  # A hole and the free space beside it can make a piece of that size.
+            hoard = (hoard, bytearray(int(size)))
+    except MemoryError:
+        pass
 
 
 def kind_of(name: str) -> type:
