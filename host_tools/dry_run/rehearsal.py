@@ -77,10 +77,11 @@ class Rehearsal:
             self._run_jobs()
         findings = self._findings
         findings.check_names(self._recorder.runs)
+        is_late = time.process_time() > self._deadline_s
         if not (self._boot.node or findings.has_stopped):
             text = f"in the dry run, the app got no further than this line, {UNCHECKED}"
             findings.add_warning(findings.latest, text)
-        elif time.process_time() > self._deadline_s and findings.reports_doubts:
+        elif is_late and findings.reports_doubts and not findings.has_stopped:
             text = "the dry run took too long and ended here, so some jobs may be unchecked"
             findings.add_warning(findings.latest, text)
         warnings = findings.warnings.values()

@@ -7,6 +7,7 @@ import tomllib
 import pytest
 
 from host_tools.cli.commands import check
+from host_tools.dry_run.rehearsal import PROCESSOR_S
 from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from tests.boards import deployed
 from tests.boards.apps import running
@@ -58,6 +59,16 @@ def test_an_app_that_never_ends_is_left_unchecked(tmp_path, app):
 
     assert not outcome.mistakes
     assert ["only its sources were checked" in one for one in outcome.warnings] == [True]
+
+
+def test_an_app_that_stops_after_the_time_limit_gets_one_warning(tmp_path):
+    setup = f"from time import process_time as now; end = now() + {PROCESSOR_S + 0.1}"
+    slow = f"import timeit\ntimeit.timeit('while now() < end: pass', {setup!r}, number=1)"
+    app = "time.sleep(1)\nimport slow\nimport on_the_board"
+
+    outcome = outcomes(tmp_path, [app], desk__slow=slow)[app]
+
+    assert ["on_the_board" in one for one in outcome.warnings] == [True]
 
 
 def test_no_app_of_the_manual_is_refused(tmp_path):
