@@ -321,7 +321,7 @@ class Stage:
             self._playing.cancel()
         _, look, play = SCENES[name]
         self.say(look, True)
-        self._playing = asyncio.ensure_future(play(Scene(self)))
+        self._playing = asyncio.ensure_future(Scene(self).play(play))
         try:
             await self._playing
         except TimeoutError:

@@ -20,11 +20,24 @@ LATER_MS = 700
 BIG = "x" * 1000  # fills the flash soon
 
 
+class Disturbed(Exception):
+    """The cluster has taken another course than the scene needs; the message says how."""
+
+
 class Scene:
     """What scenes have in common; `stage` does it."""
 
     def __init__(self, stage: "Stage") -> None:
         self.stage = stage
+
+    async def play(self, script: Callable[["Scene"], Awaitable[None]]) -> None:
+        """Start the script again whenever it is disturbed. Raises TimeoutError after TRIES."""
+        for _ in range(TRIES):
+            try:
+                return await script(self)
+            except Disturbed as reason:
+                self.say(f"{reason} The scene starts again.")
+        raise TimeoutError
 
     async def until(self, condition: Callable[[], object]) -> None:
         """Raises TimeoutError."""
@@ -56,6 +69,7 @@ class Scene:
         await self.until(self._is_whole)
         stage.world(slow=PACE, delay=DELAY_MS)
         await self.wait(60)
+        await self.until(self._is_whole)
         return stage.leader()
 
     def voters(self) -> list[int]:
@@ -67,7 +81,8 @@ class Scene:
         known = [self.stage.facts.get(node, {}) for node in self.voters()]
         leader = self.stage.leader()
         return leader != 0 and all(
-            state.get("leader") == leader and state["commit"] == known[0]["last"] for state in known
+            state.get("leader") == leader and state["commit"] == self.last(leader)
+            for state in known
         )
 
     def last(self, node: int) -> int:
@@ -83,21 +98,6 @@ class Scene:
 
 
 async def split_vote(scene: Scene) -> None:
-    for _ in range(TRIES):
-        if await _splits(scene):
-            break
-    else:
-        raise TimeoutError
-    stage = scene.stage
-    scene.say("Two votes each, and three are needed: no leader in this term. Who asks next?")
-    stage.set_cuts(set())
-    for node in scene.voters():
-        stage.nodes.order(node, late={})
-    await scene.until(stage.leader)
-
-
-async def _splits(scene: Scene) -> bool:
-    """Whether it does: on a busy machine one of the two may be too early."""
     stage = scene.stage
     leader = await scene.begin()
     one, other, near_one, near_other, *_ = [n for n in scene.voters() if n != leader]
@@ -117,7 +117,13 @@ async def _splits(scene: Scene) -> bool:
         return votes == (one, other) and facts[near_one]["term"] == facts[near_other]["term"]
 
     await scene.until(lambda: is_split() or stage.leader())
-    return is_split()
+    if not is_split():  # On a busy machine, one of the two may be too early.
+        raise Disturbed("One node has won before the votes could split.")
+    scene.say("Two votes each, and three are needed: no leader in this term. Who asks next?")
+    stage.set_cuts(set())
+    for node in scene.voters():
+        stage.nodes.order(node, late={})
+    await scene.until(stage.leader)
 
 
 async def cut_off_leader(scene: Scene) -> None:
@@ -253,12 +259,25 @@ class TakeOver:
 
     async def finish(self, difference: str, outcome: str) -> None:
         """Say how the logs differ, kill the leader, and say what the heir does about it."""
+        self._expect_no_later_entry(self.leader)
         self._scene.say(f"{difference} Now the leader dies.")
         self._stage.kill(self.leader)
-        await self._scene.until(lambda: self._stage.leader() == self.heir)
+        await self._scene.until(self._has_heir_won)
         self._scene.say(f"Node {self.heir} leads. {outcome}")
         self._stage.set_cuts(set())
         await self._scene.until(lambda: self.knows_commit(self.heir, *self.others))
+
+    def _has_heir_won(self) -> bool:
+        if self._stage.leader() == self.heir:
+            return True
+        self._expect_no_later_entry(*self.others)  # The leader may have died before it told of one.
+        return False
+
+    def _expect_no_later_entry(self, *nodes: int) -> None:
+        """A node that has an entry that the heir lacks would never vote for it. Such an entry can
+        come at any time: nodes announce their capacity after a start, and other clients write."""
+        if any(self._scene.last(node) > self.index for node in nodes):
+            raise Disturbed("The log has got an entry that isn't part of this scene.")
 
 
 async def fewer_committed(scene: Scene) -> None:

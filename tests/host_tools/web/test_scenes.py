@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import itertools
 import json
 import re
 
@@ -14,7 +15,24 @@ from host_tools.ui.web.scenes import SCENES, Scene
 from tests.support.clusters import free_cluster
 
 
-def played(folder, name):
+def write_at_cut(stage, number):
+    """Another client writes when the scene cuts links for the `number`th time. Returns its task."""
+    set_cuts, count, is_due = stage.set_cuts, itertools.count(1), asyncio.Event()
+
+    def cut_and_count(cuts):
+        set_cuts(cuts)
+        if cuts and next(count) == number:
+            is_due.set()
+
+    async def write():
+        await is_due.wait()
+        await stage.client.put("door", b"open")
+
+    stage.set_cuts = cut_and_count
+    return asyncio.create_task(write())
+
+
+def played(folder, name, disturbed_cut=0):
     """The states of the next leader and of its followers when the leader died, and all records."""
     records, at_death = [], {}
 
@@ -31,7 +49,8 @@ def played(folder, name):
                 kill(node)
 
             stage.kill = note_and_kill
-            await stage.scene(name)
+            writes = [write_at_cut(stage, disturbed_cut)] if disturbed_cut else []
+            await asyncio.gather(stage.scene(name), *writes)
             scene = Scene(stage)
             await scene.until(lambda: at_death or scene._is_whole())
             return stage.leader()
@@ -41,11 +60,14 @@ def played(folder, name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "more_entries", "more_commits"),
-    [("fewer_committed", 0, -1), ("more_committed", 1, 1), ("more_uncommitted", 1, 0)],
+    ("name", "last_cut", "more_entries", "more_commits"),
+    [("fewer_committed", 2, 0, -1), ("more_committed", 1, 1, 1), ("more_uncommitted", 1, 1, 0)],
 )
-def test_the_new_leader_differs_from_a_follower(tmp_path, name, more_entries, more_commits):
-    heir, followers, _ = played(tmp_path, name)
+@pytest.mark.parametrize("is_disturbed", [False, True], ids=["alone", "with another write"])
+def test_the_new_leader_differs_from_a_follower(
+    tmp_path, name, last_cut, more_entries, more_commits, is_disturbed
+):
+    heir, followers, _ = played(tmp_path, name, last_cut if is_disturbed else 0)
 
     leads = [(heir["last"] - one["last"], heir["commit"] - one["commit"]) for one in followers]
     assert (more_entries, more_commits) in leads
