@@ -27,7 +27,7 @@ HEAD = struct.Struct("<IIII")
 MAX_FAILURE_BYTES = 16384
 ANSWER_S = 3.0
 IDLE_S, HURRY_S = 0.25, 0.04  # between two orders; the latter while lines wait
-BUSY_TRIES = 50
+BUSY_S = 2.5  # until a reader reports that a board has no heap for its log; it then asks again
 CUT_BYTES = 180, 200  # where boards cut a line, without marking it: up to version 0.3.0, and since
 EVENT = re.compile(rb"\[raft\] n\d+ \d+ ([a-z_]+)")
 # What the monitor's table needs from the end of a `stat` line, whose fields are sorted
@@ -60,9 +60,10 @@ def place_of(described: Cluster, member: Member) -> Cluster:
     return described.around(member.id) if member.is_client else described
 
 
-def _order(asks: Updater, node: int, what: int, position: int) -> bytes:
-    """Raises Unreadable."""
-    for _ in range(BUSY_TRIES):
+def _order(asks: Updater, node: int, what: int, position: int, busy_s: float = BUSY_S) -> bytes:
+    """Repeat the order for `busy_s` while the board is busy. Raises Unreadable."""
+    deadline = asks.now() + busy_s
+    while asks.now() < deadline:
         reply = asks.ask(node, what, struct.pack("<I", position))
         if reply is None:
             raise Unreadable("gone", "doesn't answer")
@@ -86,10 +87,14 @@ def page(asks: Updater, node: int, number: int) -> Page:
     return Page(stream, first, end, uptime_ms, deployed.decode(errors="replace"), lines)
 
 
-def last_failure(asks: Updater, node: int, known: symbols.Symbols | None) -> tuple[str, str]:
+def last_failure(
+    asks: Updater, node: int, known: symbols.Symbols | None, busy_s: float = BUSY_S
+) -> tuple[str, str]:
     """(task, traceback); both empty if there is none. Raises Unreadable."""
     data = b""
-    while len(data) < MAX_FAILURE_BYTES and (piece := _order(asks, node, wire.FAILURE, len(data))):
+    while len(data) < MAX_FAILURE_BYTES and (
+        piece := _order(asks, node, wire.FAILURE, len(data), busy_s)
+    ):
         data += piece
     lines = [UNPRINTABLE.sub("\ufffd", line) for line in data.decode(errors="replace").splitlines()]
     if not lines:

@@ -14,8 +14,13 @@ from host_tools.ops.deploy import plan, regressions, sensors
 from host_tools.ops.deploy.job import Job
 from host_tools.ops.deploy.regressions import CRASHED, RAISED, Problem
 from host_tools.ops.ota import Updater
+from host_tools.raftlib import loader
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis.description import Description
+
+# A small heap has room for the traceback only when the board has unloaded the code of the status
+# that has just shown the failure. The board begins to do that after KEEP_MS.
+TRACEBACK_S = 3 * loader.KEEP_MS / 1000
 
 
 @dataclass
@@ -69,7 +74,7 @@ class ObservedBoard:
             suppress(remote_logs.Unreadable),
             Updater(self.places[0], remote_logs.ANSWER_S) as asks,
         ):
-            task, traceback = remote_logs.last_failure(asks, job.member.id, known)
+            task, traceback = remote_logs.last_failure(asks, job.member.id, known, TRACEBACK_S)
             return traceback if task == last[0] else ""
         return ""
 

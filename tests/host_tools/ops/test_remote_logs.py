@@ -1,7 +1,8 @@
-"""Lines that a board has cut, on their way to the monitor's table."""
+"""Lines that a board has cut, and a board that has no heap for its log."""
 
 import itertools
 import threading
+from contextlib import nullcontext
 from unittest.mock import MagicMock
 
 import pytest
@@ -9,6 +10,9 @@ import pytest
 from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import on_desk
 from host_tools.ops import remote_logs
+from host_tools.ops.deploy import observed
+from host_tools.ops.deploy.regressions import RAISED, Problem
+from host_tools.raftlib import loader, messages
 from host_tools.ui.monitor import Glance
 
 END = b" blamed=pump cause=memory leader=1 left_out=task retry_s=60 role=leader rssi=-55 term=12"
@@ -41,3 +45,37 @@ def test_a_cut_text_is_kept():
 
     assert remote_logs.trimmed(line) == line + "…".encode()
     assert remote_logs.trimmed(b"word " * 36) == b"word " * 36
+
+
+class ShortOfHeap:
+    """An `Updater` whose board is busy for `busy_s`, and then sends the file of its failure."""
+
+    def __init__(self, busy_s):
+        self._busy_s, self._now = busy_s, 0.0
+        self._pieces = [b"+lead\tKeyError('a',)\n  in lead\nKeyError: a\n", b"+"]
+
+    def now(self):
+        return self._now
+
+    def pause(self, seconds):
+        self._now += seconds
+
+    def ask(self, node, what, data):
+        return messages.OK, remote_logs.BUSY if self._now < self._busy_s else self._pieces.pop(0)
+
+
+@pytest.mark.parametrize(
+    ("busy_s", "expected"), [(loader.KEEP_MS / 1000 + 1, "  in lead\nKeyError: a"), (3600, "")]
+)
+def test_deploy_waits_for_a_traceback_until_the_code_of_the_status_is_unloaded(
+    busy_s, expected, monkeypatch
+):
+    asks, failure = ShortOfHeap(busy_s), ["lead", "KeyError('a',)"]
+    monkeypatch.setattr(observed, "Updater", lambda *_: nullcontext(asks))
+    monkeypatch.setattr(observed.plan, "built", lambda *_: MagicMock(symbols=None))
+    board = observed.ObservedBoard(MagicMock(), (None,), {})
+
+    told = board.traceback(Status({"last_failure": failure}), Problem(RAISED, *failure))
+
+    assert told == expected
+    assert asks.now() < 10
