@@ -65,10 +65,12 @@ class Browser:
         self.wait(lambda: self.button(text).click() or True)
 
     def choose(self, selector: str) -> int:
-        """Click on such a node and wait for its buttons; which it is."""
+        """Select the first node that matches, wait for its buttons, and return its id."""
         element = self.one(selector)
         node = int(element.get_attribute("data-node") or 0)
-        element.click()
+        # After an election, the node that was selected before can match. A click deselects it.
+        if not self.all(f".node.chosen[data-node='{node}']"):
+            element.click()
         self.wait(lambda: self.text("#chosen h2").startswith(f"Node {node}: "))
         return node
 

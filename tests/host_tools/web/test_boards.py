@@ -43,7 +43,7 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
 
         with viewed(tmp_path, ports=[board.port for board in boards]) as address:
             browser.driver.get(address)
-            first = agreed(browser, boards)
+            agreed(browser, boards)
 
             # What can't be done is grey, says why, and does nothing if it is pressed
             browser.choose(".node.leader")
@@ -70,6 +70,7 @@ def test_boards_are_shown_as_they_are_and_left_alone(tmp_path: Path) -> None:
             browser.wait(lambda: "Nodes 1, 2 and 3 have a vote now" in browser.text("#events"))
 
             # A plug is pulled: what the others print tells of the election
+            first = agreed(browser, boards)
             boards[first - 1].unplug()
             browser.one(f".node.silent[data-node='{first}']")
             browser.wait(lambda: re.search(r"silent for [1-9]\d* s", browser.text(".node.silent")))
