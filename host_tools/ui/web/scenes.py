@@ -249,6 +249,7 @@ class TakeOver:
     @asynccontextmanager
     async def writing(self) -> AsyncIterator[None]:
         """The block starts when the heir has the entry."""
+        self._expect_no_entry_after(self.index - 1, self.leader)  # It may have preceded the cut.
         write = asyncio.create_task(self._stage.put("lamp", "blue"))
         try:
             await self._scene.until(lambda: self._scene.last(self.heir) >= self.index)
@@ -259,7 +260,7 @@ class TakeOver:
 
     async def finish(self, difference: str, outcome: str) -> None:
         """Say how the logs differ, kill the leader, and say what the heir does about it."""
-        self._expect_no_later_entry(self.leader)
+        self._expect_no_entry_after(self.index, self.leader, self.heir, *self.others)
         self._scene.say(f"{difference} Now the leader dies.")
         self._stage.kill(self.leader)
         await self._scene.until(self._has_heir_won)
@@ -270,13 +271,15 @@ class TakeOver:
     def _has_heir_won(self) -> bool:
         if self._stage.leader() == self.heir:
             return True
-        self._expect_no_later_entry(*self.others)  # The leader may have died before it told of one.
+        # The leader may have died before it told of an entry that it had sent.
+        self._expect_no_entry_after(self.index, *self.others)
         return False
 
-    def _expect_no_later_entry(self, *nodes: int) -> None:
-        """A node that has an entry that the heir lacks would never vote for it. Such an entry can
-        come at any time: nodes announce their capacity after a start, and other clients write."""
-        if any(self._scene.last(node) > self.index for node in nodes):
+    def _expect_no_entry_after(self, index: int, *nodes: int) -> None:
+        """With another entry, the logs wouldn't be as the scene says, and a node that has one more
+        than the heir would never vote for it. Such an entry can come at any time: nodes announce
+        their capacity after a start, and other clients write."""
+        if any(self._scene.last(node) > index for node in nodes):
             raise Disturbed("The log has got an entry that isn't part of this scene.")
 
 

@@ -15,24 +15,31 @@ from host_tools.ui.web.scenes import SCENES, Scene
 from tests.support.clusters import free_cluster
 
 
-def write_at_cut(stage, number):
-    """Another client writes when the scene cuts links for the `number`th time. Returns its task."""
-    set_cuts, count, is_due = stage.set_cuts, itertools.count(1), asyncio.Event()
+def write_at_cut(stage, number, is_cut_late):
+    """Another client writes when the scene cuts links for the `number`th time. Returns its task.
+
+    With `is_cut_late`, the nodes get the order to cut only after that write.
+    """
+    set_cuts, count, due = stage.set_cuts, itertools.count(1), asyncio.Future()
 
     def cut_and_count(cuts):
-        set_cuts(cuts)
         if cuts and next(count) == number:
-            is_due.set()
+            due.set_result(cuts)
+            if is_cut_late:
+                return
+        set_cuts(cuts)
 
     async def write():
-        await is_due.wait()
+        cuts = await due
         await stage.client.put("door", b"open")
+        if is_cut_late:
+            set_cuts(cuts)
 
     stage.set_cuts = cut_and_count
     return asyncio.create_task(write())
 
 
-def played(folder, name, disturbed_cut=0):
+def played(folder, name, disturbed_cut=0, is_cut_late=False):
     """The states of the next leader and of its followers when the leader died, and all records."""
     records, at_death = [], {}
 
@@ -49,7 +56,7 @@ def played(folder, name, disturbed_cut=0):
                 kill(node)
 
             stage.kill = note_and_kill
-            writes = [write_at_cut(stage, disturbed_cut)] if disturbed_cut else []
+            writes = [write_at_cut(stage, disturbed_cut, is_cut_late)] if disturbed_cut else []
             await asyncio.gather(stage.scene(name), *writes)
             scene = Scene(stage)
             await scene.until(lambda: at_death or scene._is_whole())
@@ -63,11 +70,12 @@ def played(folder, name, disturbed_cut=0):
     ("name", "last_cut", "more_entries", "more_commits"),
     [("fewer_committed", 2, 0, -1), ("more_committed", 1, 1, 1), ("more_uncommitted", 1, 1, 0)],
 )
-@pytest.mark.parametrize("is_disturbed", [False, True], ids=["alone", "with another write"])
+@pytest.mark.parametrize("other_write", ["none", "before the first cut", "at the last cut"])
 def test_the_new_leader_differs_from_a_follower(
-    tmp_path, name, last_cut, more_entries, more_commits, is_disturbed
+    tmp_path, name, last_cut, more_entries, more_commits, other_write
 ):
-    heir, followers, _ = played(tmp_path, name, last_cut if is_disturbed else 0)
+    cut = {"none": 0, "before the first cut": 1, "at the last cut": last_cut}[other_write]
+    heir, followers, _ = played(tmp_path, name, cut, other_write == "before the first cut")
 
     leads = [(heir["last"] - one["last"], heir["commit"] - one["commit"]) for one in followers]
     assert (more_entries, more_commits) in leads
