@@ -190,6 +190,7 @@ def _end_at_signals() -> None:
 
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda *_: os._exit(0))
+        system.exit_if_signalled()
 
 
 def _sleeping(unit_ms: float):

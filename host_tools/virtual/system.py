@@ -129,6 +129,18 @@ if sys.implementation.name == "micropython":
 else:
     import signal
 
+    # asyncio acts on a stop signal in a later turn of its loop. A reset or a deep sleep can come
+    # first and would lose it, so a pipe records each signal. On MicroPython it stays pending.
+    _pipe: list[int] = []
+
+    def exit_if_signalled() -> None:
+        try:
+            received = os.read(_pipe[0], 4096) if _pipe else b""
+        except BlockingIOError:
+            return
+        if SIGINT in received or SIGTERM in received:
+            os._exit(0)
+
     def sync(file):
         file.flush()
         os.fsync(file.fileno())
@@ -139,6 +151,7 @@ else:
                 pass  # a network share has no such call
 
     def replace_process(argv, keep):
+        exit_if_signalled()
         # All files but `keep` are opened so that they close by themselves (PEP 446).
         os.execv(argv[0], argv)
 
@@ -150,11 +163,17 @@ else:
         signal.signal(SIGINT, signal.default_int_handler)
         # Not raised in whatever runs: asyncio knows best how to end at a SIGINT.
         signal.signal(SIGTERM, lambda number, frame: signal.raise_signal(SIGINT))
+        _pipe[:] = os.pipe()
+        for end in _pipe:
+            os.set_blocking(end, False)  # type: ignore[attr-defined, unused-ignore]
+        signal.set_wakeup_fd(_pipe[1], warn_on_full_buffer=False)
 
     async def wait_for_signal():
         has_come = asyncio.Event()
         for number in (SIGINT, SIGTERM):
             asyncio.get_running_loop().add_signal_handler(number, has_come.set)
+            # That has given the wakeup fd to the loop, which needs no handler of its own.
+            signal.signal(number, lambda received, _: os.write(_pipe[1], bytes([received])))
         await has_come.wait()
 
     def write_to_reader():

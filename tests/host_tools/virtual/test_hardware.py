@@ -3,6 +3,7 @@
 import ast
 import inspect
 import json
+import signal
 from contextlib import ExitStack
 
 import pytest
@@ -162,6 +163,34 @@ def test_a_local_client_sleeps_wakes_and_writes(tmp_path, interpreter):
         client.until(lambda: len(printed(client.lines)) >= 2)
 
         assert printed(client.lines)[:2] == ["1 False", "2 True"]
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
+@pytest.mark.parametrize("call", ["reset()", "deepsleep(100)"])
+@pytest.mark.parametrize("board", [1, 21], ids=["node", "client"])
+def test_a_signal_just_before_a_restart_ends_the_process(tmp_path, board, call, number):
+    app = f"""
+    import sys
+
+    @node.task
+    async def restart():
+        await asyncio.sleep_ms(1)
+        print("waiting")
+        sys.stdin.readline()
+        machine.{call}
+    """
+    projects.make(tmp_path, app, 1, **DESK)
+    file = tmp_path / "cluster.toml"
+    file.write_text(f"{file.read_text()}{CLIENT}client_port = {free_port()}\n")
+
+    with ExitStack() as stack:
+        process = local(stack, tmp_path, board, "cpython", "--app", tmp_path / "apps" / "mine.py")
+        process.until(lambda: "waiting" in process.lines)
+        process.send(number)
+        process.press("\n")
+        process.until(lambda: process.lines.count("waiting") > 1 or process.ended() is not None)
+
+        assert process.ended() == 0
 
 
 # The stubs have these from the manual for all ports.
