@@ -130,16 +130,16 @@ else:
     import signal
 
     # asyncio acts on a stop signal in a later turn of its loop. A reset or a deep sleep can come
-    # first and would lose it, so a pipe records each signal. On MicroPython it stays pending.
-    _pipe: list[int] = []
+    # first and would lose it, so the handlers record it. On MicroPython it stays pending.
+    _received: set[int] = set()
 
     def exit_if_signalled() -> None:
-        try:
-            received = os.read(_pipe[0], 4096) if _pipe else b""
-        except BlockingIOError:
-            return
-        if SIGINT in received or SIGTERM in received:
+        if _received:
             os._exit(0)
+
+    def _interrupt(number: int, frame: object) -> None:
+        _received.add(number)
+        signal.raise_signal(SIGINT)
 
     def sync(file):
         file.flush()
@@ -162,18 +162,14 @@ else:
         # A shell's background job was told to ignore SIGINT; asyncio then leaves it alone.
         signal.signal(SIGINT, signal.default_int_handler)
         # Not raised in whatever runs: asyncio knows best how to end at a SIGINT.
-        signal.signal(SIGTERM, lambda number, frame: signal.raise_signal(SIGINT))
-        _pipe[:] = os.pipe()
-        for end in _pipe:
-            os.set_blocking(end, False)  # type: ignore[attr-defined, unused-ignore]
-        signal.set_wakeup_fd(_pipe[1], warn_on_full_buffer=False)
+        signal.signal(SIGTERM, _interrupt)
 
     async def wait_for_signal():
         has_come = asyncio.Event()
         for number in (SIGINT, SIGTERM):
             asyncio.get_running_loop().add_signal_handler(number, has_come.set)
-            # That has given the wakeup fd to the loop, which needs no handler of its own.
-            signal.signal(number, lambda received, _: os.write(_pipe[1], bytes([received])))
+            # The loop learns of the signal through its wakeup fd, and needs no handler for that.
+            signal.signal(number, lambda received, _: _received.add(received))
         await has_come.wait()
 
     def write_to_reader():

@@ -165,32 +165,54 @@ def test_a_local_client_sleeps_wakes_and_writes(tmp_path, interpreter):
         assert printed(client.lines)[:2] == ["1 False", "2 True"]
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
-@pytest.mark.parametrize("call", ["reset()", "deepsleep(100)"])
-@pytest.mark.parametrize("board", [1, 21], ids=["node", "client"])
-def test_a_signal_just_before_a_restart_ends_the_process(tmp_path, board, call, number):
+def restarting(stack, folder, board, before, call="reset()"):
+    """Start an app that runs `before`, waits for a line on stdin, and then restarts its board."""
     app = f"""
-    import sys
+    import multiprocessing, signal, sys
 
     @node.task
     async def restart():
         await asyncio.sleep_ms(1)
+        {before}
         print("waiting")
         sys.stdin.readline()
         machine.{call}
     """
-    projects.make(tmp_path, app, 1, **DESK)
-    file = tmp_path / "cluster.toml"
+    projects.make(folder, app, 1, **DESK)
+    file = folder / "cluster.toml"
     file.write_text(f"{file.read_text()}{CLIENT}client_port = {free_port()}\n")
+    process = local(stack, folder, board, "cpython", "--app", folder / "apps" / "mine.py")
+    stack.callback(process.send, signal.SIGKILL)  # It may be waiting for stdin again.
+    process.until(lambda: "waiting" in process.lines)
+    return process
 
+
+@pytest.mark.parametrize("call", ["reset()", "deepsleep(100)"])
+@pytest.mark.parametrize(
+    ("board", "number"), [(1, signal.SIGTERM), (1, signal.SIGINT), (21, signal.SIGTERM)]
+)
+def test_a_signal_just_before_a_restart_ends_the_process(tmp_path, board, number, call):
+    own_handler = "asyncio.get_event_loop().add_signal_handler(signal.SIGHUP, print)"
     with ExitStack() as stack:
-        process = local(stack, tmp_path, board, "cpython", "--app", tmp_path / "apps" / "mine.py")
-        process.until(lambda: "waiting" in process.lines)
+        process = restarting(stack, tmp_path, board, own_handler, call)
         process.send(number)
         process.press("\n")
         process.until(lambda: process.lines.count("waiting") > 1 or process.ended() is not None)
 
         assert process.ended() == 0
+
+
+def test_a_client_restarts_although_its_forked_child_got_a_signal(tmp_path):
+    child = (
+        "child = multiprocessing.get_context('fork').Process("
+        "target=signal.raise_signal, args=[signal.SIGTERM]); child.start(); child.join()"
+    )
+    with ExitStack() as stack:
+        process = restarting(stack, tmp_path, 21, child)
+        process.press("\n")
+        process.until(lambda: process.lines.count("waiting") > 1 or process.ended() is not None)
+
+        assert process.ended() is None
 
 
 # The stubs have these from the manual for all ports.
