@@ -40,9 +40,8 @@ async def hold(node, key: bytes, ttl_s: int, function) -> None:
                 if not (job.rotates or job.schedule):
                     job.state = "done"
                     return
-        except LockLost as e:
+        except LockLost:
             job.note_change()
-            node.events("lock_lost", name=key.decode(), error=e)
         except GiveWay:
             pass
 

@@ -152,6 +152,9 @@ class Taking:
             self.helpers.append(asyncio.create_task(self._give_back(state)))
         if self.observer and state >= HELD:
             self.observer.note_end(self, state, error)
+        if state == LOST:
+            lost = LockLost("lock %d of %s: %s" % (self.number, self.key.decode(), self.loss))
+            self.node.events("lock_lost", name=self.key.decode(), error=lost)
         if state == HELD and not error:
             await self._give_back(state)
         elif state == LOST and (not error or isinstance(error, asyncio.CancelledError)):
@@ -159,7 +162,7 @@ class Taking:
                 if outer.state == LOST and outer.holder is task:  # its cancellation must reach it
                     raise asyncio.CancelledError
             uncancel(task)
-            raise LockLost("lock %d of %s: %s" % (self.number, self.key.decode(), self.loss))
+            raise lost
 
     def abandon(self, reason: str) -> None:
         """From HELD to LOST. The lock isn't given back, so no board gets it before it expires."""
