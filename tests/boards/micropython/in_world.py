@@ -43,6 +43,10 @@ TURNS, TURNS_MS = 10, 5  # of an event loop that has nothing to do, and how long
 # read of the log take more, for its records are then checked one by one.
 READ_US, BYTE_US, RECORD_BYTE_US = 250, 1, 7
 SHORT_READ_BYTES = 256
+# What an import from the archive takes beside those reads, in us. The sum is fitted to the imports
+# of a node with a short heap on emulated chips (manual/benchmarks.md).
+IMPORT_US = 10000
+ARCHIVE, OPEN = "/.raft", 5  # where board/archive.py mounts a tuple of functions; one of those
 OWED_US = 4000  # are paid at a time
 BROADCAST = "255.255.255.255"
 SIGKILL, SIGALRM = 9, 14
@@ -241,9 +245,25 @@ def read_flash(chip, at, buf):
     world.charge(READ_US + len(buf) * (RECORD_BYTE_US if is_of_records else BYTE_US))
 
 
+def mount(files, path, plain=os.mount):
+    """In place of `os.mount`: an import from the archive takes its time."""
+    if path == ARCHIVE:
+        files = type(files)(*(files[:OPEN] + (charged(files[OPEN]),) + files[OPEN + 1 :]))
+    plain(files, path)
+
+
+def charged(load):
+    def load_and_charge(path, mode):
+        if path.endswith(".mpy"):
+            world.charge(IMPORT_US)
+        return load(path)
+
+    return load_and_charge
+
+
 world = World(int(sys.argv[2]))
 world.queue = virtual_time.take_over(world)
-sys.modules["os"] = Module(os, urandom=urandom)  # type: ignore[assignment]
+sys.modules["os"] = Module(os, urandom=urandom, mount=mount)  # type: ignore[assignment]
 sys.modules["time"] = Module(  # type: ignore[assignment]
     time,
     time=lambda: world.now / 1000,
