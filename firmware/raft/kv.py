@@ -27,6 +27,8 @@ Queries, and their answers:
     KEYS    u8 2, u8 prefix length, prefix, after  u8 more, then per key: u8 length, key
             keys that begin with the prefix and are greater than `after`, in order
     LOCKS   u8 3, as KEYS                          the same of the keys that are locks
+    BATCH   u8 4, per key: u8 length, key          per key: u16 size or 0, its chunk
+            it may end after any key; versions up to 0.7.0 lack this query
 """
 
 from binascii import crc32
@@ -36,13 +38,14 @@ from raft.interpreter import IS_CLIENT, IS_CPYTHON, SMALL_HEAP
 from raft.values.blobs import BLOB_BYTES, SHORT_VALUE, Blobs, of_extent, size_of
 from raft.values.records import (
     ADD,
+    BATCH,
     BROKEN,
     CAS,
     DELETE,
     GET,
     KEYS,
     LOCK,
-    LOCKS,
+    LOCKS,  # noqa: F401 - clients take it from here
     NO_TABLE,
     PUT,
     TABLE,
@@ -297,7 +300,7 @@ class KeyValue:
             size = len(payload) - 1
             value = self.get(bytes((size,)) + payload[1:]) if size <= MAX_KEY else None
             return _NO if value is None else _YES + value
-        if payload[0] != KEYS and payload[0] != LOCKS:
+        if not KEYS <= payload[0] <= BATCH:
             return None
         from raft.values.listing import page  # here: few clusters are asked for their keys
 

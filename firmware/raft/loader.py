@@ -125,6 +125,10 @@ NODE_START_CODE = (
 # This code goes once the guard of the outputs feeds the watchdog.
 WATCHDOG_CODE = "board.supervision.watchdog:Watchdog.step "
 
+_FOR_STATUS = (
+    "raft.report.status raft.report.node_fields raft.report.peer_fields raft.report.fixed_fields "
+    "raft.report.app_fields raft.report.job_fields raft.report.store_fields raft.report.pages"
+)
 KEEP_MS = 3000
 
 _kept: dict = {}  # by the name of a module: the ticks of the last call of `keep`
@@ -143,14 +147,8 @@ def keep(name: str, is_needed: bool = True) -> None:
 
 def keep_status_code(is_needed: bool) -> None:
     """`keep` the modules that answer a request for the status."""
-    keep("raft.report.status", is_needed)
-    keep("raft.report.node_fields", is_needed)
-    keep("raft.report.peer_fields", is_needed)
-    keep("raft.report.fixed_fields", is_needed)
-    keep("raft.report.app_fields", is_needed)
-    keep("raft.report.job_fields", is_needed)
-    keep("raft.report.store_fields", is_needed)
-    keep("raft.report.pages", is_needed)
+    for name in _FOR_STATUS.split():
+        keep(name, is_needed)
 
 
 def unload_idle() -> None:

@@ -344,6 +344,14 @@ class Node(Driver):
 
         return survey(self)
 
+    def page_status(self):
+        """For the page's server: the fields of `status` that it shows. It is no part of the API."""
+        if IS_CLIENT:
+            return self.describe()
+        from raft.report.status import brief
+
+        return brief(self)
+
     def page_catalog(self, boards):
         """For the page's server on a board without an app. It is no part of the API."""
         from raft.catalog import Catalog

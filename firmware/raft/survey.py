@@ -147,9 +147,9 @@ async def _page(node, member: int, request: bytes):
     if SMALL_HEAP and not make_room(node, CLIENT_CODE_BYTES):
         raise NotCommitted("the heap has no room for a status now")
     if member == node.id:
-        from raft.report.status import status
+        from raft.report.status import status_in_turns
 
-        return status(node)
+        return await status_in_turns(node)
     address = node.clients.get(member)
     reply = address and await _request(node, member, address, request)
     if MAY_USE_ESPNOW and not reply and member in getattr(node.endpoint, "macs", ()):

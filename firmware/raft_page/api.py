@@ -54,7 +54,7 @@ class Api:
 
     def _board_row(self) -> list:
         """The status is large, so no variable keeps it while a row is sent."""
-        status = self._node.status()
+        status = self._node.page_status()
         jobs, outputs = status.get("jobs", {}), []
         if HAS_OWN_APP:
             for name in jobs:

@@ -45,21 +45,18 @@ def count() -> None:
     import raft.report.status
     from raft.wire.udp import Endpoint
 
-    send, parts = Endpoint.send, raft.report.status.parts
+    send, parts = Endpoint.send, raft.report.status._node
 
     def counted_send(self, data, address):  # type: ignore[no-untyped-def]
         self.bytes += len(data)
         send(self, data, address)
 
-    def counted_parts(node, *options):  # type: ignore[no-untyped-def]
-        return [
-            *parts(node, *options),
-            {"bytes": node.endpoint.bytes, "cpu_s": time.process_time()},
-        ]
+    def counted_parts(node):  # type: ignore[no-untyped-def]
+        return [*parts(node), {"bytes": node.endpoint.bytes, "cpu_s": time.process_time()}]
 
     Endpoint.bytes = 0  # type: ignore[attr-defined]
     Endpoint.send = counted_send  # type: ignore[method-assign]
-    raft.report.status.parts = counted_parts
+    raft.report.status._node = counted_parts
 
 
 if __name__ == "__main__":

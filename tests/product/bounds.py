@@ -67,6 +67,7 @@ AFTER_A_STEP = {
         len([i for i in node.service.writes if i != node.core.members_index]),
         len(_reads(node)),
         len(_held(node)),
+        len(getattr(node.service, "unfinished", ())),  # Versions up to 0.7.0 lack it.
     ),
     "MAX_WAITING_BYTES": lambda node: max(sum(map(len, _reads(node))), sum(map(len, _held(node)))),
     "MAX_WATCHERS": lambda node: len(node.service.watching._polls) if node.service.watching else 0,
@@ -112,7 +113,7 @@ def watch(board, node, fail, count):
             check("SMALL_ENTRIES_BYTES" if is_sent else "APPLY_BYTES", size)
 
     def after_query(answer, query):
-        if query[0] != kv.GET:
+        if query[0] in (kv.KEYS, kv.LOCKS):
             check("LISTING_BYTES", len(answer))
 
     def after_append(_, entry):

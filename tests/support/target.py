@@ -137,5 +137,5 @@ class Target:
 
     def take(self, datagrams: list[bytes], socket: FakeSocket, hear: Callable[[], None]) -> None:
         socket.waiting.extend(datagrams)
-        while socket.waiting:
+        while socket.waiting or self.node.service.unfinished:
             hear()

@@ -1,14 +1,15 @@
 """Carries statuses between nodes by ESP-NOW. Loaded for each request."""
 
-from raft.server.memory import has_room_for_status
+from raft.server.request import Request
 from raft.wire.access import UNKNOWN
-from raft.wire.messages import BUSY, OK, STALE, STATUS
+from raft.wire.messages import BUSY, STALE, STATUS
 from raft.wire.udp import SHORT_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from board.radio.espnow import EspNow
     from board.radio.link import Link
+    from raft._hints import Buffer
     from raft.node import Node
 
 
@@ -18,16 +19,18 @@ def reply_by_radio(node: "Node", radio: "EspNow", frame: bytes, mac: bytes) -> N
     if not fields:
         return
     type_, number, payload, guest = fields
-    if type_ == UNKNOWN:
-        outcome, result = STALE, node.gate.challenge
-    elif type_ == STATUS and has_room_for_status(node):
-        from raft.report import status
+    request, service = Request(mac, number, guest), node.service
 
-        outcome, result = OK, status.result_for(node, STATUS, payload)
-    else:
-        outcome, result = BUSY, node.service.short_status()
-    size = node.gate.reply(guest, number, outcome, node.core.leader, result)
-    radio.send(node.gate.frame(size), None, mac)
+    def reply(request: Request, outcome: int, result: "Buffer") -> None:
+        size = node.gate.reply(guest, number, outcome, node.core.leader, result)
+        radio.send(node.gate.frame(size), None, mac)
+
+    if type_ == UNKNOWN:
+        reply(request, STALE, node.gate.challenge)
+    elif type_ != STATUS:
+        reply(request, BUSY, service.short_status())
+    elif request.copy_key not in [other.copy_key for other in service.unfinished]:
+        service.finish_later(request, service.report(request, STATUS, bytes(payload[:3]), reply))
 
 
 class ByRadio:

@@ -32,8 +32,8 @@ def named_fields(names: str, *values: object) -> dict:
 def _raft(node: "Node") -> dict:
     core = node.core
     return named_fields(
-        "node cluster role term leader commit applied last last_term doubt",
-        node.id, node.cluster, core.role_name(), core.term, core.leader, core.commit, node.applied,
+        "node cluster role term leader commit last last_term doubt",
+        node.id, node.cluster, core.role_name(), core.term, core.leader, core.commit,
         core.log.last, core.log.last_term, core.doubt,
     )  # fmt: skip
 

@@ -1,56 +1,120 @@
-"""What a node knows of itself. Loaded when somebody asks: a board may do without it."""
+"""What a node knows of itself. Loaded when somebody asks: a board may do without it.
+
+An import takes a board a good part of a heartbeat. So a status is made in steps, of which each
+loads one module. The steps are those of a generator, whose caller may let other work run between
+two. Fields that are only meaningful together are therefore read in the same step.
+"""
 
 from raft import interpreter
-from raft.interpreter import MAY_ADD_MACHINE
+from raft.interpreter import MAY_ADD_MACHINE, WAKES_LATE, sleep_ms, ticks_diff
 from raft.limits import KEEP_STATUS_BYTES
 from raft.loader import keep_status_code
-from raft.wire.messages import MAX_REPLY, REPLY_BYTES, STATUS
+from raft.wire.messages import MAX_REPLY, OK, REPLY_BYTES, STATUS
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable, Iterator
+
+    from raft.node import Node
+    from raft.server.request import Request
 
 LAST_CHECKSUM = b"\2"  # its position in pages.ORDER, as the third byte of a cursor
 
 
-def result_for(node, kind: int, request: bytes):
-    """Of a STATUS or MEMBERS request. A status lies in the buffer that its reply is sent from."""
+def reply_steps(
+    node: "Node", request: "Request", kind: int, cursor: bytes, reply: "Callable"
+) -> "Iterator":
+    """See `Service.report`."""
+    yield
     if kind != STATUS:
-        from raft.report.member_states import members
-
-        return members(node.core)
-    request = bytes(request[:3])
-    found = parts(node, request[2:] <= LAST_CHECKSUM)  # It overwrites `room`, so it comes first.
-    room = node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:]
-    end = 0 if any(request) else _write_fixed(node, room)
-    found.append(_jobs(node))
-    if not end:
-        found.append({"uptime_ms": node.events.uptime()})
-    # Imported late, so that in a short heap it takes the place of the code that made the parts.
-    from raft.report.pages import packed
-
-    return packed(found, room, request, end)
+        reply(request, OK, _members(node))
+        return
+    parts: list = []
+    yield from _add_parts(node, parts, cursor[2:] <= LAST_CHECKSUM)
+    if WAKES_LATE:
+        yield from _after_heartbeat(node)
+    reply(request, OK, _page(node, parts, cursor))
 
 
 def status(node):
     """The state of a `Node`, as a dict that JSON can carry."""
-    found = parts(node) + [_jobs(node)]
+    parts = []
+    for _ in _add_parts(node, parts):
+        pass
+    return _merged(node, parts)
+
+
+async def status_in_turns(node: "Node") -> dict:
+    """The same, with a turn of the event loop for each step."""
+    parts: list = []
+    await sleep_ms(0)
+    for _ in _add_parts(node, parts):
+        await sleep_ms(0)
+    return _merged(node, parts)
+
+
+def _merged(node: "Node", parts: list) -> dict:
     from raft.report.fixed_fields import fixed_fields
 
-    return {name: part[name] for part in fixed_fields(node) + found for name in part}
+    return {name: part[name] for part in fixed_fields(node) + parts for name in part}
 
 
-def parts(node, has_checksums: bool = True) -> list:
-    """Dicts with all but the fixed fields and the jobs. Later pages omit the slow checksums."""
+def brief(node: "Node") -> dict:
+    """Only the fields that the owner's page shows of a board."""
+    fields = _peers(node)
+    fields.update(_jobs(node))
+    fields.update(node.about)
+    fields.update({"node": node.id, "role": node.core.role_name(), "leader": node.core.leader})
+    return fields
+
+
+def _add_parts(node: "Node", parts: list, has_checksums: bool = True) -> "Iterator":
+    """Steps that append dicts with all but the fixed fields. Later pages omit the checksums."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep_status_code(True)  # whoever requests a status usually polls
-    found = _node(node) + [_peers(node), _app(node)]
-    if has_checksums:
-        found.append(_store(node))
+    if has_checksums:  # This comes first, so that all nodes tend to have it of the same index.
+        parts.append(_store(node))
+        yield
+    for make in _peers, _jobs, _app:
+        parts.append(make(node))
+        yield
+    parts.append({"applied": node.applied})  # the index of the machines' checksum
     if MAY_ADD_MACHINE and has_checksums:
-        found.append(_machines(node))
-    return found + [node.about] + node.facts
+        parts.append(_machines(node))
+        yield
+    parts += _node(node) + [node.about] + node.facts
+    yield
+
+
+def _after_heartbeat(node: "Node") -> "Iterator":
+    """On a board the last step is the longest, so it gets a turn that no heartbeat waits for."""
+    began, due_ms = node.now, node.core.due_ms()
+    while ticks_diff(node.now, began) < due_ms < node.core.heartbeat_ms // 2:
+        yield True
+    yield True
+
+
+def _page(node: "Node", parts: list, cursor: bytes) -> memoryview:
+    """One step, since it lies in the buffer for datagrams, which other turns overwrite."""
+    room = node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:]
+    end = 0 if any(cursor) else _write_fixed(node, room)
+    if not end:
+        parts.append({"uptime_ms": node.events.uptime()})
+    # Imported late, so that in a short heap it takes the place of the code that made the parts.
+    from raft.report.pages import packed
+
+    return packed(parts, room, cursor, end)
 
 
 # Each module is imported in a function of its own, so a short heap holds only one at a time.
 # A stale pointer on the stack often keeps the previous one, so large and small ones alternate.
 # Now and then it keeps one until the reply is complete, so the largest one sets the peak.
+
+
+def _members(node: "Node") -> bytes:
+    from raft.report.member_states import members
+
+    return members(node.core)
 
 
 def _node(node) -> list:

@@ -22,18 +22,22 @@ class Pacing(Wiring):
 
     # Defined by `Node`
     hear_peers: "Callable"
+    _hear_clients: "Callable"
     _pass_tick: "Callable"
 
     async def _tick(self):
         while True:
             pause_ms = self._pause_ms()
-            if WAKES_LATE and pause_ms:
+            if WAKES_LATE and pause_ms or self.service.unfinished:
                 # While an answer is due, the others have their turns, and nobody goes to sleep.
                 begun = ticks_ms()
-                while ticks_diff(ticks_ms(), begun) < pause_ms:
+                while ticks_diff(ticks_ms(), begun) < (pause_ms or 1):
                     if ticks_diff(ticks_ms(), self.now) >= AWAKE_MS:
                         self._awake = 0
-                    if self.idle:
+                    if self.service.unfinished:
+                        await sleep_ms(0)  # Its steps don't share a turn with the tick.
+                        self._hear_clients()
+                    elif self.idle:
                         next(self.idle)
                     await sleep_ms(0 if self._awake else min(pause_ms, LATE_MS))
                     self._awake -= self._awake > 0

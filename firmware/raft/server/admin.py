@@ -15,10 +15,19 @@ An order, behind the header of a client's ADMIN frame:
 
 from raft.consensus.core import HandingOver, NotLeader, Refused
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
+from raft.interpreter import WAKES_LATE
 from raft.members import DEAD, LEARNER, RECORD_BYTES, STANDBY, VOTER, Members, is_valid
 from raft.server.request import TRANSFERRING
 from raft.wire.messages import BAD, BUSY, COMMAND, OK
 from raft.wire.udp import AUTO
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Iterator
+
+    from raft.consensus.core import Raft
+    from raft.server.request import Request
+    from raft.server.service import Service
 
 ADD = 1
 REMOVE = 2
@@ -32,6 +41,14 @@ COMPACT = 8
 
 class Senseless(Exception):
     """These bytes are no order."""
+
+
+def order_steps(service: "Service", core: "Raft", request: "Request", order: bytes) -> "Iterator":
+    """A change of members loads more code than any other request, so a board gives it a turn."""
+    yield WAKES_LATE
+    service.has_begun = True
+    serve(service, core, request, order)
+    yield WAKES_LATE
 
 
 def serve(service, core, request, order):

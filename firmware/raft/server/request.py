@@ -2,6 +2,8 @@
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
+    from typing import Iterable
+
     from raft._hints import Address
     from raft.wire.access import Credential
 
@@ -15,6 +17,7 @@ class Request:
     """number: chosen by the client. guest: its channel, as `Gate.hear` returns it."""
 
     is_local = False  # whether the node itself has made it, and not a client on the network
+    steps: "Iterable | None" = None  # what is left to do while it is in `Service.unfinished`
     # To save heap, a request gets these fields only when it starts to wait.
     replies: "list[tuple]"  # A local request receives its (status, result) here.
     payload: bytes  # the query of a read, or the command that a pending request has yet to propose

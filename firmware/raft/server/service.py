@@ -4,6 +4,12 @@ A board notices that its socket overflows when a client's sequence number skips 
 requests. Each such loss, and each command that it refuses for a full log or queue, adds 32 ms to
 the *pace* in its replies; each heartbeat takes 16 ms off. A client pauses that long before its next
 command or read, with 50 % of jitter.
+
+A client sends its request again if the reply is slow, as it is when a board has to load code for
+it. Such a request stays in the queue `unfinished` until the socket has been found empty after its
+reply. A copy that is read until then was sent before the reply could arrive, and is dropped. A
+later copy means that the reply was lost, and is served. The queue also holds the statuses, which
+are computed in steps over several turns of the event loop, so that heartbeats stay on time.
 """
 
 import struct
@@ -26,14 +32,16 @@ from raft.limits import (
 )
 from raft.refusals import Full
 from raft.server.memory import drop_history_for, has_room_for_status, make_room
-from raft.server.request import IN_DOUBT, TRANSFERRING, UNPROPOSED, Request
+from raft.server.request import IN_DOUBT, UNPROPOSED, Request
 from raft.wakeup import wake_all
 from raft.wire import messages
 from raft.wire.access import OWNER, ROLES, TOO_OFTEN, UNKNOWN, role_for
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft._hints import Address, Buffer
+    from typing import Callable, Iterable, Iterator
+
+    from raft._hints import Address, Buffer, Ticks
     from raft.node import Node
     from raft.server.watchers import Watching
     from raft.wire.udp import Endpoint
@@ -41,7 +49,7 @@ if TYPE_CHECKING:
 BURST_MS = 30  # for requests, which then share one flash write; then peers have their turn
 CROWD = 4  # datagrams in a row: then one that is missing was lost by a full socket, not in the air
 PACE_STEP = 2  # by which the pace rises for each such loss, or BUSY; each tick lowers it by one
-COPY_MS = 50  # after a status has left: requests for it that are read until then have crossed it
+MAX_BACKLOG = 16  # datagrams in a row, after which `unfinished` goes on although more wait
 SHORTAGE_MS = 200  # A status waits this long for heap that a write may have taken for a moment.
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
@@ -85,41 +93,46 @@ class Service:
         self.dropped = self.pace = 0
         self._backlog = 0  # datagrams that were read since the socket was last empty
         self._memory_errors = 0  # in a row
-        self._has_begun = False  # to change anything for the present request
+        self.has_begun = False  # to change anything for the present request
         self.sleepers: list = []  # The app's commands are woken when an entry is applied.
         self.watching: "Watching | None" = None  # It is loaded for the first watch.
-        # When the latest status left (ticks), then the numbers of the requests answered last
-        self.told: tuple = (0,)
+        self.unfinished: "list[Request]" = []  # the oldest first
         self._is_short = False  # whether the latest request for a status found the heap short
         self._short_since = 0  # when that shortage was first seen, in ticks
 
     def receive(self, count: int) -> None:
-        """Take in up to `count` waiting requests, or as many as BURST_MS are enough for."""
+        """Take in up to `count` waiting requests, and then go on with the unfinished ones.
+
+        It starts nothing new after BURST_MS.
+        """
         node = self.node
         node.pass_time()
         began = node.now
         for _ in range(count):
             if ticks_diff(node.now, began) >= BURST_MS:
                 return
-            self._has_begun = False
+            self.has_begun = False
             try:
-                may_go_on = self._receive_one()
+                may_go_on = self._receive_one(began)
                 self._memory_errors = 0
                 if not may_go_on:
                     return
             except MemoryError:  # Many have come at once. The client will send it again.
                 self._memory_errors += 1
-                if self._has_begun or self._memory_errors == MAX_MEMORY_ERRORS:
+                if self.has_begun or self._memory_errors == MAX_MEMORY_ERRORS:
                     raise
                 self.dropped += 1
                 if SMALL_HEAP:
                     make_room(node, messages.MAX_NUMBER)  # evict all that clients have loaded
 
-    def _receive_one(self) -> bool:
+    def _receive_one(self, began: "Ticks") -> bool:
         """Whether another one may follow in this step."""
-        datagram = self.endpoint.receive_from(MAX_REQUEST)
+        is_flooded = self.unfinished and self._backlog >= MAX_BACKLOG
+        datagram = None if is_flooded else self.endpoint.receive_from(MAX_REQUEST)
         if datagram is None:
             self._backlog = 0
+            if self.unfinished:
+                return self._go_on(began)
             return False
         self._backlog += 1
         data, sender = datagram
@@ -134,6 +147,26 @@ class Service:
             return False
         # A long command stays in the buffer until it is written, and the next would overwrite it.
         return type(data) is not memoryview
+
+    def _go_on(self, began: "Ticks") -> bool:
+        """The socket is empty: take the unfinished requests' steps. False if the turn is over."""
+        self.unfinished = [request for request in self.unfinished if request.steps]
+        for request in self.unfinished:
+            for ends_turn in request.steps:  # type: ignore[union-attr, unused-ignore]
+                self.node.pass_time()
+                if ends_turn or ticks_diff(self.node.now, began) >= BURST_MS:
+                    return False
+            request.steps = ()
+        return True
+
+    def finish_later(self, request: Request, steps: "Iterable" = ()) -> None:
+        """Queue the request. If the queue is full, its client will send it again.
+
+        steps: none if it has its reply already. A step that yields True ends the turn.
+        """
+        if len(self.unfinished) < MAX_WAITING:
+            request.steps = steps
+            self.unfinished.append(request)
 
     def _hear(self, data: bytes, sender: "Address") -> None:
         fields = self._gate.hear(data, self.node.now)
@@ -151,6 +184,9 @@ class Service:
             self.pace = min(self.pace + PACE_STEP, messages.MAX_PACE)
 
     def _take(self, request: Request, kind: int, payload: bytes) -> None:
+        for other in self.unfinished:
+            if other.copy_key == request.copy_key:
+                return
         if kind == UNKNOWN:
             self.reply(request, messages.STALE, self._gate.challenge)
         elif kind == TOO_OFTEN:
@@ -162,7 +198,7 @@ class Service:
         elif kind == messages.WRITE:
             self._write(request, payload)
         elif kind == messages.STATUS or kind == messages.MEMBERS:
-            self._tell(request, kind, payload)
+            self.finish_later(request, self.report(request, kind, bytes(payload[:3]), self.reply))
         elif (
             kind != messages.ADMIN
             and not self._core.leader
@@ -174,15 +210,13 @@ class Service:
         elif kind == messages.WATCH:
             self._watch(request, bytes(payload))
         else:
-            self._has_begun = True
-            self._order(request, payload)
+            self.has_begun = True
+            self.finish_later(request, self._order(request, payload))
 
-    def _tell(self, request: Request, kind: int, payload: bytes) -> None:
-        # Both sockets fill up while a status is computed, also with copies of its request.
-        node, told = self.node, self.told
-        recent = told[1:4] if 0 <= ticks_diff(node.now, told[0]) < COPY_MS else ()
-        if request.number in recent:
-            return
+    def report(self, request: Request, kind: int, cursor: bytes, reply: "Callable") -> "Iterator":
+        """The steps that serve a STATUS or MEMBERS request. reply: such as `Service.reply`."""
+        node = self.node
+        yield
         if not self._is_short:
             self._short_since = node.now  # type: ignore[assignment, unused-ignore]
         self._is_short = not has_room_for_status(node)
@@ -190,12 +224,11 @@ class Service:
             if 0 <= ticks_diff(node.now, self._short_since) < SHORTAGE_MS:
                 return  # The client sends its request again.
             if not drop_history_for(node, MIN_STATUS_BYTES):
-                return self.reply(request, messages.BUSY, self.short_status())
-        from raft.report import status
+                return reply(request, messages.BUSY, self.short_status())
+        yield
+        from raft.report.status import reply_steps
 
-        self.reply(request, messages.OK, status.result_for(node, kind, payload))
-        node.pass_time()
-        self.told = (node.now, request.number) + recent
+        yield from reply_steps(node, request, kind, cursor, reply)
 
     def short_status(self) -> bytes:
         node, core = self.node, self._core
@@ -267,6 +300,8 @@ class Service:
         while self.confirmed_reads and self.confirmed_reads[0].read_index <= applied:
             request = self.confirmed_reads.pop(0)
             self._answer(request, request.payload)
+            if request.steps is not None:  # It took long, so the others wait for the next turn.
+                return
 
     def on_removed(self) -> None:
         """The node is no member any more, so no leader will confirm its reads or send entries."""
@@ -349,7 +384,7 @@ class Service:
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(request, messages.BUSY)
             stamped = self._joined(entry(now, head, life, number), data)
-            self._has_begun = True
+            self.has_begun = True
             index = self._core.propose(messages.COMMAND, stamped)
         except HandingOver:
             return self.hold(request, UNPROPOSED, data)
@@ -404,20 +439,21 @@ class Service:
         self.writes[index] = request
         self._write_keys[request.copy_key] = index
 
-    def _order(self, request: Request, payload: bytes) -> None:
+    def _order(self, request: Request, payload: bytes) -> "Iterable":
+        """Returns the steps that are left to serve an ADMIN request."""
         if request.copy_key in self._write_keys or SMALL_HEAP and self.node.should_defer():
-            return
+            return ()
         for waiting in self.pending:
-            if waiting.pending_as == TRANSFERRING and waiting.copy_key == request.copy_key:
-                return
+            if waiting.copy_key == request.copy_key:
+                return ()
         if payload[:1] == UPDATE and request.sent_with().number == OWNER and self.node.on_update:
             answer = self.node.on_update(payload)
             if answer:
                 self.reply(request, messages.OK, answer)
-            return
-        from raft.server import admin
+            return ()
+        from raft.server.admin import order_steps
 
-        admin.serve(self, self._core, request, bytes(payload))
+        return order_steps(self, self._core, request, bytes(payload))
 
     def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
@@ -429,13 +465,14 @@ class Service:
         is_sick = self._core.overfull_sectors or self.node.stuck
         if (how == messages.LEADER or is_sick) and self._core.role != LEADER:
             return self.reply(request, messages.NOT_LEADER)
-        for waiting in self._reads:
-            if waiting.copy_key == request.copy_key:
+        waiting = self._reads + self.confirmed_reads
+        for other in waiting:
+            if other.copy_key == request.copy_key:
                 return
-        if _is_full(self._reads + self.confirmed_reads, query):
+        if _is_full(waiting, query):
             return self.reply(request, messages.BUSY)
         request.payload = query
-        self._has_begun = True
+        self.has_begun = True
         try:
             self._core.read(request)
         except NotLeader:
@@ -455,7 +492,7 @@ class Service:
             from raft.server.watchers import Watching
 
             self.watching = Watching(self.node, self.reply)
-        self._has_begun = True
+        self.has_begun = True
         self.watching.ask(request, payload)
 
     def _read_here(self, request: Request, query: bytes) -> None:
@@ -465,7 +502,12 @@ class Service:
         self._answer(request, query, age)
 
     def _answer(self, request: Request, query: bytes, before: bytes = b"") -> None:
-        if SMALL_HEAP and not request.is_local and query[:2] == _GET and 2 < len(query) <= _MAX_GET:
+        if request.is_local:
+            pass
+        elif query[:2] != _GET:
+            if WAKES_LATE:  # A board may have to load code for it.
+                self.finish_later(request)
+        elif SMALL_HEAP and 2 < len(query) <= _MAX_GET:
             kv = self.node.own_kv
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
             if type(record) is bytearray:  # from the flash into the reply, past the heap
@@ -474,7 +516,7 @@ class Service:
         if answer is None or len(before) + len(answer) > messages.MAX_REPLY:
             self.reply(request, messages.BAD)
         else:
-            self.reply(request, messages.OK, before + answer)
+            self.reply(request, messages.OK, before + answer if before else answer)
 
     def reply(self, request: Request, status: int, result: "Buffer" = b"") -> None:
         if request.is_local:

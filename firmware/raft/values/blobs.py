@@ -74,7 +74,7 @@ class Blobs:
         self._staged: list = []  # (blob, data) of commands that aren't durable yet
         self._store = store
         self._device = device
-        self._scratch = scratch
+        self.scratch = scratch
         self._on_damage = on_damage
 
     def stage(self, data) -> bytearray:
@@ -141,10 +141,10 @@ class Blobs:
 
         For the node's own steps only: an app may read from an interrupt, in the middle of one.
         """
-        end = MARGIN_BYTES + len(self.copy(blob, self._scratch[MARGIN_BYTES:]))
+        end = MARGIN_BYTES + len(self.copy(blob, self.scratch[MARGIN_BYTES:]))
         start = MARGIN_BYTES + blob[-1]
-        self._scratch[start - len(before) : start] = before
-        return self._scratch[start - len(before) : end]
+        self.scratch[start - len(before) : start] = before
+        return self.scratch[start - len(before) : end]
 
     def load(self, blob: bytearray) -> memoryview:
         """Its data, in new memory."""

@@ -1,12 +1,19 @@
-"""Lists the keys of the store that begin alike: query and reply. kv.py describes the bytes."""
+"""The queries about several keys of the store, and their replies. kv.py describes the bytes."""
 
 from raft.interpreter import SMALL_HEAP
 from raft.loader import keep
-from raft.values.records import KEYS, MAX_ANSWER, NO_NAME, records_in
+from raft.values.blobs import size_of
+from raft.values.records import BATCH, KEYS, MAX_ANSWER, NO_NAME, records_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Iterable
+
+    from raft.kv import KeyValue
+
+BATCH_KEYS = 32  # in one reply, which bounds its time
+BATCH_BYTES = 1280  # of one reply; the longest record fits
+SIZE_BYTES = 2
 
 
 def keys_query(prefix, after=b"", kind=KEYS):
@@ -14,8 +21,10 @@ def keys_query(prefix, after=b"", kind=KEYS):
 
 
 def page(kv, query):
-    """The reply to a KEYS or LOCKS query about that store; None if the query is malformed."""
+    """The reply to a KEYS, LOCKS or BATCH query about that store; None if it is malformed."""
     keep(__name__)  # an app may iterate over a dict in a loop
+    if query[0] == BATCH:
+        return _batch(kv, query) or None
     end = 2 + query[1]
     if len(query) < end:
         return None
@@ -30,6 +39,27 @@ def page(kv, query):
         answer.append(len(key))
         answer.extend(key)
     return bytes(answer)
+
+
+def _batch(kv: "KeyValue", query: bytes) -> memoryview:
+    """A small heap has no block for it, so it lies in the node's buffer: see `Blobs.see`."""
+    room = kv.blobs.scratch if kv.blobs else memoryview(bytearray(BATCH_BYTES))
+    at, end = 1, 0
+    for _ in range(BATCH_KEYS):
+        if at >= len(query) or not 0 < query[at] < len(query) - at:
+            break
+        head = bytes(query[at : at + 1 + query[at]])
+        record = kv.record(head) or b""
+        size = size_of(record)
+        if end + SIZE_BYTES + size > BATCH_BYTES:
+            break
+        room[end], room[end + 1] = size & 255, size >> 8
+        at, end = at + len(head), end + SIZE_BYTES + size
+        if type(record) is bytearray:
+            kv.blobs.copy(record, room[end - size :])
+        else:
+            room[end - size : end] = record
+    return room[:end]
 
 
 def _scanned(records: "Iterable", prefix: bytes, after: bytes) -> bytes:

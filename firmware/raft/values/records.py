@@ -11,6 +11,7 @@ UNLOCK = 6
 GET = 1
 KEYS = 2
 LOCKS = 3
+BATCH = 4
 
 FAILED = b"\xff\0apply failed"  # the result if `apply` of an app's state machine has failed
 BROKEN = b"\xff"  # the result of a command that no machine understands

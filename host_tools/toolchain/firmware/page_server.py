@@ -31,7 +31,7 @@ TASKS = frozenset({"page_server", "page_request", "page_health"})  # events name
 AWAITED = {"health", "history", "pause", "run", "set", "state", "stop", "unpause"}
 ATTRIBUTES = AWAITED | {
     "cluster", "declaration", "declared", "from_config", "job_control", "local_age_s", "name",
-    "settings", "status", "task", "value", "id", "is_owner", features.PAGE,
+    "settings", "page_status", "task", "value", "id", "is_owner", features.PAGE,
 }  # fmt: skip
 OF_READINGS = {"readings", "row"}
 OF_CATALOG = OF_READINGS | {"is_schedule", "page_catalog", "peer_rows", "reading", "setting"}

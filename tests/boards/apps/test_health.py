@@ -74,7 +74,7 @@ def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads
         nodes = [project.boards[id] for id in (1, 2, 3)]
         short = next(board for board in nodes if (board is project.leader) == leads)
         service = project._simulation.boards[short.id].node.service
-        service._tell = lambda client, *_: service.reply(client, messages.BUSY)
+        service.report = lambda request, *_: service.reply(request, messages.BUSY) or ()
 
         others = [board for board in project.boards.values() if board is not short]
         until_all_say(project, f"Not healthy: node {short.id} is too busy to send its", others)
@@ -98,7 +98,7 @@ def test_without_statuses_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_
         until_all_say(project, HEALTHY)
         project.cut_router()
         for board in project._simulation.boards.values():  # The simulator has only one link.
-            board.node.service._tell = lambda *_: None
+            board.node.service.report = lambda *_: ()
         project.run(30)
         until_all_say(project, "hasn't reported all of its state. The", [project.leader])
 

@@ -201,6 +201,7 @@ def limits_of(is_small):
         ("uncommitted commands", "UNCOMMITTED_BYTES"),
         ("waiting commands", "MAX_WAITING"),
         ("waiting reads", "MAX_WAITING"),
+        ("waiting statuses and changes of members", "MAX_WAITING"),
         ("reads, and commands held", "MAX_WAITING_BYTES"),
         ("history of changes", "WATCH_KB"),
         ("printed lines", "LOG_BYTES"),

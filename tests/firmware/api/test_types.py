@@ -53,7 +53,7 @@ async def job(run: "Node.Run"):
     }
 """
 # These methods of the node are for the firmware's own parts.
-INTERNAL = {"begin", "beside", "do", "lock_session", "page_catalog"}
+INTERNAL = {"begin", "beside", "do", "lock_session", "page_catalog", "page_status"}
 
 
 def load(name: str, **names: object) -> ModuleType:

@@ -79,3 +79,17 @@ def test_a_large_store_is_read_in_steps_and_no_checksum_mixes_two_indexes(node, 
     # A large heap ends the pass on its copy, and a small one starts again.
     assert checksum() == ([10, 0] if kv.SMALL_HEAP else whole)
     assert checksum() == [10, 0]
+
+
+@pytest.mark.parametrize("keys, reply", [
+    (b"\1a\1x\1b", b"\3\0\1a1\0\0\2\0\1b"),
+    (b"\1a\2b", b"\3\0\1a1"),  # The second key is cut off.
+    (b"\1x" * 600, bytes(2 * listing.BATCH_KEYS)),
+    (b"\0\1a", None),  # The empty key is the cluster's table.
+    (b"\5a", None),
+])  # fmt: skip
+def test_a_batch_ends_before_a_malformed_key_or_at_its_bound(node, keys, reply):
+    node.apply(requests.put(b"a", b"1"))
+    node.apply(requests.put(b"b", b""))
+
+    assert node.local(bytes((0, kv.BATCH)) + keys) == reply

@@ -51,7 +51,7 @@ class App:
     def task(self, function):
         self.tasks.append(asyncio.create_task(function()))
 
-    def status(self):
+    def page_status(self):
         jobs = {"lamp": ["running", 0, ""]}
         return {"node": 1, "role": "leader", "leader": 1, "jobs": jobs}
 

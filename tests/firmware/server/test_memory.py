@@ -64,7 +64,7 @@ def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatc
         monkeypatch.setattr(memory, "free_heap", lambda: free)
         node.now, request = at_ms, Request(b"", at_ms, ())
         request.is_local, request.replies = True, []
-        node.service._tell(request, MEMBERS, b"")
+        list(node.service.report(request, MEMBERS, b"", node.service.reply))
         return [status for status, _ in request.replies]
 
     node.keep_changes(False)
