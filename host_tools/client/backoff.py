@@ -12,7 +12,8 @@ import math
 RESEND_S = 0.02  # the shortest wait for a reply
 UNMEASURED_S = 0.1  # the wait until a round trip has been measured
 MAX_RESEND_S = 0.2  # waits double up to this, or up to twice the first one if that is longer ...
-MAX_WAIT_S = 0.5  # ... but never beyond this
+MAX_WAIT_S = 0.5  # ... but not beyond this
+MAX_STATUS_WAIT_S = 1.5  # the same for a page of a status, for which a board has to load code
 MAX_PROBE_S = 0.64  # between two questions who leads, while nobody answers
 MAX_QUICK_REDIRECTS = 3
 PROBE_SHARE = 0.1  # of the time without a leader: between two questions to all who leads, if that
@@ -22,14 +23,15 @@ PROBE_SHARE = 0.1  # of the time without a leader: between two questions to all 
 class RoundTrips:
     """Estimates how long the reply to one type of request may take, as TCP does (RFC 6298)."""
 
-    def __init__(self) -> None:
+    def __init__(self, max_wait_s: float = MAX_WAIT_S) -> None:
         self.wait_s = UNMEASURED_S  # before the first repetition
+        self._max_wait_s = max_wait_s
         self._mean_s: float | None = None
         self._deviation_s = 0.0
 
     def add(self, took_s: float, was_repeated: bool) -> None:
         """A reply has come `took_s` after the first copy of its request was sent."""
-        took_s = min(took_s, MAX_WAIT_S)  # it may have lain unread while this process slept
+        took_s = min(took_s, self._max_wait_s)  # it may have lain unread while this process slept
         if was_repeated:
             # The node was slow or a datagram was lost, so this is no sample. Wait longer until
             # there is one.
@@ -41,7 +43,7 @@ class RoundTrips:
             self._mean_s += (took_s - self._mean_s) / 8
             # A board answers evenly, until it erases a sector: the deviation alone is too tight.
             wait_s = max(self._mean_s + 4 * self._deviation_s, 3 * self._mean_s)
-        self.wait_s = min(max(RESEND_S, wait_s), MAX_WAIT_S)
+        self.wait_s = min(max(RESEND_S, wait_s), self._max_wait_s)
 
 
 class Pace:
@@ -50,7 +52,7 @@ class Pace:
     def __init__(self, first_wait: float) -> None:
         self.send_at = 0.0
         self._first_wait = self._wait = first_wait
-        self._max_wait = min(max(MAX_RESEND_S, 2 * first_wait), MAX_WAIT_S)
+        self._max_wait = max(min(max(MAX_RESEND_S, 2 * first_wait), MAX_WAIT_S), first_wait)
         self._redirects = 0
 
     def sent(self, now: float) -> None:

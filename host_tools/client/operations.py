@@ -6,7 +6,8 @@
 # mypy: allow-untyped-calls
 
 import json
-from collections.abc import Iterable
+from collections import deque
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -18,6 +19,7 @@ from host_tools.client.pending import (
     NotCommitted,
     Refused,
     Request,
+    StatusPage,
     Steps,
     Unknown,
     as_bytes,
@@ -25,10 +27,11 @@ from host_tools.client.pending import (
 )
 from host_tools.client.protocol import Exchange
 from host_tools.config.cluster import Member
-from host_tools.raftlib import admin, kv, listing, messages, requests, summaries
+from host_tools.raftlib import admin, kv, listing, messages, records, requests, summaries
 from host_tools.raftlib import members as roles
 
-PAGE_S = 3.0  # for each page of a status after the first
+PAGE_S = 3.0  # for each page of a status, from a node that is known to run
+BATCH_BYTES = 240  # of a query for several keys; a fragmented heap may have no block for more
 OPEN_CHANGE = "it may have taken effect, or may yet: see `raftctl members`, or try again"
 
 
@@ -80,6 +83,52 @@ def get(asks: Exchange, key: str | bytes, node: int, deadline: float = 0.0) -> S
     return found
 
 
+def get_many(
+    asks: Exchange, wanted: Iterable[bytes], deadline: float = 0.0
+) -> Steps[dict[bytes, bytes]]:
+    """The values of those keys that exist, in few requests.
+
+    Each value is as linearizable as that of `get`, but they may be of different moments.
+    """
+    missing = deque(key for key in dict.fromkeys(wanted) if 0 < len(key) <= kv.MAX_KEY)
+    found: dict[bytes, bytes] = {}
+    while len(missing) > 1:
+        request = Request(messages.READ, requests.read(_batch_query(missing)), deadline)
+        result = yield request
+        if result is None and request.problem != PROBLEMS[messages.BAD]:
+            raise _unread(asks, request)
+        if not result:  # The leader has an earlier version.
+            break
+        for record in _records_in(result):
+            key = missing.popleft()
+            found |= {key: record[1 + len(key) :]} if record else {}
+    for key in missing:
+        if (value := (yield from get(asks, key, 0, deadline))) is not None:
+            found[key] = value
+    return found
+
+
+def _batch_query(keys: Iterable[bytes]) -> bytes:
+    query = bytes((records.NO_NAME, records.BATCH))
+    for key in keys:
+        if len(query) + 1 + len(key) > BATCH_BYTES:
+            break
+        query += bytes((len(key),)) + key
+    return query
+
+
+def _records_in(result: bytes) -> Iterator[bytes]:
+    while result:
+        end = 2 + int.from_bytes(result[:2], "little")
+        yield result[2:end]
+        result = result[end:]
+
+
+def items(asks: Exchange, prefix: bytes, deadline: float = 0.0) -> Steps[dict[bytes, bytes]]:
+    """The keys that start with that prefix, in order, and their values."""
+    return (yield from get_many(asks, (yield from keys(asks, prefix, deadline)), deadline))
+
+
 def keys(asks: Exchange, prefix: str | bytes, deadline: float = 0.0) -> Steps[list[Any]]:
     start = as_bytes(prefix)
     if len(start) > kv.MAX_KEY:
@@ -120,7 +169,7 @@ def statuses(
     asks: Exchange, nodes: Iterable[int] | None, deadline: float = 0.0
 ) -> Steps[dict[int, dict[str, Any]]]:
     wanted = asks.nodes() if nodes is None else asks.nodes() & set(nodes)
-    question = Each(wanted, messages.STATUS, b"", deadline)
+    question = StatusPage(wanted, b"", deadline, min(PAGE_S, asks.timeout))
     found, short = {}, {}
     while reply := (yield question):
         node, status, leader, result = reply
@@ -141,8 +190,8 @@ def _later_pages(asks: Exchange, found: dict[int, dict[str, Any]]) -> Steps[None
         for request in sorted(set(wanted.values()) - {b""}):
             nodes = [node for node in wanted if wanted[node] == request]
             # A dead node may have used up the caller's time, so each page gets its own.
-            deadline = asks.now() + min(PAGE_S, asks.timeout)
-            question = Each(nodes, messages.STATUS, request, deadline, insists=True)
+            page_s = min(PAGE_S, asks.timeout)
+            question = StatusPage(nodes, request, asks.now() + page_s, page_s, insists=True)
             while reply := (yield question):
                 node, status, _, result = reply
                 if status == messages.OK and summaries.add_page(found[node], json.loads(result)):
@@ -215,8 +264,12 @@ def _read(asks: Exchange, query: bytes, deadline: float = 0.0) -> Steps[bytes]:
     request = Request(messages.READ, requests.read(query), deadline)
     answer = yield request
     if answer is None:
-        raise NotCommitted(f"{asks.reason(request)}; nothing was read; try again")
+        raise _unread(asks, request)
     return bytes(answer)
+
+
+def _unread(asks: Exchange, request: Request) -> NotCommitted:
+    return NotCommitted(f"{asks.reason(request)}; nothing was read; try again")
 
 
 def _read_at(asks: Exchange, node: int, query: bytes, deadline: float) -> Steps[bytes]:

@@ -78,6 +78,9 @@ class Question:
     def found(self, asks: Exchange, node: int) -> None:
         """It has become known where that node is."""
 
+    def challenged(self, asks: Exchange, node: int) -> None:
+        """That node has sent its challenge, so it runs."""
+
     def trust(self) -> None:
         """Another leader has become known: it is to be asked at once."""
 
@@ -111,7 +114,7 @@ class Each(Question):
         if now >= self._send_at:
             is_first = self._pace is None
             if self._pace is None:
-                self._pace = Pace(asks.round_trips[self.kind].wait_s)
+                self._pace = Pace(self._first_wait_s(asks, now))
                 self._began = now
                 asks.give_number(self)
             if not is_first or not asks.knows_where(self.missing):
@@ -134,10 +137,57 @@ class Each(Question):
             return
         if status == messages.OK or not self._insists:
             self.missing.remove(node)
-        if not self.missing and self._is_repeated:  # a watch's reply waits for a change
-            asks.round_trips[self.kind].add(asks.now() - self._began, self._rounds > 1)
+            self._measure(asks, node)
         self.answers.append((node, status, hint, result))
         asks.tell(self, is_over=not self.missing)
+
+    def _first_wait_s(self, asks: Exchange, now: float) -> float:
+        return asks.round_trips[self.kind].wait_s
+
+    def _measure(self, asks: Exchange, node: int) -> None:
+        if not self.missing and self._is_repeated:  # a watch's reply waits for a change
+            asks.round_trips[self.kind].add(asks.now() - self._began, self._rounds > 1)
+
+
+class StatusPage(Each):
+    """Requests a page of some nodes' statuses, which can take a board a good part of a second.
+
+    The deadline is for nodes that show no sign of life. A node that sends its challenge meanwhile
+    gets `patience_s`. Within that time, any node gets twice as long as its replies have needed, so
+    that one lost datagram doesn't make it look dead.
+    """
+
+    def __init__(
+        self,
+        nodes: Iterable[int],
+        cursor: bytes,
+        deadline: float,
+        patience_s: float,
+        insists: bool = False,
+    ) -> None:
+        super().__init__(nodes, messages.STATUS, cursor, deadline, insists)
+        self._patience_s = patience_s
+        self._deadlines: dict[int, float] = {}  # by node
+
+    def challenged(self, asks: Exchange, node: int) -> None:
+        if node in self.missing:
+            self._deadlines[node] = max(self._deadlines[node], self._began + self._patience_s)
+            self._update_deadline(asks)
+
+    def _first_wait_s(self, asks: Exchange, now: float) -> float:
+        waits_s = {node: asks.status_trips[node].wait_s for node in self.missing}
+        for node, wait_s in waits_s.items():
+            self._deadlines[node] = max(self.deadline, now + min(2 * wait_s, self._patience_s))
+        self._update_deadline(asks)
+        return min(max(waits_s.values()), (self.deadline - now) / 2)
+
+    def _measure(self, asks: Exchange, node: int) -> None:
+        asks.status_trips[node].add(asks.now() - self._began, self._rounds > 1)
+        self._update_deadline(asks)
+
+    def _update_deadline(self, asks: Exchange) -> None:
+        self.deadline = max((self._deadlines[node] for node in self.missing), default=self.deadline)
+        asks.wake_at = min(asks.wake_at, self.deadline)
 
 
 class Probe(Each):
@@ -258,7 +308,8 @@ class Request(Question):
             self._refused(asks, node, status, hint)
             if status == messages.REFUSED:
                 self.refusal = text(result)
-            if self.refusal or status in HOPELESS and not self.in_doubt:
+            may_have_written = self.in_doubt and self.kind != messages.READ
+            if self.refusal or status in HOPELESS and not may_have_written:
                 asks.tell(self, is_over=True)
 
     def _refused(self, asks: Exchange, node: int, status: int, hint: int) -> None:

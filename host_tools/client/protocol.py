@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import Any
 
-from host_tools.client.backoff import UNMEASURED_S, RoundTrips, Search
+from host_tools.client.backoff import MAX_STATUS_WAIT_S, UNMEASURED_S, RoundTrips, Search
 from host_tools.client.discovery import CAUSES, DENIED, Finder
 from host_tools.client.hints import Hints
 from host_tools.client.membership import Known, Membership
@@ -56,7 +56,7 @@ KEYS_S = 0.02  # between two looks at the file of keys, as long as all calls are
 class Exchange:
     """timeout: how long to ask (s). leader: the node that is believed to lead; 0: none.
 
-    round_trips: by the kind of request.
+    round_trips: by the kind of request. status_trips: those of statuses, by node.
     busy: how often a leader had too much to do, or nodes knew too many sessions. now: the clock
     (monotonic, s). names: of hosts. hints: where else nodes may be. pid: of the process that may
     use it. quiet_until: when the leader wants the next request, if it has set a pace. renewals: see
@@ -98,6 +98,7 @@ class Exchange:
         self.pid = os.getpid()
         self.leader = 0
         self.round_trips: defaultdict[int, RoundTrips] = defaultdict(RoundTrips)
+        self.status_trips = defaultdict[int, RoundTrips](lambda: RoundTrips(MAX_STATUS_WAIT_S))
         self.busy = 0
         self.short_statuses: dict[int, dict[str, Any]] = {}  # see `HasExchange`
         self.quiet_until = 0.0
@@ -239,6 +240,7 @@ class Exchange:
                 if node == self._hint:
                     self.learn(node, node)
                 for question in tuple(self._numbers.values()):
+                    question.challenged(self, node)
                     question.found(self, node)
             else:
                 self._say_again(node, number)
@@ -408,6 +410,7 @@ class Exchange:
         question = self._numbers.get(number)
         if question and question.number == number and node in question.is_new_to:
             question.is_new_to.remove(node)
+            question.challenged(self, node)
             self._send_copy(node, question)
 
     def _send_copy(self, node: int, question: Question) -> None:

@@ -47,17 +47,22 @@ def read(asks: Exchange, seen: Statuses) -> Steps[list[Reading]]:
 
     A key doesn't show its age, so a value is current only if a board confirms that.
     """
-    rows = yield from settings.rows_by_board(asks, rules.PAGES, reading_form.checked_row)
+    pages = yield from operations.items(asks, rules.PAGES)
+    rows = settings.rows_by_board(pages, rules.PAGES, reading_form.checked_row)
     boards = [
         board for board in sorted(rows) if settings.declares(asks, board, seen, _has_readings)
     ]
+    keys = {
+        row: rules.PREFIX + row[rules.NAME].encode()
+        for board in boards
+        for row in rows[board]
+        if seen.get(board, NO_STATUS).has_value(rows[board].index(row))
+    }
+    stored = yield from operations.get_many(asks, keys.values())
     found = []
     for row in dict.fromkeys(row for board in boards for row in rows[board]):
         own = tuple(board for board in boards if row in rows[board])
-        stored = None
-        if any(seen.get(board, NO_STATUS).has_value(rows[board].index(row)) for board in own):
-            stored = yield from operations.get(asks, rules.PREFIX + row[rules.NAME].encode(), 0)
-        value, source, _ = reading.sample_in(row, stored)
+        value, source, _ = reading.sample_in(row, stored.get(keys[row]) if row in keys else None)
         found.append(Reading(row, own, value, source or None))
     return sorted(found, key=lambda one: (one.name, len(one.boards)))
 

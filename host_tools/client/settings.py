@@ -7,7 +7,7 @@ These are steps (pending.py), so both clients check their writes in the same way
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -66,8 +66,13 @@ def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:
     """All that the store has, by name. Some may be left over: see `current`."""
     if (yield from operations.get(asks, rules.FORMAT_KEY, 0, deadline)) != rules.FORMAT:
         return []
+    return declared_in((yield from operations.items(asks, rules.PAGES, deadline)))
+
+
+def declared_in(pages: Mapping[bytes, bytes]) -> list[Declaration]:
+    """The same, of pages that were read already. They are in the order of their keys."""
     boards: dict[str, Declaration] = {}  # by the row as a text: 1 and 1.0 declare different things
-    for board, rows in (yield from rows_by_board(asks, rules.PAGES, _row, deadline)).items():
+    for board, rows in rows_by_board(pages, rules.PAGES, _row).items():
         for row in rows:
             before = boards.get(repr(row), Declaration(row, ())).boards
             boards[repr(row)] = Declaration(row, tuple(sorted({*before, board})))
@@ -75,16 +80,15 @@ def read(asks: Exchange, deadline: float = 0.0) -> Steps[list[Declaration]]:
 
 
 def rows_by_board(
-    asks: Exchange, prefix: bytes, checked: Callable[..., Row], deadline: float = 0.0
-) -> Steps[dict[int, list[Row]]]:
+    pages: Mapping[bytes, bytes], prefix: bytes, checked: Callable[..., Row]
+) -> dict[int, list[Row]]:
     """The declarations in the pages under that prefix. checked: makes a row of its fields."""
     found: dict[int, list[Row]] = {}
     counts: dict[int, int] = {}  # of each board's pages; the first one is listed first
-    for key in (yield from operations.keys(asks, prefix, deadline)):
+    for key, value in pages.items():
         if match := re.fullmatch(prefix + PAGE_NUMBERS, key):
             board, number = map(int, match.groups())
-            value = yield from operations.get(asks, key, 0, deadline)
-            count, rows = page_in(value or b"", checked)
+            count, rows = page_in(value, checked)
             if number < counts.setdefault(board, count):
                 found.setdefault(board, []).extend(rows)
     return found
@@ -148,12 +152,10 @@ def in_force(asks: Exchange) -> Steps[list[Declaration]]:
 
 def misfits(asks: Exchange, boards: Collection[int]) -> Steps[list[str]]:
     """The names of those boards' settings whose stored values don't fit."""
-    names = []
-    for one in (yield from read(asks)) if boards else ():
-        if set(one.boards) & set(boards):
-            if one.value_of((yield from operations.get(asks, one.key, 0))) is None:
-                names.append(one.name)
-    return names
+    declared = (yield from read(asks)) if boards else []
+    own = [one for one in declared if set(one.boards) & set(boards)]
+    stored = yield from operations.get_many(asks, [one.key for one in own])
+    return [one.name for one in own if one.value_of(stored.get(one.key)) is None]
 
 
 def entered(declared: Iterable[Declaration], key: bytes, typed: bytes) -> bytes:

@@ -2,7 +2,9 @@
 
 from collections.abc import Iterable, Mapping
 
-from host_tools.client import Client, readings, schedules, settings
+from host_tools.client import Client, operations, readings, schedules, settings
+from host_tools.client.pending import Steps
+from host_tools.client.protocol import Exchange
 from host_tools.client.status import Status
 from host_tools.config.export_file import Entry
 from host_tools.ops import pauses
@@ -52,25 +54,38 @@ def total_bytes(client: Client, boards: Mapping[int, Status]) -> int:
 
     The keys of what no board declares any more don't count, since the owner may delete them.
     """
+    return client._run(_total_bytes(client._asks, boards))
+
+
+def _total_bytes(asks: Exchange, boards: Mapping[int, Status]) -> Steps[int]:
     jobs = {name.encode() for status in boards.values() for name in status.jobs}
     sensors = {name.encode() for status in boards.values() for name in status.summary.uses}
-    stored = client.keys(b"")
-    if not all(board in boards and boards[board].is_complete for board in client.cluster.everyone):
+    keys = {key for status in boards.values() for key in _keys_of_time_on(status)}
+    if not all(board in boards and boards[board].is_complete for board in asks.cluster.everyone):
         # Any job or reading in the store may be that of a board which hasn't reported its own.
-        jobs |= _names_under(JOB_PREFIXES, stored)
-        sensors |= _names_under((reading.PREFIX, reading.SENSORS), stored)
-    declared = settings.current(client._asks, client._run(settings.read(client._asks)), boards)
-    keys = {*jobs, clock.KEY, setting_rules.FORMAT_KEY, *(one.key for one in declared)}
+        listed = yield from operations.keys(asks, b"")
+        jobs |= _names_under(JOB_PREFIXES, listed)
+        sensors |= _names_under((reading.PREFIX, reading.SENSORS), listed)
+        of_outputs = [key for key in listed if key.startswith(hold_format.ON_PREFIX)]
+        keys |= {key for key in of_outputs if key.rpartition(b"/")[2] in jobs}
+    pages = yield from operations.items(asks, setting_rules.PAGES)
+    declared = settings.current(asks, settings.declared_in(pages), boards)
+    keys |= {*jobs, clock.KEY, setting_rules.FORMAT_KEY, *(one.key for one in declared)}
     keys |= {prefix + name for prefix in JOB_PREFIXES for name in jobs}
     keys |= {prefix + name for prefix in (reading.PREFIX, reading.SENSORS) for name in sensors}
+    keys.update((yield from operations.keys(asks, reading.PAGES)))
+    records = pages | (yield from operations.get_many(asks, sorted(keys)))
+    return sum(kv.KEY_RAM_BYTES + len(key) + len(value) for key, value in records.items())
 
-    def is_record(key: bytes) -> bool:
-        if key.startswith(hold_format.ON_PREFIX):
-            return key.rpartition(b"/")[2] in jobs
-        return key in keys or key.startswith((setting_rules.PAGES, reading.PAGES))
 
-    records = filter(is_record, stored)
-    return sum(kv.KEY_RAM_BYTES + len(key) + len(client.get(key) or b"") for key in records)
+def _keys_of_time_on(status: Status) -> list[bytes]:
+    """Where the board's outputs may share their time on (firmware/board/app/limited.py)."""
+    locks = [lock.encode() for _, lock, _ in status.outputs]
+    return [
+        (b"%s%d/%s" % (hold_format.ON_PREFIX, number, lock))[: kv.MAX_KEY]
+        for lock in set(locks)
+        for number in range(locks.count(lock))
+    ]
 
 
 def _names_under(prefixes: tuple[bytes, ...], keys: Iterable[bytes]) -> set[bytes]:

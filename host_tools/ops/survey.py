@@ -127,6 +127,7 @@ def steps(
     expected = client_boards.expected(asks.cluster)
     found = Survey(asks.cluster, nodes, busy, clients, expected, membership, records=None)
     if found.leader:
+        asks.learn(found.leader, found.leader)  # Otherwise the first read would ask every node.
         with suppress(ClusterError):
             yield from _read_store(asks, found, lists_store)
     return found
@@ -155,18 +156,17 @@ def _at_one_index(asks: Exchange, nodes: Statuses) -> Steps[Statuses]:
 
 
 def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]:
-    records, keys = {}, [schedules.key_of(job.name) for job in found.jobs if job.is_schedule]
+    keys = [schedules.key_of(job.name) for job in found.jobs if job.is_schedule]
     if lists_store and not found.nodes:  # All are busy, so only the store names their schedules.
         keys = yield from operations.keys(asks, schedules.PREFIX)
-    for key in keys:
-        records[key] = (yield from operations.get(asks, key, 0)) or b""
+    records = dict.fromkeys(keys, b"") | (yield from operations.get_many(asks, keys))
     sleepers = [board.id for board in asks.cluster.clients.values() if board.sleeps]
     found.misfits = yield from settings.misfits(asks, sleepers)
     found.records = records
-    for name in [job.name for job in found.jobs if job.name and not job.holder]:
-        found.locks[name] = yield from operations.get(asks, name, 0)
-    for name in [*found.locks, *found.old_holders]:
-        holds = yield from operations.get(asks, hold_format.hold_key(name.encode()), 0)
-        found.holds[name] = schedules.holds(holds)
+    locks = {job.name: job.name.encode() for job in found.jobs if job.name and not job.holder}
+    holds = {name: hold_format.hold_key(name.encode()) for name in [*locks, *found.old_holders]}
+    stored = yield from operations.get_many(asks, [*locks.values(), *holds.values()])
+    found.locks = {name: stored.get(key) for name, key in locks.items()}
+    found.holds = {name: schedules.holds(stored.get(key)) for name, key in holds.items()}
     if lists_store or any(status.has_readings for status in found.boards.values()):
         found.readings = yield from readings.read(asks, found.boards)

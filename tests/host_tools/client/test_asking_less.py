@@ -1,0 +1,130 @@
+"""Several keys in one request, and how long a client waits for a slow node's status."""
+
+import heapq
+import random
+from itertools import count
+
+import pytest
+
+from host_tools.client import Client, operations
+from host_tools.client.protocol import Exchange
+from host_tools.config.cluster import LOOPBACK, Cluster, Member
+from host_tools.raftlib import access, messages, records, requests
+from tests.support import sealing
+from tests.support.client_time import client_time  # noqa: F401
+from tests.support.clusters import write
+from tests.support.fake import Reply, fake_cluster, leads
+from tests.support.keys import SECRET
+
+BATCH = bytes((messages.ANY, records.NO_NAME, records.BATCH))
+
+
+def before_batches(request, reply):
+    """The first copy gets no reply, which must not leave the client in doubt about a read."""
+    if not request.payload.startswith(BATCH):
+        return [reply]
+    is_copy, before_batches.number = before_batches.number == request.number, request.number
+    return [Reply(messages.BAD, 1)] * is_copy
+
+
+before_batches.number = None
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_many_keys_give_what_single_reads_give(tmp_path, is_old):
+    rng, leader = random.Random(1), leads(1, before_batches) if is_old else leads(1)
+    keys = [rng.randbytes(rng.choice([1, 2, 9, 64])) for _ in range(120)]
+    stored = {key: rng.randbytes(rng.choice([0, 1, 60, 1024])) for key in keys[:90]}
+    for key, value in stored.items():
+        leader.machine.apply(requests.put(key, value), 0)
+    rng.shuffle(keys)
+
+    with fake_cluster(tmp_path / "cluster.toml", leader) as fake, Client(fake.file) as client:
+        found = client._run(operations.get_many(client._asks, [b"", bytes(65), *keys, *keys]))
+
+    assert found == stored
+    reads = {one.number for one in fake.requests if one.kind == messages.READ}
+    assert is_old or len(reads) < len(keys) / 3
+    assert max(len(one.payload) for one in fake.requests) <= 1 + operations.BATCH_BYTES
+
+
+class Boards:
+    """Stands in for a client's socket and clock. took_s: by node; None if it is dead."""
+
+    def __init__(self, folder, took_s):
+        self.took_s, self.now, self.lost = took_s, 100.0, 0
+        self.requests = dict.fromkeys(took_s, 0)
+        self._gates = {node: sealing.gate(node, "test") for node in took_s}
+        self._replies, self._order = [], count()
+        members = {node: Member(node, LOOPBACK, node, 100 + node) for node in took_s}
+        cluster = Cluster(folder / "cluster.toml", "test", members)
+        write(cluster, keys=(SECRET,))
+        self._asks = Exchange(cluster, 10.0, lambda: self.now)
+        self._asks.open(self)
+
+    def setsockopt(self, *option):
+        pass
+
+    def sendto(self, data, address):
+        node = address[1] - 100
+        if self.took_s.get(node) is None:
+            return
+        gate = self._gates[node]
+        kind, number, _, guest = gate.hear(bytes(data))
+        if kind == access.UNKNOWN:
+            at, reply = self.now, (messages.STALE, 0, gate.challenge)
+        else:
+            at, reply = self.now + self.took_s[node], (messages.OK, 0, b"{}")
+            self.requests[node] += 1
+        if self.lost:
+            self.lost -= 1
+            return
+        frame = bytes(gate.frame(gate.reply(guest, number, *reply)))
+        heapq.heappush(self._replies, (at, next(self._order), frame, address))
+
+    def statuses(self, wait_s):
+        """The nodes that have replied, and how long that took."""
+        asks, began, question = self._asks, self.now, None
+        self.requests = dict.fromkeys(self.took_s, 0)
+        steps = operations.statuses(asks, None, began + wait_s)
+        try:
+            while True:
+                question = asks.step(steps, question)
+                while not (question.answers or question.is_over):
+                    self._wait()
+        except StopIteration as e:
+            return list(e.value), self.now - began
+
+    def _wait(self):
+        if self._replies and self._replies[0][0] <= self._asks.wake_at:
+            at, _, frame, address = heapq.heappop(self._replies)
+            self.now = max(self.now, at)
+            self._asks.hear(frame, address)
+        else:
+            self.now = max(self.now, self._asks.wake_at)
+            self._asks.go_on()
+
+
+def test_a_node_that_runs_is_waited_for_and_a_dead_one_is_not(tmp_path):
+    assert Boards(tmp_path, {1: 0.1, 2: 2.0, 3: None}).statuses(1) == ([1, 2], pytest.approx(2))
+    assert Boards(tmp_path, {1: 0.1, 2: None}).statuses(1) == ([1], pytest.approx(1))
+    assert Boards(tmp_path, {1: 60}).statuses(1) == ([], pytest.approx(operations.PAGE_S))
+
+
+@pytest.mark.parametrize("took_s", [0.3, 0.8, 1.3])
+def test_a_slow_node_gets_one_request_once_its_time_is_known(tmp_path, took_s):
+    boards = Boards(tmp_path, {1: 0.01, 2: took_s, 3: None})
+    boards.statuses(1)
+
+    for _ in range(3):
+        assert boards.statuses(1)[0] == [1, 2]
+        assert boards.requests[2] == 1
+
+
+def test_a_lost_reply_does_not_make_a_slow_node_look_dead(tmp_path):
+    boards = Boards(tmp_path, {1: 0.6})
+    for _ in range(3):
+        boards.statuses(1)
+    boards.lost = 1
+
+    assert boards.statuses(1)[0] == [1] and boards.requests[1] == 2
