@@ -11,7 +11,7 @@ from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
-from host_tools.client import connection, discovery, hints
+from host_tools.client import connection, discovery, hints, sync
 from host_tools.ops import quorum
 from host_tools.ops.deploy import judge, order
 from host_tools.raftlib import client_codec
@@ -144,6 +144,7 @@ TAKEN = (
     (client_codec.draw.__globals__, "os"), (vars(connection), "os"), (vars(connection), "time"),
     (vars(connection), "connect"), (vars(order), "time"), (vars(discovery), "own_networks"),
     (vars(hints), "board_names"), (vars(judge), "time"), (vars(quorum), "time"),
+    (vars(sync), "time"),
 )  # fmt: skip
 OWN = [names[name] for names, name in TAKEN]
 
@@ -156,7 +157,7 @@ def take_over(world: World) -> None:
         monotonic=lambda: world.timeline.now / 1000, sleep=lambda s: sleep(round(1000 * s))
     )
     # None of this machine's networks is there, nor its name server.
-    own = chance, chance, clock, Socket, clock, tuple, lambda node: (), clock, clock
+    own = chance, chance, clock, Socket, clock, tuple, lambda node: (), clock, clock, clock
     for (names, name), value in zip(TAKEN, own, strict=True):
         names[name] = value
     world.air.boards[HOST] = Outside()

@@ -27,7 +27,7 @@ CHIP = "esp32"
 INSTALL = Path(__file__).resolve().parent / "micropython" / "install.py"
 PROGRAMS = Path(__file__).with_name("programs")  # has a folder `apps`, as firmware/ has
 NOTHING: Mapping[str, bytes] = MappingProxyType({})
-SECRETS = Secrets((SECRET,), Wifi("home", "correct horse"))
+SECRETS = Secrets((SECRET,), Wifi("home", "correct horse"), page="rain or shine")
 
 
 def mac(node: int) -> str:
