@@ -1,8 +1,8 @@
 """What a node knows of itself. Loaded when somebody asks: a board may do without it.
 
 An import takes a board a good part of a heartbeat. So a status is made in steps, of which each
-loads one module. The steps are those of a generator, whose caller may let other work run between
-two. Fields that are only meaningful together are therefore read in the same step.
+loads one module, and other work may run between two. Fields that are only meaningful together are
+therefore read in the same step.
 """
 
 from raft import interpreter
@@ -18,19 +18,19 @@ if TYPE_CHECKING:
     from raft.node import Node
     from raft.server.request import Request
 
+LATE_MS = 10  # by which a tick may be late
 LAST_CHECKSUM = b"\2"  # its position in pages.ORDER, as the third byte of a cursor
 
 
 def reply_steps(
     node: "Node", request: "Request", kind: int, cursor: bytes, reply: "Callable"
 ) -> "Iterator":
-    """See `Service.report`."""
-    yield
+    """See `Service.report`. It yields at the end of each turn."""
     if kind != STATUS:
         reply(request, OK, _members(node))
         return
     parts: list = []
-    yield from _add_parts(node, parts, cursor[2:] <= LAST_CHECKSUM)
+    yield from _in_turns(node, _add_parts(node, parts, cursor[2:] <= LAST_CHECKSUM))
     if WAKES_LATE:
         yield from _after_heartbeat(node)
     reply(request, OK, _page(node, parts, cursor))
@@ -45,11 +45,12 @@ def status(node):
 
 
 async def status_in_turns(node: "Node") -> dict:
-    """The same, with a turn of the event loop for each step."""
+    """The same, over several turns of the event loop if it takes long."""
     parts: list = []
     await sleep_ms(0)
-    for _ in _add_parts(node, parts):
+    for _ in _in_turns(node, _add_parts(node, parts)):
         await sleep_ms(0)
+    await sleep_ms(0)
     return _merged(node, parts)
 
 
@@ -68,6 +69,16 @@ def brief(node: "Node") -> dict:
     return fields
 
 
+def _in_turns(node: "Node", steps: "Iterator") -> "Iterator":
+    """Take the steps, and yield when the node's tick is due or a turn has had half a heartbeat."""
+    began = node.now
+    for _ in steps:
+        node.pass_time()
+        if ticks_diff(node.now, began) >= node.core.heartbeat_ms // 2 or not node.core.due_ms():
+            yield
+            began = node.now
+
+
 def _add_parts(node: "Node", parts: list, has_checksums: bool = True) -> "Iterator":
     """Steps that append dicts with all but the fixed fields. Later pages omit the checksums."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
@@ -83,15 +94,14 @@ def _add_parts(node: "Node", parts: list, has_checksums: bool = True) -> "Iterat
         parts.append(_machines(node))
         yield
     parts += _node(node) + [node.about] + node.facts
-    yield
 
 
 def _after_heartbeat(node: "Node") -> "Iterator":
     """On a board the last step is the longest, so it gets a turn that no heartbeat waits for."""
-    began, due_ms = node.now, node.core.due_ms()
-    while ticks_diff(node.now, began) < due_ms < node.core.heartbeat_ms // 2:
-        yield True
-    yield True
+    began, half_ms = node.now, node.core.heartbeat_ms // 2
+    yield
+    while node.core.due_ms() < half_ms and ticks_diff(node.now, began) < half_ms + LATE_MS:
+        yield
 
 
 def _page(node: "Node", parts: list, cursor: bytes) -> memoryview:

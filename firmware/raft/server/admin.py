@@ -45,10 +45,12 @@ class Senseless(Exception):
 
 def order_steps(service: "Service", core: "Raft", request: "Request", order: bytes) -> "Iterator":
     """A change of members loads more code than any other request, so a board gives it a turn."""
-    yield WAKES_LATE
+    if WAKES_LATE:
+        yield
     service.has_begun = True
     serve(service, core, request, order)
-    yield WAKES_LATE
+    if WAKES_LATE:  # The entry is written and sent before another request goes on.
+        yield
 
 
 def serve(service, core, request, order):

@@ -41,7 +41,7 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Callable, Iterable, Iterator
 
-    from raft._hints import Address, Buffer, Ticks
+    from raft._hints import Address, Buffer
     from raft.node import Node
     from raft.server.watchers import Watching
     from raft.wire.udp import Endpoint
@@ -113,7 +113,7 @@ class Service:
                 return
             self.has_begun = False
             try:
-                may_go_on = self._receive_one(began)
+                may_go_on = self._receive_one()
                 self._memory_errors = 0
                 if not may_go_on:
                     return
@@ -125,14 +125,14 @@ class Service:
                 if SMALL_HEAP:
                     make_room(node, messages.MAX_NUMBER)  # evict all that clients have loaded
 
-    def _receive_one(self, began: "Ticks") -> bool:
+    def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
         is_flooded = self.unfinished and self._backlog >= MAX_BACKLOG
         datagram = None if is_flooded else self.endpoint.receive_from(MAX_REQUEST)
         if datagram is None:
             self._backlog = 0
             if self.unfinished:
-                return self._go_on(began)
+                return self._go_on()
             return False
         self._backlog += 1
         data, sender = datagram
@@ -148,21 +148,21 @@ class Service:
         # A long command stays in the buffer until it is written, and the next would overwrite it.
         return type(data) is not memoryview
 
-    def _go_on(self, began: "Ticks") -> bool:
-        """The socket is empty: take the unfinished requests' steps. False if the turn is over."""
+    def _go_on(self) -> bool:
+        """The socket is empty: go on with the oldest unfinished request. False ends the turn."""
         self.unfinished = [request for request in self.unfinished if request.steps]
         for request in self.unfinished:
-            for ends_turn in request.steps:  # type: ignore[union-attr, unused-ignore]
-                self.node.pass_time()
-                if ends_turn or ticks_diff(self.node.now, began) >= BURST_MS:
-                    return False
+            for _ in request.steps:  # type: ignore[union-attr, unused-ignore]
+                return False
             request.steps = ()
-        return True
+            self.node.pass_time()
+            return True
+        return False
 
     def finish_later(self, request: Request, steps: "Iterable" = ()) -> None:
         """Queue the request. If the queue is full, its client will send it again.
 
-        steps: none if it has its reply already. A step that yields True ends the turn.
+        steps: a generator that yields to end a turn, or none if the request has its reply.
         """
         if len(self.unfinished) < MAX_WAITING:
             request.steps = steps
@@ -216,7 +216,6 @@ class Service:
     def report(self, request: Request, kind: int, cursor: bytes, reply: "Callable") -> "Iterator":
         """The steps that serve a STATUS or MEMBERS request. reply: such as `Service.reply`."""
         node = self.node
-        yield
         if not self._is_short:
             self._short_since = node.now  # type: ignore[assignment, unused-ignore]
         self._is_short = not has_room_for_status(node)
@@ -225,7 +224,6 @@ class Service:
                 return  # The client sends its request again.
             if not drop_history_for(node, MIN_STATUS_BYTES):
                 return reply(request, messages.BUSY, self.short_status())
-        yield
         from raft.report.status import reply_steps
 
         yield from reply_steps(node, request, kind, cursor, reply)
