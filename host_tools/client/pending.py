@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator, Iterable
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from host_tools.client import membership
-from host_tools.client.backoff import Pace
+from host_tools.client.backoff import MAX_WAIT_S, UNMEASURED_S, Pace
 from host_tools.raftlib import messages, requests
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ class Each(Question):
                 asks.give_number(self)
             if not is_first or not asks.knows_where(self.missing):
                 asks.find(now, self.missing)
-            for node in self.missing:
+            for node in self._due_nodes(now):
                 asks.send(node, self, is_again=not is_first)
             self._rounds += 1
             self._pace.sent(now)
@@ -141,6 +141,9 @@ class Each(Question):
         self.answers.append((node, status, hint, result))
         asks.tell(self, is_over=not self.missing)
 
+    def _due_nodes(self, now: float) -> Iterable[int]:
+        return self.missing
+
     def _first_wait_s(self, asks: Exchange, now: float) -> float:
         return asks.round_trips[self.kind].wait_s
 
@@ -152,9 +155,9 @@ class Each(Question):
 class StatusPage(Each):
     """Requests a page of some nodes' statuses, which can take a board a good part of a second.
 
-    The deadline is for nodes that show no sign of life. A node that sends its challenge meanwhile
-    gets `patience_s`. Within that time, any node gets twice as long as its replies have needed, so
-    that one lost datagram doesn't make it look dead.
+    The deadline is for nodes that show no sign of life. A node whose statuses have been measured
+    gets twice as long as those have needed, so that one lost datagram doesn't make it look dead.
+    Any other gets `patience_s` from its last reply, and so does one that sends its challenge.
     """
 
     def __init__(
@@ -168,18 +171,29 @@ class StatusPage(Each):
         super().__init__(nodes, messages.STATUS, cursor, deadline, insists)
         self._patience_s = patience_s
         self._deadlines: dict[int, float] = {}  # by node
+        self._quiet_until: dict[int, float] = {}  # by node: it gets no copy before that
 
     def challenged(self, asks: Exchange, node: int) -> None:
         if node in self.missing:
             self._deadlines[node] = max(self._deadlines[node], self._began + self._patience_s)
             self._update_deadline(asks)
+            # The link works, so a missing reply more likely means that the node is computing it.
+            self._quiet_until[node] = asks.now() + min(MAX_WAIT_S, self._patience_s / 4)
+
+    def _due_nodes(self, now: float) -> Iterable[int]:
+        return [node for node in self.missing if now >= self._quiet_until.get(node, now)]
 
     def _first_wait_s(self, asks: Exchange, now: float) -> float:
-        waits_s = {node: asks.status_trips[node].wait_s for node in self.missing}
-        for node, wait_s in waits_s.items():
-            self._deadlines[node] = max(self.deadline, now + min(2 * wait_s, self._patience_s))
+        waits_s = []
+        for node in self.missing:
+            if trips := asks.status_trips.get(node):
+                until = now + min(2 * trips.wait_s, self._patience_s)
+            else:
+                until = asks.last_seen(node) + self._patience_s
+            self._deadlines[node] = max(self.deadline, until)
+            waits_s.append(trips.wait_s if trips else UNMEASURED_S)
         self._update_deadline(asks)
-        return min(max(waits_s.values()), (self.deadline - now) / 2)
+        return min(max(waits_s), (self.deadline - now) / 2)
 
     def _measure(self, asks: Exchange, node: int) -> None:
         asks.status_trips[node].add(asks.now() - self._began, self._rounds > 1)

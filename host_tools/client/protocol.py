@@ -355,8 +355,12 @@ class Exchange:
     def _is_unfound(self, node: int) -> bool:
         return node in self._ports and node not in self._addresses
 
+    def last_seen(self, node: int) -> float:
+        """When it last replied to anything."""
+        return self._seen.get(node, -math.inf)
+
     def _may_have_moved(self, node: int, now: float) -> bool:
-        return node not in self._addresses or now - self._seen.get(node, -math.inf) >= SILENT_S
+        return node not in self._addresses or now - self.last_seen(node) >= SILENT_S
 
     def _possible_leaders(self) -> Collection[int]:
         if not self.leader:

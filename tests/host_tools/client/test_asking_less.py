@@ -84,16 +84,23 @@ class Boards:
 
     def statuses(self, wait_s):
         """The nodes that have replied, and how long that took."""
-        asks, began, question = self._asks, self.now, None
-        self.requests = dict.fromkeys(self.took_s, 0)
-        steps = operations.statuses(asks, None, began + wait_s)
+        self.requests, began = dict.fromkeys(self.took_s, 0), self.now
+        return list(
+            self._run(operations.statuses(self._asks, None, began + wait_s))
+        ), self.now - began
+
+    def read(self, node):
+        self._run(operations.get(self._asks, b"key", node))
+
+    def _run(self, steps):
+        asks, question = self._asks, None
         try:
             while True:
                 question = asks.step(steps, question)
                 while not (question.answers or question.is_over):
                     self._wait()
         except StopIteration as e:
-            return list(e.value), self.now - began
+            return e.value
 
     def _wait(self):
         if self._replies and self._replies[0][0] <= self._asks.wake_at:
@@ -109,6 +116,20 @@ def test_a_node_that_runs_is_waited_for_and_a_dead_one_is_not(tmp_path):
     assert Boards(tmp_path, {1: 0.1, 2: 2.0, 3: None}).statuses(1) == ([1, 2], pytest.approx(2))
     assert Boards(tmp_path, {1: 0.1, 2: None}).statuses(1) == ([1], pytest.approx(1))
     assert Boards(tmp_path, {1: 60}).statuses(1) == ([], pytest.approx(operations.PAGE_S))
+
+
+def test_a_new_client_gives_a_board_time_for_its_first_status(tmp_path):
+    boards = Boards(tmp_path, {1: 0.4, 2: None})
+
+    assert boards.statuses(1)[0] == [1] and boards.requests[1] == 1
+
+
+def test_a_node_that_has_just_served_a_read_is_waited_for(tmp_path):
+    boards = Boards(tmp_path, {1: 0.01})
+    boards.read(1)
+    boards.took_s[1] = 2.0
+
+    assert boards.statuses(1)[0] == [1]
 
 
 @pytest.mark.parametrize("took_s", [0.3, 0.8, 1.3])
