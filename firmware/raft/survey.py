@@ -137,8 +137,9 @@ async def member_status(node, member: int):
 
 async def _page(node, member: int, request: bytes):
     if IS_CLIENT:
+        number = draw(2, MAX_NUMBER)  # All attempts have it, so that a late reply counts too.
         for _ in range(ATTEMPTS):
-            reply = await node.connection.ask(member, STATUS, request, WAIT_MS, POLL_MS)
+            reply = await node.connection.ask(member, STATUS, request, WAIT_MS, POLL_MS, number)
             if reply and reply[0] == OK:
                 return json.loads(reply[1])
             if reply and reply[0] == BUSY:

@@ -82,7 +82,7 @@ TROUBLES = {
     "clock_withheld": "this computer's clock isn't synchronized, so the boards don't get its time",
     "lock_kept": "it couldn't release the lock {name}, which will expire",
     "no_sample": "its sensor for {name} has given no sample: {error}",
-    "lock_lost": "it has lost the lock {name}, and stopped that job: {error}",
+    "lock_lost": "it has lost the lock {name}, and stopped its work under it: {error}",
     "gave_way": "it leaves {name} to the other boards for {retry_s} s: {reason}",
     "restarted": "its last run has ended badly: {after}",
     "blamed": ("{blame}; the {left_out} is suspended for {retry_s} s", "{blame}"),

@@ -46,8 +46,9 @@ async def back(run):
 
 node.run()
 """
-# A smaller app, which leaves room for the page
+# A smaller app, which leaves room for the page. With `busy_ms`, its leader blocks most of the time.
 BED = """
+import asyncio, time
 from raft import Node
 
 node = Node.from_config()
@@ -58,6 +59,14 @@ pump = node.output(26, lock="front", max_on_s=900)
 async def front(run):
     pump.on()
     await run.sleep(run_s.value)
+
+busy_ms = node.setting("busy_ms", 0, min=0, max=999)
+
+@node.leader_only
+async def display():
+    while True:
+        time.sleep_ms(busy_ms.value)
+        await asyncio.sleep_ms(10 if busy_ms.value else 1000)
 
 node.run()
 """

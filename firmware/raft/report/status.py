@@ -31,7 +31,7 @@ def reply_steps(
         return
     parts: list = []
     yield from _in_turns(node, _add_parts(node, parts, cursor[2:] <= LAST_CHECKSUM))
-    if WAKES_LATE:
+    if WAKES_LATE and node.core.leading:
         yield from _after_heartbeat(node)
     reply(request, OK, _page(node, parts, cursor))
 

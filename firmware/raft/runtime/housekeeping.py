@@ -44,7 +44,8 @@ class Housekeeping(Pacing):
         self.greet()
         self.tick_count = (self.tick_count + 1) & 0xFFFFFF
         self.service.on_tick_ended()
-        if self.core.due_ms() >= self._heartbeat_ms // 2:
+        # An unfinished request goes on in this turn, which is long enough without an erase.
+        if self.core.due_ms() >= self._heartbeat_ms // 2 and not self.service.unfinished:
             self._use_quiet()
         if ticks_diff(self.now, self._reported) >= self._report_ms:
             self._reported = self.now

@@ -34,8 +34,8 @@ class Pacing(Wiring):
                 while ticks_diff(ticks_ms(), begun) < (pause_ms or 1):
                     if ticks_diff(ticks_ms(), self.now) >= AWAKE_MS:
                         self._awake = 0
+                    # One await for each pass: a tick that is due never waits for the app twice.
                     if self.service.unfinished:
-                        await sleep_ms(0)  # Its steps don't share a turn with the tick.
                         self._hear_clients()
                     elif self.idle:
                         next(self.idle)

@@ -80,6 +80,24 @@ def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads
         until_all_say(project, f"Not healthy: node {short.id} is too busy to send its", others)
 
 
+def test_a_node_that_takes_long_for_its_status_is_not_dead(tmp_path):
+    with Project(projects.make(tmp_path, ASKING, more=projects.CLIENT)) as project:
+        until_all_say(project, HEALTHY)
+        node = project._simulation.boards[2].node
+        report = node.service.report
+
+        def report_slowly(*arguments):
+            due_ms = node.events.uptime() + 600
+            while node.events.uptime() < due_ms:
+                yield
+            yield from report(*arguments)
+
+        node.service.report = report_slowly
+        project.run(10)
+
+        until_all_say(project, HEALTHY)
+
+
 def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
     with Project(projects.make(tmp_path, ASKING + SCHEDULE, more=projects.CLIENT)) as project:
         until_all_say(project, "job pump is stopped by a bad setting")

@@ -172,6 +172,21 @@ def test_no_request_of_the_page_takes_longer_than_a_heartbeat(garden_with_page):
     assert stalls(garden, works) == {}
 
 
+def test_a_status_deposes_no_leader_whose_app_keeps_it_busy(garden_with_page):
+    garden = garden_with_page
+
+    def look():
+        as_client(garden, lambda client: client.put("settings/busy_ms", "200"))
+        for _ in range(6):
+            assert as_client(garden, status).verdict.healthy
+
+    garden.forget()
+    garden.do(look)
+
+    assert not garden.events() & TROUBLES
+    assert garden.longest_gap_ms() < garden.described.election_ms[0]
+
+
 def test_a_status_takes_few_requests(garden):
     counts = []
     for _ in range(9):

@@ -175,7 +175,7 @@ def test_a_task_that_ignores_its_loss_makes_the_node_fail(node, taking):
     with pytest.raises(LockLost):
         node.finish(stubborn())
 
-    assert node.events == ["failure"]
+    assert node.events == ["failure", "lock_lost"]
 
 
 def test_a_task_can_be_cancelled_after_a_late_grant(node):
