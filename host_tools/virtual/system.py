@@ -128,6 +128,9 @@ if sys.implementation.name == "micropython":
         _signal(SIGPIPE, None)  # the default: ports/unix/main.c has it ignored
 else:
     import signal
+    import threading
+    from collections.abc import Coroutine
+    from typing import Any
 
     # asyncio acts on a stop signal in a later turn of its loop. A reset or a deep sleep can come
     # first and would lose it, so the handlers record it. On MicroPython it stays pending.
@@ -140,6 +143,29 @@ else:
     def _interrupt(number: int, frame: object) -> None:
         _received.add(number)
         signal.raise_signal(SIGINT)
+
+    async def _recording_ctrl_c(main: Coroutine[Any, Any, object]) -> object:
+        """The runner has installed its own handler of SIGINT by now, which records nothing."""
+        handler = signal.getsignal(SIGINT)
+
+        def record(number: int, frame: Any) -> None:
+            _received.add(number)
+            if callable(handler):
+                handler(number, frame)
+
+        signal.signal(SIGINT, record)
+        try:
+            return await main
+        finally:
+            if signal.getsignal(SIGINT) is record:
+                signal.signal(SIGINT, handler)
+
+    _plain_run = asyncio.Runner.run
+
+    def _run(runner: asyncio.Runner, main: Coroutine[Any, Any, object], **options: Any) -> Any:
+        """In place of `asyncio.Runner.run`. Only the main thread may handle signals."""
+        is_main = threading.current_thread() is threading.main_thread()
+        return _plain_run(runner, _recording_ctrl_c(main) if is_main else main, **options)
 
     def sync(file):
         file.flush()
@@ -163,6 +189,7 @@ else:
         signal.signal(SIGINT, signal.default_int_handler)
         # Not raised in whatever runs: asyncio knows best how to end at a SIGINT.
         signal.signal(SIGTERM, _interrupt)
+        asyncio.Runner.run = _run  # type: ignore[assignment, method-assign, unused-ignore]
 
     async def wait_for_signal():
         has_come = asyncio.Event()

@@ -56,7 +56,11 @@ class Process:
         end = time.monotonic() + PATIENCE_S
         while not condition():
             assert time.monotonic() < end, self.lines
-            assert self._process.poll() is None, self.lines
+            # It may have ended, or printed its last lines, since the condition was checked.
+            if self._process.poll() is not None:
+                self._reader.join(max(0, end - time.monotonic()))
+                assert condition(), self.lines
+                return
             time.sleep(0.01)
 
     def ended(self) -> int | None:

@@ -172,8 +172,8 @@ def restarting(stack, folder, board, before, call="reset()"):
 
     @node.task
     async def restart():
-        await asyncio.sleep_ms(1)
         {before}
+        machine.WDT(timeout=3600_000)  # A busy computer may take long to send the line.
         print("waiting")
         sys.stdin.readline()
         machine.{call}
@@ -187,14 +187,20 @@ def restarting(stack, folder, board, before, call="reset()"):
     return process
 
 
-@pytest.mark.parametrize("call", ["reset()", "deepsleep(100)"])
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.parametrize(
-    ("board", "number"), [(1, signal.SIGTERM), (1, signal.SIGINT), (21, signal.SIGTERM)]
+    ("board", "before", "call"),
+    [
+        (1, "pass", "reset()"),  # The node hasn't begun to wait for signals.
+        (1, "await asyncio.sleep_ms(1)", "deepsleep(100)"),
+        (21, "pass", "deepsleep(100)"),
+        (21, "await asyncio.sleep_ms(1)", "reset()"),
+    ],
 )
-def test_a_signal_just_before_a_restart_ends_the_process(tmp_path, board, number, call):
-    own_handler = "asyncio.get_event_loop().add_signal_handler(signal.SIGHUP, print)"
+def test_a_signal_just_before_a_restart_ends_the_process(tmp_path, board, number, before, call):
+    before += "; asyncio.get_event_loop().add_signal_handler(signal.SIGHUP, print)"
     with ExitStack() as stack:
-        process = restarting(stack, tmp_path, board, own_handler, call)
+        process = restarting(stack, tmp_path, board, before, call)
         process.send(number)
         process.press("\n")
         process.until(lambda: process.lines.count("waiting") > 1 or process.ended() is not None)
