@@ -69,7 +69,7 @@ ON_DEMAND = (
     "raft.remote.agent raft.report.app_fields raft.report.node_fields raft.report.pages "
     "raft.report.incidents raft.report.fixed_fields raft.report.job_fields "
     "raft.report.machine_fields raft.report.member_states raft.report.peer_fields "
-    "raft.report.status raft.report.store_fields "
+    "raft.report.page_reply raft.report.status raft.report.store_fields "
     "raft.report.task_fields raft.server.admin raft.server.handover "
     "raft.server.reaper raft.server.stuck "
     "raft.server.texts raft.server.vetoes raft.server.watchers "
@@ -131,6 +131,7 @@ _FOR_STATUS = (
 )
 KEEP_MS = 3000
 
+on_short_heap: list = []  # functions that may free heap before a module is loaded
 _kept: dict = {}  # by the name of a module: the ticks of the last call of `keep`
 _checked = 0  # the length of `sys.modules` when it last had nothing to unload
 
@@ -176,6 +177,15 @@ def before_load() -> None:
     if free_heap() < SPARED_BYTES:
         _remove(ON_DEMAND, forget)
         _checked = 0  # The modules whose import is under way have stayed.
+        for free in on_short_heap:
+            free()
+
+
+def lacks_heap(size: int) -> bool:
+    """Whether a small heap has fewer free bytes than that, even after a collection."""
+    if SMALL_HEAP and free_heap() < size:
+        gc.collect()
+    return SMALL_HEAP and free_heap() < size
 
 
 def end_stage(table: str) -> None:

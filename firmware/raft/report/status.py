@@ -3,13 +3,16 @@
 An import takes a board a good part of a heartbeat. So a status is made in steps, of which each
 loads one module, and other work may run between two. Fields that are only meaningful together are
 therefore read in the same step.
+
+Between two turns a status holds its code and its parts. If other work needs that heap, the status
+is given up, and its client sends the request again.
 """
 
 from raft import interpreter
 from raft.interpreter import MAY_ADD_MACHINE, WAKES_LATE, sleep_ms, ticks_diff
-from raft.limits import KEEP_STATUS_BYTES
-from raft.loader import keep_status_code
-from raft.wire.messages import MAX_REPLY, OK, REPLY_BYTES, STATUS
+from raft.limits import BESIDE_STATUS_BYTES, KEEP_STATUS_BYTES, RESUME_STATUS_BYTES
+from raft.loader import keep_status_code, lacks_heap, on_short_heap
+from raft.wire.messages import OK, STATUS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -18,7 +21,7 @@ if TYPE_CHECKING:
     from raft.node import Node
     from raft.server.request import Request
 
-LATE_MS = 10  # by which a tick may be late
+ATTEMPTS = 3  # of a node at its own status
 LAST_CHECKSUM = b"\2"  # its position in pages.ORDER, as the third byte of a cursor
 
 
@@ -30,10 +33,16 @@ def reply_steps(
         reply(request, OK, _members(node))
         return
     parts: list = []
-    yield from _in_turns(node, _add_parts(node, parts, cursor[2:] <= LAST_CHECKSUM))
-    if WAKES_LATE and node.core.leading:
-        yield from _after_heartbeat(node)
-    reply(request, OK, _page(node, parts, cursor))
+    yield from _in_turns(node, parts, cursor[2:] <= LAST_CHECKSUM)
+    from raft.report.page_reply import last_steps
+
+    steps = last_steps(node, request, parts, cursor, reply)
+    next(steps)
+    if interpreter.SMALL_HEAP or WAKES_LATE:  # The rest gets a new turn, and this code is freed.
+        request.steps = steps
+        yield
+    else:
+        yield from steps
 
 
 def status(node):
@@ -44,17 +53,22 @@ def status(node):
     return _merged(node, parts)
 
 
-async def status_in_turns(node: "Node") -> dict:
-    """The same, over several turns of the event loop if it takes long."""
-    parts: list = []
-    await sleep_ms(0)
-    for _ in _in_turns(node, _add_parts(node, parts)):
+async def status_in_turns(node: "Node") -> "dict | str":
+    """The same, over several turns of the event loop; "busy" if other work needs the heap."""
+    for _ in range(ATTEMPTS):
+        parts: list = []
         await sleep_ms(0)
-    await sleep_ms(0)
-    return _merged(node, parts)
+        for _ in _in_turns(node, parts, True):
+            await sleep_ms(0)
+            if not parts:
+                break
+        else:
+            return _merged(node, parts)
+    return "busy"
 
 
 def _merged(node: "Node", parts: list) -> dict:
+    parts.append(_jobs(node))
     from raft.report.fixed_fields import fixed_fields
 
     return {name: part[name] for part in fixed_fields(node) + parts for name in part}
@@ -69,24 +83,44 @@ def brief(node: "Node") -> dict:
     return fields
 
 
-def _in_turns(node: "Node", steps: "Iterator") -> "Iterator":
-    """Take the steps, and yield when the node's tick is due or a turn has had half a heartbeat."""
+def _in_turns(node: "Node", parts: list, has_checksums: bool) -> "Iterator":
+    """Add the parts, and pause when the node's tick is due or a turn has had half a heartbeat."""
     began = node.now
-    for _ in steps:
+    for _ in _add_parts(node, parts, has_checksums):
         node.pass_time()
         if ticks_diff(node.now, began) >= node.core.heartbeat_ms // 2 or not node.core.due_ms():
-            yield
+            yield from _pause(node, parts)
             began = node.now
 
 
+def _pause(node: "Node", parts: list) -> "Iterator":
+    """End the turn, unless the heap has no room for other work beside the status."""
+    if lacks_heap(RESUME_STATUS_BYTES):
+        return
+
+    def give_way(size: int = BESIDE_STATUS_BYTES) -> None:
+        """Drop the status and the requests behind it, unless so many bytes are free."""
+        if lacks_heap(size):
+            parts.clear()
+            on_short_heap.clear()
+            node.service.unfinished = []
+
+    on_short_heap.append(give_way)
+    yield
+    on_short_heap.clear()
+    give_way(RESUME_STATUS_BYTES)
+    if not parts:
+        yield  # Its caller doesn't resume it.
+
+
 def _add_parts(node: "Node", parts: list, has_checksums: bool = True) -> "Iterator":
-    """Steps that append dicts with all but the fixed fields. Later pages omit the checksums."""
+    """Steps that add all but the fixed fields and the jobs. Later pages omit the checksums."""
     if interpreter.SMALL_HEAP and interpreter.free_heap() >= KEEP_STATUS_BYTES:
         keep_status_code(True)  # whoever requests a status usually polls
     if has_checksums:  # This comes first, so that all nodes tend to have it of the same index.
         parts.append(_store(node))
         yield
-    for make in _peers, _jobs, _app:
+    for make in _peers, _app:
         parts.append(make(node))
         yield
     parts.append({"applied": node.applied})  # the index of the machines' checksum
@@ -94,26 +128,6 @@ def _add_parts(node: "Node", parts: list, has_checksums: bool = True) -> "Iterat
         parts.append(_machines(node))
         yield
     parts += _node(node) + [node.about] + node.facts
-
-
-def _after_heartbeat(node: "Node") -> "Iterator":
-    """On a board the last step is the longest, so it gets a turn that no heartbeat waits for."""
-    began, half_ms = node.now, node.core.heartbeat_ms // 2
-    yield
-    while node.core.due_ms() < half_ms and ticks_diff(node.now, began) < half_ms + LATE_MS:
-        yield
-
-
-def _page(node: "Node", parts: list, cursor: bytes) -> memoryview:
-    """One step, since it lies in the buffer for datagrams, which other turns overwrite."""
-    room = node.gate.frame(REPLY_BYTES + MAX_REPLY)[REPLY_BYTES:]
-    end = 0 if any(cursor) else _write_fixed(node, room)
-    if not end:
-        parts.append({"uptime_ms": node.events.uptime()})
-    # Imported late, so that in a short heap it takes the place of the code that made the parts.
-    from raft.report.pages import packed
-
-    return packed(parts, room, cursor, end)
 
 
 # Each module is imported in a function of its own, so a short heap holds only one at a time.
@@ -137,12 +151,6 @@ def _peers(node) -> dict:
     from raft.report.peer_fields import peer_fields
 
     return peer_fields(node)
-
-
-def _write_fixed(node, room: memoryview) -> int:
-    from raft.report.fixed_fields import write_fixed
-
-    return write_fixed(node, room)
 
 
 def _store(node) -> dict:

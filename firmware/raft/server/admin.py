@@ -45,6 +45,9 @@ class Senseless(Exception):
 
 def order_steps(service: "Service", core: "Raft", request: "Request", order: bytes) -> "Iterator":
     """A change of members loads more code than any other request, so a board gives it a turn."""
+    for waiting in service.pending + list(service.writes.values()):
+        if waiting.copy_key == request.copy_key:
+            return
     if WAKES_LATE:
         yield
     service.has_begun = True

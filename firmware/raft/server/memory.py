@@ -22,9 +22,9 @@ def make_room(node, size: int) -> bool:
 
 
 def has_room_for_status(node) -> bool:
-    """Whether its code is loaded, or can be. node_fields.py is the first part to be unloaded."""
+    """Whether its code is loaded, or can be. peer_fields.py is the first part of every page."""
     return (
-        not SMALL_HEAP or "raft.report.node_fields" in sys.modules or _evict_for(node, STATUS_BYTES)
+        not SMALL_HEAP or "raft.report.peer_fields" in sys.modules or _evict_for(node, STATUS_BYTES)
     )
 
 

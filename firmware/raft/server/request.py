@@ -17,13 +17,13 @@ class Request:
     """number: chosen by the client. guest: its channel, as `Gate.hear` returns it."""
 
     is_local = False  # whether the node itself has made it, and not a client on the network
-    steps: "Iterable | None" = None  # what is left to do while it is in `Service.unfinished`
     # To save heap, a request gets these fields only when it starts to wait.
     replies: "list[tuple]"  # A local request receives its (status, result) here.
     payload: bytes  # the query of a read, or the command that a pending request has yet to propose
     read_index: int  # A confirmed read waits until this index is applied.
     proposed_term: int  # the term of a write's entry
     pending_as: int  # UNPROPOSED, IN_DOUBT or TRANSFERRING
+    steps: "Iterable"  # what is left to do while it is in `Service.unfinished`
 
     def __init__(self, sender: "Address", number: int, guest: tuple) -> None:
         self.sender = sender

@@ -127,9 +127,9 @@ class Service:
 
     def _receive_one(self) -> bool:
         """Whether another one may follow in this step."""
-        is_flooded = self.unfinished and self._backlog >= MAX_BACKLOG
-        datagram = None if is_flooded else self.endpoint.receive_from(MAX_REQUEST)
-        if datagram is None:
+        may_read = self._backlog < MAX_BACKLOG or not self.unfinished
+        datagram = may_read and self.endpoint.receive_from(MAX_REQUEST)
+        if not datagram:
             self._backlog = 0
             if self.unfinished:
                 return self._go_on()
@@ -152,7 +152,7 @@ class Service:
         """The socket is empty: go on with the oldest unfinished request. False ends the turn."""
         self.unfinished = [request for request in self.unfinished if request.steps]
         for request in self.unfinished:
-            for _ in request.steps:  # type: ignore[union-attr, unused-ignore]
+            for _ in request.steps:
                 return False
             request.steps = ()
             self.node.pass_time()
@@ -298,7 +298,7 @@ class Service:
         while self.confirmed_reads and self.confirmed_reads[0].read_index <= applied:
             request = self.confirmed_reads.pop(0)
             self._answer(request, request.payload)
-            if request.steps is not None:  # It took long, so the others wait for the next turn.
+            if self.unfinished:  # Slow replies get a turn each, and another turn follows soon.
                 return
 
     def on_removed(self) -> None:
@@ -439,11 +439,8 @@ class Service:
 
     def _order(self, request: Request, payload: bytes) -> "Iterable":
         """Returns the steps that are left to serve an ADMIN request."""
-        if request.copy_key in self._write_keys or SMALL_HEAP and self.node.should_defer():
+        if SMALL_HEAP and self.node.should_defer():
             return ()
-        for waiting in self.pending:
-            if waiting.copy_key == request.copy_key:
-                return ()
         if payload[:1] == UPDATE and request.sent_with().number == OWNER and self.node.on_update:
             answer = self.node.on_update(payload)
             if answer:
@@ -503,7 +500,7 @@ class Service:
         if request.is_local:
             pass
         elif query[:2] != _GET:
-            if WAKES_LATE:  # A board may have to load code for it.
+            if SMALL_HEAP or WAKES_LATE:  # A board may have to load code for it.
                 self.finish_later(request)
         elif SMALL_HEAP and 2 < len(query) <= _MAX_GET:
             kv = self.node.own_kv

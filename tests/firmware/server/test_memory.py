@@ -58,7 +58,7 @@ def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
 @pytest.mark.parametrize("left, reply", [(MIN_STATUS_BYTES, OK), (MIN_STATUS_BYTES - 1, BUSY)])
 def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatch, left, reply):
     monkeypatch.setattr(memory, "SMALL_HEAP", True)
-    monkeypatch.delitem(sys.modules, "raft.report.node_fields", raising=False)
+    monkeypatch.delitem(sys.modules, "raft.report.peer_fields", raising=False)
 
     def replies(at_ms, free):
         monkeypatch.setattr(memory, "free_heap", lambda: free)

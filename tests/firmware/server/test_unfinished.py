@@ -5,11 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from raft import loader, requests
 from raft import node as driver
-from raft import requests
 from raft.consensus.core import FOLLOWER, HEARTBEAT_MS, LEADER
-from raft.limits import MAX_WAITING
-from raft.report import status
+from raft.limits import BESIDE_STATUS_BYTES, MAX_WAITING, RESUME_STATUS_BYTES
+from raft.report import page_reply, status
 from raft.server import service
 from raft.values import listing
 from raft.wire.messages import ADMIN, APPEND, COMMAND, LOCAL, MEMBERS, OK, READ, STATUS
@@ -37,7 +37,7 @@ def clock(monkeypatch):
 
         return make_slowly
 
-    for name in "_store", "_peers", "_jobs", "_app", "_machines", "_node":
+    for name in "_store", "_peers", "_app", "_machines", "_node":
         monkeypatch.setattr(status, name, slow(getattr(status, name)))
     monkeypatch.setattr(driver, "ticks_ms", lambda: clock.now)
     monkeypatch.setattr(service, "WAKES_LATE", True)
@@ -90,13 +90,13 @@ def test_a_turn_takes_one_slow_step_and_other_requests_are_served_in_between(clo
     target, clock.part_ms = target_at(clock, FOLLOWER), HALF_A_HEARTBEAT_MS
     send(target, STATUS, 1)
 
-    for number in range(2, 7):  # All but the last part end a turn.
+    for number in range(2, 6):  # All but the last part end a turn.
         send(target, READ, number, requests.read(requests.get_query(b"k"), LOCAL))
         before = clock.now
         target.node._hear_clients()
         assert clock.now - before == clock.part_ms
 
-    assert finish(target) == [2, 3, 4, 5, 6, 1]
+    assert finish(target) == [2, 3, 4, 5, 1]
 
 
 def test_a_flood_of_requests_does_not_starve_a_status(clock):
@@ -142,6 +142,7 @@ def test_the_machines_checksum_belongs_to_the_applied_index_of_its_status(clock,
 @pytest.mark.parametrize("due_ms, waits", [(10, True), (40, False)])
 def test_the_last_step_lets_a_heartbeat_go_first(clock, monkeypatch, due_ms, waits):
     monkeypatch.setattr(status, "WAKES_LATE", True)
+    monkeypatch.setattr(page_reply, "WAKES_LATE", True)
     target = target_at(clock, LEADER)
     monkeypatch.setattr(target.node.core, "due_ms", lambda: due_ms)
     send(target, STATUS, 1)
@@ -151,4 +152,26 @@ def test_the_last_step_lets_a_heartbeat_go_first(clock, monkeypatch, due_ms, wai
 
     assert bool(target.clients.sent) != waits
     clock.now += HEARTBEAT_MS  # It doesn't wait for ever, though no heartbeat seems to leave.
+    assert finish(target) == [1]
+
+
+@pytest.mark.parametrize("lacking", [0, 1])
+@pytest.mark.parametrize("loads_code", [False, True])
+@pytest.mark.parametrize("part_ms", [0, HALF_A_HEARTBEAT_MS], ids=["last pause", "first pause"])
+def test_a_paused_status_gives_its_heap_away(clock, monkeypatch, part_ms, loads_code, lacking):
+    monkeypatch.setattr(status, "WAKES_LATE", True)
+    target, clock.part_ms = target_at(clock, FOLLOWER), part_ms
+    send(target, STATUS, 1)
+    target.node._hear_clients()
+    free = (BESIDE_STATUS_BYTES if loads_code else RESUME_STATUS_BYTES) - lacking
+    with monkeypatch.context() as short:
+        short.setattr(loader, "SMALL_HEAP", True)
+        short.setattr(loader, "forget", lambda package, module: None)
+        short.setattr(loader, "free_heap", lambda: free)
+        if loads_code:
+            loader.before_load()
+        served = finish(target)
+
+    assert served == [1][lacking:] and not loader.on_short_heap
+    send(target, STATUS, 1)
     assert finish(target) == [1]
