@@ -73,14 +73,18 @@ node.run()
 
 
 class TimedBoard(Board):
-    """longest_turn_ms: for which one task or one socket's handler has held its event loop."""
+    """longest_turn_ms: for which one task or one socket's handler has held its event loop.
+
+    Writes to the flash don't count, since an erase falls into any turn by chance.
+    """
 
     longest_turn_ms = 0
     _turn_ms = 0
 
     def _later(self, ms, *reply):
         """It stands still for a read, a flash operation or an import."""
-        self._turn_ms += ms
+        if self._halted_until <= self.world.timeline.now:
+            self._turn_ms += ms
         self.longest_turn_ms = max(self.longest_turn_ms, self._turn_ms)
         super()._later(ms, *reply)
 

@@ -243,8 +243,11 @@ def cluster_bytes():
         return probe("empty", nodes=5).heap - probe("empty").heap
 
 
-def measure():
-    """The contents of costs.toml. It takes four links."""
+def measure(counted_percent=None):
+    """The contents of costs.toml. It takes four links.
+
+    counted_percent: the overhead of code that the other figures leave out, if not the measured one.
+    """
     with (
         patch.object(building, "build", _shared_build),
         patch.object(deployed, "SECRETS", replace(deployed.SECRETS, page="correct horse")),
@@ -254,7 +257,8 @@ def measure():
         percent = max(0, round(100 * (whole.heap - bare.heap) / (whole.linked - bare.linked)))
 
         def beyond_code(found):
-            return found.heap - found.linked * percent // 100
+            counted = percent if counted_percent is None else counted_percent
+            return found.heap - found.linked * counted // 100
 
         heap, store = {"node": [beyond_code(probe("empty", nodes=5)), 0]}, {}
         roaming = probe("empty", nodes=5, link=BOTH)

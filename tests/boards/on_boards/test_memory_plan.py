@@ -45,7 +45,8 @@ async def hoard():
 
 
 def test_the_costs_are_up_to_date():
-    measured = sizes.measure()
+    # The percentage is rounded, and one more or less moves the other figures by 600 bytes.
+    measured = sizes.measure(costs.MEASURED["code"]["overhead_percent"])
 
     for table, figures in measured.items():
         for name, figure in figures.items():

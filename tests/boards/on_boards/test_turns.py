@@ -1,6 +1,7 @@
 """Looking at a leader with a short heap never holds up its heartbeats or its job."""
 
 import asyncio
+import random
 from contextlib import suppress
 
 import pytest
@@ -110,6 +111,7 @@ def as_client(garden, request):
 
 
 async def bridge(garden):
+    random.seed(1)  # The bridge polls at random times.
     file = garden.described.path
     file.write_text(file.read_text().partition("\n[mqtt]")[0] + '\n[mqtt]\nhost = "127.0.0.1"\n')
     broker, reports = Broker(garden.world.timeline), []
