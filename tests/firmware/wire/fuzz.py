@@ -183,7 +183,7 @@ class Victim:
         peers, clients = self.ports
         while peers.inbox:
             self.node.hear_peers()
-        while clients.inbox:
+        while clients.inbox or self.node.service.unfinished:
             self.node._hear_clients()
         for air in self.ports:
             self.said += [data for data, _ in air.outbox]
@@ -253,7 +253,8 @@ class Victim:
         self.hear(0, self.peers[3].frame(APPEND, 1, MAX_NUMBER, 6, TERM, 6))
         asked = self.request(STATUS, 5, b"")
         self.ports[1].inbox.append((asked, self.peers[2].address))
-        self.node._hear_clients()
+        while self.ports[1].inbox or self.node.service.unfinished:
+            self.node._hear_clients()
         answers = [self.client.read(data) for data, _ in self.ports[1].outbox]
         return self.node.core.term == MAX_NUMBER and [a[1] for a in answers if a] == [5]
 
