@@ -27,7 +27,7 @@ def last_steps(
     def give_way() -> None:
         if lacks_heap(BESIDE_STATUS_BYTES):
             on_short_heap.clear()
-            node.service.unfinished = []
+            node.service.unfinished.clear()
 
     on_short_heap.append(give_way)
     began, half_ms = node.now, node.core.heartbeat_ms // 2

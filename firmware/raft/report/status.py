@@ -103,7 +103,7 @@ def _pause(node: "Node", parts: list) -> "Iterator":
         if lacks_heap(size):
             parts.clear()
             on_short_heap.clear()
-            node.service.unfinished = []
+            node.service.unfinished.clear()
 
     on_short_heap.append(give_way)
     yield
