@@ -131,9 +131,7 @@ class Service:
         datagram = may_read and self.endpoint.receive_from(MAX_REQUEST)
         if not datagram:
             self._backlog = 0
-            if self.unfinished:
-                return self._go_on()
-            return False
+            return self._go_on() if self.unfinished else False
         self._backlog += 1
         data, sender = datagram
         if not isinstance(sender, tuple):
@@ -150,7 +148,9 @@ class Service:
 
     def _go_on(self) -> bool:
         """The socket is empty: go on with the oldest unfinished request. False ends the turn."""
-        self.unfinished = [request for request in self.unfinished if request.steps]
+        for request in self.unfinished[:]:
+            if not request.steps:
+                self.unfinished.remove(request)
         for request in self.unfinished:
             for _ in request.steps:
                 return False
@@ -159,10 +159,10 @@ class Service:
             return True
         return False
 
-    def finish_later(self, request: Request, steps: "Iterable" = ()) -> None:
+    def finish_later(self, request: Request, steps: "Iterable") -> None:
         """Queue the request. If the queue is full, its client will send it again.
 
-        steps: a generator that yields to end a turn, or none if the request has its reply.
+        steps: a generator that yields to end a turn, or () if the request has its reply.
         """
         if len(self.unfinished) < MAX_WAITING:
             request.steps = steps
@@ -439,10 +439,11 @@ class Service:
 
     def _order(self, request: Request, payload: bytes) -> "Iterable":
         """Returns the steps that are left to serve an ADMIN request."""
-        if SMALL_HEAP and self.node.should_defer():
+        node = self.node
+        if SMALL_HEAP and node.should_defer():
             return ()
-        if payload[:1] == UPDATE and request.sent_with().number == OWNER and self.node.on_update:
-            answer = self.node.on_update(payload)
+        if payload[:1] == UPDATE and request.sent_with().number == OWNER and node.on_update:
+            answer = node.on_update(payload)
             if answer:
                 self.reply(request, messages.OK, answer)
             return ()
@@ -501,7 +502,7 @@ class Service:
             pass
         elif query[:2] != _GET:
             if SMALL_HEAP or WAKES_LATE:  # A board may have to load code for it.
-                self.finish_later(request)
+                self.finish_later(request, ())
         elif SMALL_HEAP and 2 < len(query) <= _MAX_GET:
             kv = self.node.own_kv
             record = kv.record(bytes((len(query) - 2,)) + query[2:])
