@@ -152,12 +152,14 @@ class Taking:
             self.helpers.append(asyncio.create_task(self._give_back(state)))
         if self.observer and state >= HELD:
             self.observer.note_end(self, state, error)
-        if state == LOST:
-            lost = LockLost("lock %d of %s: %s" % (self.number, self.key.decode(), self.loss))
-            self.node.events("lock_lost", name=self.key.decode(), error=lost)
         if state == HELD and not error:
             await self._give_back(state)
-        elif state == LOST and (not error or isinstance(error, asyncio.CancelledError)):
+        elif state == LOST:
+            name = self.key.decode()
+            lost = LockLost("lock %d of %s: %s" % (self.number, name, self.loss))
+            self.node.events("lock_lost", name=name, error=lost)
+            if error and not isinstance(error, asyncio.CancelledError):
+                return
             for outer in self.node.takings:
                 if outer.state == LOST and outer.holder is task:  # its cancellation must reach it
                     raise asyncio.CancelledError

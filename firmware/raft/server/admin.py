@@ -43,8 +43,9 @@ class Senseless(Exception):
     """These bytes are no order."""
 
 
-def order_steps(service: "Service", core: "Raft", request: "Request", order: bytes) -> "Iterator":
+def order_steps(service: "Service", request: "Request", order: bytes) -> "Iterator":
     """A change of members loads more code than any other request, so a board gives it a turn."""
+    core = service.node.core
     for waiting in service.pending + list(service.writes.values()):
         if waiting.copy_key == request.copy_key:
             return

@@ -148,10 +148,11 @@ class Service:
 
     def _go_on(self) -> bool:
         """The socket is empty: go on with the oldest unfinished request. False ends the turn."""
-        for request in self.unfinished[:]:
+        queue = self.unfinished
+        for request in queue[:]:
             if not request.steps:
-                self.unfinished.remove(request)
-        for request in self.unfinished:
+                queue.remove(request)
+        for request in queue:
             for _ in request.steps:
                 return False
             request.steps = ()
@@ -440,16 +441,15 @@ class Service:
     def _order(self, request: Request, payload: bytes) -> "Iterable":
         """Returns the steps that are left to serve an ADMIN request."""
         node = self.node
-        if SMALL_HEAP and node.should_defer():
-            return ()
-        if payload[:1] == UPDATE and request.sent_with().number == OWNER and node.on_update:
+        if not (SMALL_HEAP and node.should_defer()):
+            if payload[:1] != UPDATE or request.sent_with().number != OWNER or not node.on_update:
+                from raft.server.admin import order_steps
+
+                return order_steps(self, request, bytes(payload))
             answer = node.on_update(payload)
             if answer:
                 self.reply(request, messages.OK, answer)
-            return ()
-        from raft.server.admin import order_steps
-
-        return order_steps(self, self._core, request, bytes(payload))
+        return ()
 
     def read(self, request: Request, payload: bytes) -> None:
         how, query = payload[0] if payload else messages.LOCAL, payload[1:]
