@@ -25,7 +25,6 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Iterator
 
-    from raft.consensus.core import Raft
     from raft.server.request import Request
     from raft.server.service import Service
 
