@@ -78,7 +78,9 @@ class Boot:
         }
         self._line = ""
         self._error: BaseException | None = None  # to be raised in its thread
-        self._own_turn, self._others_turn = threading.Semaphore(0), threading.Semaphore(0)
+        self._own_turn, self._others_turn = threading.Lock(), threading.Lock()
+        for turn in self._own_turn, self._others_turn:
+            turn.acquire()  # Each thread waits at its lock until the other releases it.
         self._thread = threading.Thread(target=self._main, daemon=True)
         self._is_waiting = False  # its thread, for a turn
 

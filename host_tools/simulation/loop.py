@@ -59,6 +59,7 @@ class Loop:
     """
 
     def __init__(self, timeline: Timeline, on_error: Callable[[BaseException], None]) -> None:
+        self.as_asyncio = cast(asyncio.AbstractEventLoop, self)
         self.rate = 1.0
         self.tick_ms = 1
         self.busy_until = 0
@@ -82,7 +83,8 @@ class Loop:
 
     def now(self) -> int:
         """The time of the timeline at which its code runs, in ms."""
-        return max(self._timeline.now, self.busy_until)
+        now, busy_until = self._timeline.now, self.busy_until
+        return now if now > busy_until else busy_until  # `max` takes twice as long.
 
     def time(self) -> float:
         return (self.now() - self._began) * self.rate / 1000
@@ -95,7 +97,8 @@ class Loop:
     def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
         handle = Handle(callback, arguments, context)
         self._ready.append(handle)
-        self.wake()
+        if not self._is_scheduled:
+            self.wake()
         return handle
 
     call_soon_threadsafe = call_soon
@@ -103,7 +106,8 @@ class Loop:
     def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:
         handle = Handle(callback, arguments, context)
         if delay < math.inf:
-            due = self.now() + max(1, math.ceil(delay * 1000 / self.rate - 1e-6))
+            ms = math.ceil(delay * 1000 / self.rate - 1e-6)
+            due = self.now() + (ms if ms > 1 else 1)
             self._timeline.at(due + (self._began - due) % self.tick_ms, self._expire, handle)
         return handle
 
@@ -111,11 +115,11 @@ class Loop:
         return self.call_later(when - self.time(), callback, *arguments, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:
-        return asyncio.Future(loop=self.as_asyncio())
+        return asyncio.Future(loop=self.as_asyncio)
 
     def create_task(self, coro: Any, **named: Any) -> asyncio.Task[Any]:
         make = KeptTask if self.on_task_error else asyncio.Task
-        task = make(coro, loop=self.as_asyncio(), **named)
+        task = make(coro, loop=self.as_asyncio, **named)
         self._tasks[task] = _unwrapped(coro)
         task.add_done_callback(self._on_done)
         return task
@@ -128,9 +132,6 @@ class Loop:
         if handle:
             handle.cancel()
         return handle is not None
-
-    def as_asyncio(self) -> asyncio.AbstractEventLoop:
-        return cast(asyncio.AbstractEventLoop, self)
 
     def get_debug(self) -> bool:
         return False
@@ -202,7 +203,9 @@ class Loop:
         limit = -1
         if self._polled_ms > FREE_POLLING_MS:
             limit = len(ready) + (POLLS if self._is_polling else MAX_BURST)
-        with Running(self):
+        outer = asyncio._get_running_loop()  # as in `Running`, which is too slow for each wake-up
+        asyncio._set_running_loop(self.as_asyncio)
+        try:
             while ready and self.is_running_code and self.busy_until <= now and count != limit:
                 handle = ready.popleft()
                 if handle.callback:
@@ -216,6 +219,8 @@ class Loop:
                 if count == CALLBACKS_PER_MS:
                     self.stall(1)
                     self._polled_ms += self.slows_polling
+        finally:
+            asyncio._set_running_loop(outer)
         self._is_scheduled = False
         self._is_polling = count == limit and bool(ready)
         if self._is_polling:
@@ -232,7 +237,7 @@ class Running:
     __slots__ = ("_before", "_loop")
 
     def __init__(self, loop: Loop) -> None:
-        self._loop = loop.as_asyncio()
+        self._loop = loop.as_asyncio
 
     def __enter__(self) -> None:
         self._before = asyncio._get_running_loop()

@@ -169,7 +169,7 @@ def _sys(boot: Boot) -> ModuleType:
 def _time(boot: Boot) -> ModuleType:
     loop, period = boot.loop, habits.TICKS_PERIOD
     first_ms = -boot.board.wraps_after_ms if "wrap" in boot.board.habits else 0
-    reads = read_at = within_us = 0
+    reads, read_at, within_us = 0, loop.now(), 0
     within_ms = -1
 
     def present_ms() -> int:
@@ -181,8 +181,8 @@ def _time(boot: Boot) -> ModuleType:
             boot.reads_until_interrupt -= 1
             if not boot.reads_until_interrupt:
                 boot.press_ctrl_c()
-        now, ms = loop.time(), present_ms()
-        reads, read_at = reads + 1 if now == read_at else 0, now  # type: ignore[assignment]
+        now, ms = loop.now(), present_ms()
+        reads, read_at = reads + 1 if now == read_at else 0, now
         if reads >= FREE_READS:
             boot.block(1)
         return ms
@@ -250,6 +250,10 @@ class BoardSocket(lwip.Socket):
         if self._inner in self._boot.sockets:
             self._boot.sockets.remove(self._inner)
         self._inner.close()
+
+    def _look(self) -> None:
+        if self._inner.waiting:  # An empty socket would raise an exception, which is slow.
+            super()._look()
 
     def _is_down(self, address: Address) -> bool:
         network = self._boot.board.network

@@ -26,7 +26,8 @@ class Timeline:
     def at(self, time: int, function: Callable[..., object], *arguments: Any) -> None:
         """Call the function at that time, or now if it has passed."""
         self._count += 1
-        heappush(self._events, (max(time, self.now), self._count, function, arguments))
+        due = time if time > self.now else self.now
+        heappush(self._events, (due, self._count, function, arguments))
 
     def run_until(self, time: int, is_done: Callable[[], object] | None = None) -> bool:
         """Let events happen up to that time. Returns whether `is_done` has ended it earlier."""
