@@ -7,6 +7,7 @@ these holds. The change is undone, so that only that file fails. State that the 
 keeps for itself is restored too, but is no leak.
 """
 
+import operator
 import os
 import signal
 import sys
@@ -49,8 +50,18 @@ class Saved:
 
     def __init__(self, name: str, owner: object) -> None:
         self._name, self._owner = name, owner
+        self._all = dict(vars(owner))
         self._values = attributes(owner)
         self._contents = {k: v.copy() for k, v in self._values.items() if type(v) in CONTAINERS}
+
+    def is_current(self) -> bool:
+        """Whether nothing has changed. This is much faster than `restore` or a new copy."""
+        now = dict(vars(self._owner))  # Another thread may be importing.
+        return (
+            list(now) == list(self._all)
+            and all(map(operator.is_, now.values(), self._all.values()))
+            and all(now[key] == contents for key, contents in self._contents.items())
+        )
 
     def restore(self) -> list[str]:
         """Undo all changes, and return the full names of those that were leaks."""
@@ -77,11 +88,19 @@ class Saved:
         return is_private_variable or f"{self._name}.{key}" in RUNTIME_STATE
 
 
-def saved(name: str, module: ModuleType) -> Iterator[Saved]:
-    yield Saved(name, module)
-    for key, value in attributes(module).items():
-        if isinstance(value, type) and value.__module__ == name:
-            yield Saved(f"{name}.{key}", value)
+_saved: dict[tuple[str, ModuleType], list[Saved]] = {}
+
+
+def saved(name: str, module: ModuleType) -> list[Saved]:
+    """The present state of the module and of its classes. Most files can reuse the last copy."""
+    states = _saved.get((name, module))
+    if not states or not all(state.is_current() for state in states):
+        states = _saved[name, module] = [Saved(name, module)] + [
+            Saved(f"{name}.{key}", value)
+            for key, value in attributes(module).items()
+            if isinstance(value, type) and value.__module__ == name
+        ]
+    return states
 
 
 def still_running(earlier: Collection[threading.Thread]) -> list[threading.Thread]:
@@ -140,7 +159,7 @@ def no_leaks(checked: Collection[str]) -> Iterator[None]:
     with own_threads() as leaks:
         yield
     for module, state in states:
-        changed = state.restore()
+        changed = [] if state.is_current() else state.restore()
         if module in checked:
             leaks += changed
     signal.signal(signal.SIGTERM, handler)  # some commands of raftctl set it for their process

@@ -37,6 +37,21 @@ def test_each_leak_is_named_and_undone(monkeypatch):
     assert signal.getsignal(signal.SIGTERM) is not print
 
 
+def test_a_file_is_compared_with_the_state_at_its_own_start(monkeypatch):
+    module = ModuleType("raft.leaky")
+    exec(SOURCE, vars(module))
+    monkeypatch.setattr(isolation, "product_modules", lambda: {module.__name__: module})
+    with isolation.no_leaks([module.__name__]):
+        pass
+    module.Node.count = 5
+
+    with pytest.raises(AssertionError) as raised, isolation.no_leaks([module.__name__]):
+        module.waiting = []
+
+    assert "behind: raft.leaky.waiting\n" in f"{raised.value}\n"
+    assert module.Node.count == 5
+
+
 def test_an_exception_in_a_thread_fails_only_the_file_that_started_it(monkeypatch):
     passed_on = []
     monkeypatch.setattr(threading, "excepthook", passed_on.append)
