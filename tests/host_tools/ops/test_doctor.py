@@ -386,7 +386,7 @@ def test_the_worst_comes_first() -> None:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, unlinked: None) -> Path:
     """The working directory, on a desk with three boards whose nodes run."""
     monkeypatch.chdir(tmp_path)
     boards = [healthy(node) for node in NODES]
