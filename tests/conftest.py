@@ -14,7 +14,7 @@ from xdist.scheduler import LoadScopeScheduling
 
 from host_tools.config import free_ports
 from host_tools.micropython import Interpreter
-from tests.support import durations, isolation, own_network, sample, tiers
+from tests.support import budget, durations, isolation, own_network, sample, tiers
 from tests.support.interpreter import claimed, portable
 from tests.support.needs import how_to_install, is_ci
 
@@ -59,17 +59,35 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addoption("--sample", action="store_true", help="only the tests that CI runs")
     parser.addoption("--record", type=Path, help="write each test's duration to this file")
+    parser.addoption("--budget", type=float, help="in standard seconds (tests/support/budget.py)")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """The quick tier imports no slow module. That is faster, and needs fewer packages."""
+    is_test_file = collection_path.match("test_*.py")
+    if is_test_file and tiers.is_quick_run(config) and tiers.has_no_quick_test(collection_path):
+        return True
+    return None
 
 
 @pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the portable modules' marker
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    slow_files = {file for file in {item.path for item in items} if portable.is_slow(file)}
     for item in items:
-        if item.path in slow_files:
+        if tiers.is_slow_without_marker(item):
             item.add_marker(tiers.SLOW)
     all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
     tiers.select(config, items, all_but_first)
     items.sort(key=lambda item: not item.nodeid.startswith(LONGEST_FILE))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Importing the tests leaves little garbage, and looking for it is slow."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.enable()
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
@@ -84,10 +102,14 @@ def pytest_configure(config: pytest.Config) -> None:
     # Linked firmware is cached for all tests, and not in the user's own cache.
     os.environ["XDG_CACHE_HOME"] = str(config.rootpath / ".tools" / "cache")
     config.pluginmanager.register(durations.Meter())
+    if config.getoption("budget"):
+        config.pluginmanager.register(budget.Speedometer())
     if not hasattr(config, "workerinput"):  # workers of xdist are started in the same network
         config.pluginmanager.register(own_network.Guard())
         if file := config.getoption("record"):
             config.pluginmanager.register(durations.Recorder(file))
+        if seconds := config.getoption("budget"):
+            config.pluginmanager.register(budget.Budget(seconds, is_enforced=is_ci()))
         return
     # The allocator repeats no port within a process, and each worker gets a range of its own.
     ports = free_ports.port_range()
@@ -129,8 +151,14 @@ def pytest_xdist_auto_num_workers() -> Generator[None, int, int]:
     return 2 * cores
 
 
+def missing(config: pytest.Config) -> dict[str, str]:
+    """Why each interpreter is missing that this run would have used."""
+    unused = claimed.NAMES if tiers.is_quick_run(config) else ()
+    return {name: why for name, why in portable.machine_survey()[1].items() if name not in unused}
+
+
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    if is_ci() and portable.machine_survey()[1] and session.exitstatus == pytest.ExitCode.OK:
+    if is_ci() and missing(session.config) and session.exitstatus == pytest.ExitCode.OK:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
@@ -147,7 +175,7 @@ def pytest_terminal_summary(
     )
     terminalreporter.ensure_newline()
     terminalreporter.write_line(ran_line(ran, portable.interpreters()))
-    for name, reason in portable.machine_survey()[1].items():
+    for name, reason in missing(config).items():
         terminalreporter.write_line(missing_line(name, reason), red=True, bold=True)
 
 

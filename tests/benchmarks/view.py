@@ -18,7 +18,6 @@ import pytest
 
 from host_tools.client import Client
 from host_tools.local.load import Load
-from tests.host_tools.web.browser import Browser, opened
 from tests.host_tools.web.viewed import started
 
 NODES = 9
@@ -65,7 +64,7 @@ def count(writers: list[Writer]) -> int:
 class Look:
     """What there is to see of the server with that process id, and of its page, at one time."""
 
-    def __init__(self, process: int, browser: Browser) -> None:
+    def __init__(self, process: int, browser) -> None:
         fields = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
         self.at = time.monotonic()
         self.cpu_s = sum(map(int, fields[11:13])) / os.sysconf("SC_CLK_TCK")
@@ -91,6 +90,8 @@ def measure(seconds: int = SECONDS) -> dict[str, float]:
 
 
 def _measure(seconds: int) -> dict[str, float]:
+    from tests.host_tools.web.browser import opened  # `make test` doesn't install Selenium.
+
     with tempfile.TemporaryDirectory(prefix="raft-bench-") as name, opened() as browser:
         folder = Path(name)
         options = ("--nodes", str(NODES), "--slow", "1")

@@ -21,19 +21,19 @@ def cpu_s() -> float:
 
 
 class Meter:
-    """A plugin for the process that runs the tests: it adds `cpu_s` to each report."""
+    """A plugin for the process that runs the tests: it adds `cpu_s` to each test's last report."""
 
     def __init__(self) -> None:
-        self._last_s = 0.0
+        self._start_s = 0.0
 
     def pytest_runtest_logstart(self) -> None:
-        self._last_s = cpu_s()
+        self._start_s = cpu_s()
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
-        before_s, self._last_s = self._last_s, cpu_s()
-        report.cpu_s = self._last_s - before_s
+        if report.when == "teardown":
+            report.cpu_s = cpu_s() - self._start_s
         return report
 
 
@@ -50,7 +50,7 @@ class Recorder:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         test = report.nodeid
         self._seconds[test] += report.duration
-        self._cpu_s[test] += getattr(report, "cpu_s", 0.0)  # a crashed worker reports none
+        self._cpu_s[test] += getattr(report, "cpu_s", 0.0)
         if report.when == "teardown":
             with self._file.open("a", encoding="utf-8") as file:
                 file.write(f"{self._seconds[test]:.2f}\t{self._cpu_s[test]:.2f}\t{test}\n")

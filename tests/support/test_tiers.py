@@ -8,12 +8,12 @@ import sys
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-from tests.support.tiers import KEPT, QUICK, is_named
+from tests.support.tiers import KEPT, is_quick_run
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
     "apps": "tests/firmware/api/test_apps.py",
-    "board.memory": "tests/boards/on_boards/test_deploy.py",
+    "board.memory": "tests/boards/on_boards/test_makefile.py",
     "board.ota": "tests/boards/on_boards/test_updates.py",
     "board.storage": "tests/firmware/board/test_identity_memory.py",
     "examples": "tests/firmware/consensus/test_alone.py",
@@ -59,9 +59,7 @@ def imported_packages(file, packages):
 
 def test_every_source_package_has_a_quick_test(request):
     config, packages = request.config, source_packages()
-    if config.getoption("tier") == QUICK and not (
-        is_named(config) or config.getoption("lf", False)
-    ):
+    if is_quick_run(config) and not config.getoption("lf", False):
         quick = {item.nodeid for item in request.session.items}
     else:
         quick = collected("--tier", "quick")
@@ -79,3 +77,10 @@ def test_each_name_in_sample_toml_is_that_of_a_test():
     tests |= {test.partition("[")[0] for test in tests}
 
     assert {f"{file}::{name}" for file, names in KEPT.items() for name in names} - tests == set()
+
+
+@pytest.mark.slow
+def test_the_quick_tier_imports_every_module_that_has_a_quick_test():
+    quick, slow = collected("--tier", "quick"), collected("--tier", "slow")
+
+    assert quick.isdisjoint(slow) and quick | slow == collected()

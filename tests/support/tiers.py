@@ -1,19 +1,22 @@
 """Divides the tests into the quick ones, which `make test` runs, and the slow ones.
 
 A test is quick unless it is marked `slow`; the marker `quick` exempts one test of a slow module.
-Repetitions under any MicroPython but the first are slow. `--tier` selects one of the two tiers, but
-a slow test still runs if the command line names it by a path or by `-k`.
+The marker `slow_variants` leaves only the first case of a parametrized test quick. Repetitions
+under any MicroPython but the first are slow. `--tier` selects one of the two tiers, but a slow test
+still runs if the command line names it by a path or by `-k`.
 
 `--sample`, which `.ci/run` uses, shortens the slow tier. It keeps the tests that sample.toml
 selects, a part of the repetitions under further interpreters, and some random seeds (sample.py).
 """
 
+import re
 import tomllib
 from pathlib import Path
 from zlib import crc32
 
 import pytest
 
+from tests.support.interpreter import portable
 from tests.support.interpreter.portable import LINKED, PortableFile
 
 QUICK, SLOW, ALL = "quick", "slow", "all"
@@ -22,6 +25,7 @@ LAST_RELEASE = "a132bb72"  # The sample has every case with this commit in its I
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
+SLOW_MODULE = re.compile(r"^pytestmark = (\[\s*)?pytest\.mark\.slow\b", re.MULTILINE)
 SELECTION = Path(__file__).with_name("sample.toml")
 # For each file that sample.toml lists, the names of the slow tests that the sample keeps
 KEPT = {
@@ -29,6 +33,21 @@ KEPT = {
     for folder, files in tomllib.loads(SELECTION.read_text(encoding="utf-8")).items()
     for file, names in files.items()
 }
+
+
+def has_no_quick_test(file: Path) -> bool:
+    """Whether the module's text marks all of it as slow, so that it needn't be imported."""
+    text = file.read_text(encoding="utf-8")
+    is_slow = portable.is_slow(file) or SLOW_MODULE.search(text)
+    return bool(is_slow) and f"mark.{QUICK}" not in text
+
+
+def is_slow_without_marker(item: pytest.Item) -> bool:
+    """Whether it is a further variant, or its portable module declares it as slow."""
+    if item.get_closest_marker("slow_variants"):
+        return any(item.callspec.indices.values())
+    name = item.name.partition("[")[0]
+    return portable.is_slow(item.path) or name in portable.slow_tests(item.path)
 
 
 def is_marked_slow(item: pytest.Item) -> bool:
@@ -49,7 +68,7 @@ def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
     if isinstance(item.parent, PortableFile) and not file.startswith(ALWAYS):
         for turn, name in enumerate(others):
             if name != LINKED and item.nodeid.endswith(f"[{name}]"):
-                return not is_marked_slow(item) and crc32(file.encode()) % SAMPLED == turn
+                return not portable.is_slow(item.path) and crc32(file.encode()) % SAMPLED == turn
     return True
 
 
@@ -58,10 +77,15 @@ def is_named(config: pytest.Config) -> bool:
     return config.args_source == pytest.Config.ArgsSource.ARGS or bool(config.getoption("keyword"))
 
 
+def is_quick_run(config: pytest.Config) -> bool:
+    """Whether this run selects the quick tier, as `make test` does unless it is given names."""
+    return config.getoption("tier") == QUICK and not is_named(config)
+
+
 def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, ...]) -> None:
     """Remove the unwanted tests from `items`. `others` names all MicroPythons but the first."""
     tier = config.getoption("tier")
-    if tier == QUICK and is_named(config):
+    if tier == QUICK and not is_quick_run(config):
         tier = ALL
     kept, left_out = [], []
     for item in items:

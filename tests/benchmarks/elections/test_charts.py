@@ -9,6 +9,8 @@ pytest.importorskip("matplotlib", reason="needs matplotlib: `make .venv/proof` i
 from tests.benchmarks.elections.charts import Chart, curve
 from tests.benchmarks.elections.paper import PAPER
 
+pytestmark = pytest.mark.slow  # as is installing matplotlib
+
 
 def test_a_curve_is_thinned_but_for_its_tail() -> None:
     xs, ys = curve([float(n) for n in range(1000, 0, -1)])

@@ -124,13 +124,16 @@ def test_values_and_json_stay_as_they_are(monkeypatch, capsys, target, arguments
     assert capsys.readouterr().out == "`raftctl up` --port\n"
 
 
-def test_the_cores_tests_install_only_a_part_of_the_test_tools(tmp_path):
+def test_the_quick_tests_and_the_cores_install_only_a_part_of_the_test_tools(tmp_path):
     settings = tomllib.loads((FIRMWARE.parent / "pyproject.toml").read_text(encoding="utf-8"))
     project = settings["project"]
-    everything = {*project["dependencies"], *project["optional-dependencies"]["dev"]}
+    core, quick = (set(settings["dependency-groups"][name]) for name in ("core", "quick"))
+    runtime, dev = set(project["dependencies"]), set(project["optional-dependencies"]["dev"])
 
-    assert set(settings["dependency-groups"]["core"]) < everything
+    assert core < runtime | quick < runtime | dev
     assert "--editable" not in made("-n", "test-core", f"VENV={tmp_path}")
+    assert "[dev]" not in made("-n", "test", f"VENV={tmp_path}")
+    assert "[dev]" in made("-n", "test", "ARGS=tests/host_tools/web", f"VENV={tmp_path}")
 
 
 def test_a_variable_that_a_target_cannot_use_gets_a_warning():

@@ -11,7 +11,8 @@ One more item, `test_rule[linked]`, runs the test as a part of what boards get: 
 the firmware (linked.py). `LINKED = False` says that this can't be, for the module changes globals
 of others or uses modules as objects.
 
-`SLOW = True` stands for the marker `slow`, since a portable module can't import pytest.
+`SLOW = True` stands for the marker `slow`, since a portable module can't import pytest. To mark
+only some of its tests, `SLOW_TESTS` is a tuple of their names.
 A module that takes long may also say `NEWEST = False`, and does without the newest MicroPython; or
 `ONLY = "micropython-oldest"`, and of all MicroPythons it runs in that one.
 """
@@ -22,6 +23,7 @@ import linecache
 import re
 import subprocess
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from importlib.util import find_spec
 from pathlib import Path
@@ -54,12 +56,9 @@ class PortableFile(pytest.File):
     """One portable module, for all MicroPython interpreters."""
 
     def collect(self) -> Iterator["PortableItem"]:
-        tree = parse(self.path)
-        tests = [
-            node
-            for node in tree.body
-            if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")
-        ]
+        tests, said = outline(self.path)
+        if unknown := set(said.get("SLOW_TESTS", ())) - {test.name for test in tests}:
+            raise self.CollectError(f"{self.path.name}: SLOW_TESTS names no test: {min(unknown)}")
         for test in tests:
             if test.args.args or test.decorator_list:
                 raise self.CollectError(
@@ -67,7 +66,6 @@ class PortableFile(pytest.File):
                     f"and no decorators: {test.name}"
                 )
         module_name = ".".join(self.path.relative_to(ROOT).with_suffix("").parts)
-        said = constants(tree)
         timeout_s = said.get("TIMEOUT_S", TIMEOUT_S)
         for interpreter in interpreters():
             if interpreter.name == LINKED and not said.get("LINKED", True):
@@ -159,34 +157,38 @@ def interpreters() -> list[Interpreter]:
     return found + [replace(interpreter, name=LINKED) for interpreter in see_all_files[:1]]
 
 
-def parse(path: Path) -> ast.Module:
-    return ast.parse(path.read_text(encoding="utf-8"), str(path))
-
-
-def constants(tree: ast.Module) -> dict[str, Any]:
-    """Values of the module's plain constants."""
-    return {
-        node.targets[0].id: node.value.value
-        for node in tree.body
-        if isinstance(node, ast.Assign)
-        and isinstance(node.targets[0], ast.Name)
-        and isinstance(node.value, ast.Constant)
-    }
+@functools.cache
+def outline(path: Path) -> tuple[list[ast.FunctionDef], dict[str, Any]]:
+    """The module's tests, without their bodies, and the values of its plain constants."""
+    tests, constants = [], {}
+    for node in ast.parse(path.read_text(encoding="utf-8"), str(path)).body:
+        if isinstance(node, ast.FunctionDef) and node.name.startswith("test_"):
+            node.body.clear()
+            tests.append(node)
+        elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
+            with suppress(ValueError, TypeError):
+                constants[node.targets[0].id] = ast.literal_eval(node.value)
+    return tests, constants
 
 
 def is_portable(path: Path) -> bool:
-    return _declares(path, "PORTABLE")
+    return _constant(path, "PORTABLE") is True
 
 
 def is_slow(path: Path) -> bool:
-    return _declares(path, "SLOW")
+    return _constant(path, "SLOW") is True
 
 
-def _declares(path: Path, name: str) -> bool:
-    try:
-        return name.encode() in path.read_bytes() and constants(parse(path)).get(name) is True
-    except SyntaxError:
-        return False  # pytest's own collector reports it
+def slow_tests(path: Path) -> tuple[str, ...]:
+    return _constant(path, "SLOW_TESTS") or ()
+
+
+@functools.cache
+def _constant(path: Path, name: str) -> Any:
+    with suppress(SyntaxError):  # pytest's own collector reports it
+        if f"\n{name} =".encode() in b"\n" + path.read_bytes():
+            return outline(path)[1].get(name)
+    return None
 
 
 def run_tests(
