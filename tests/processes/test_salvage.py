@@ -39,6 +39,7 @@ def test_the_only_node_is_salvaged_into_a_new_cluster(tmp_path):
         assert values_of(nodes.client) == AWKWARD
 
 
+@pytest.mark.slow
 def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
     with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
         nodes.run(1)
@@ -53,6 +54,7 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
         assert "the latest writes may be missing" in report
 
 
+@pytest.mark.slow
 def test_the_only_node_repairs_a_flipped_bit(tmp_path):
     with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
         nodes.run(1)

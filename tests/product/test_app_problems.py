@@ -60,6 +60,7 @@ def test_a_failing_job_is_not_also_a_failing_task(tmp_path):
         assert problems(pump) == [("job heat", "failed")]
 
 
+@pytest.mark.slow
 def test_an_exclusive_job_needs_its_time_of_day_and_may_be_paused(tmp_path):
     with running(tmp_path, LIGHT, 1) as pump:
         assert problems(pump, 8) == [("the time of day", "no_time")]
@@ -118,6 +119,7 @@ MANY = """
 """
 
 
+@pytest.mark.slow
 def test_long_statuses_reach_the_host_and_other_boards_whole(tmp_path):
     with Project(projects.make(tmp_path, MANY, 2, more=projects.CLIENT), check=False) as project:
         first, _, client = project.boards.values()
@@ -139,6 +141,7 @@ def test_an_app_that_dies_at_its_start_is_a_problem_on_nodes_and_client_boards(t
         assert [type_ for _, type_ in project.health()["problems"]] == ["app_failed"] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("role", "spare"), [("read", 0), ("write", 1)])
 def test_a_sensor_is_a_spare_only_if_its_board_may_write(tmp_path, role, spare):
     app = 'node.reading("air", max_age_s=20, measure=(lambda: 5) if node.id in (1, 21) else None)'
@@ -150,6 +153,7 @@ def test_a_sensor_is_a_spare_only_if_its_board_may_write(tmp_path, role, spare):
         assert (found["problems"], found["spare"]) == ([], spare)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(("sample", "problem"), [(35, "differs"), (None, "silent")])
 def test_a_faulty_sensor_is_named_even_if_its_board_may_only_read(tmp_path, sample, problem):
     app = f"""
@@ -162,6 +166,7 @@ def test_a_faulty_sensor_is_named_even_if_its_board_may_only_read(tmp_path, samp
         assert project.health()["problems"] == [("sensor air on client 21", problem)]
 
 
+@pytest.mark.slow
 def test_a_sensor_that_only_the_leader_reads_is_not_missed_on_a_former_leader(tmp_path):
     app = """
         air = node.reading("air", max_age_s=20)

@@ -28,6 +28,7 @@ STARTS = """
 """
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("program", "subject"),
     [
@@ -111,6 +112,7 @@ def test_a_task_that_ends_with_its_run_is_no_problem(tmp_path):
         assert problems(pump) == []
 
 
+@pytest.mark.slow
 def test_a_board_that_rolls_back_is_a_problem_only_if_it_is_left_behind(tmp_path):
     with running(tmp_path, "") as pump:
         first, second, _ = pump.boards

@@ -28,6 +28,7 @@ def lose(board, type_):
     board.node._send_one = lambda m: m.kind == type_ or send(m)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", range(3))
 def test_a_vote_is_printed_after_it_is_stored_and_sent(tmp_path, seed):
     with running(tmp_path, "", seed=seed) as pump:

@@ -50,6 +50,7 @@ def test_added_voters_with_empty_logs_count_as_empty():
         assert site.client.get("mode") == b"kept"
 
 
+@pytest.mark.slow
 def test_untrusted_and_empty_voters_count_together():
     with site_of() as site:
         site.join(1, 2, 3)
@@ -67,6 +68,7 @@ def test_untrusted_and_empty_voters_count_together():
         site.join(1, 2, 3)
 
 
+@pytest.mark.slow
 def test_a_log_that_only_a_learner_has_is_salvaged():
     with site_of(2, joining=(2,)) as site:
         site.join(1)
@@ -80,6 +82,7 @@ def test_a_log_that_only_a_learner_has_is_salvaged():
         assert b"mode" in salvaged_keys(site, 2)
 
 
+@pytest.mark.slow
 def test_an_absent_voter_is_named_before_a_foreign_one():
     with site_of() as site:
         begin_afresh(site)
@@ -104,6 +107,7 @@ def test_two_foundings_that_both_lead_are_reported_as_urgent():
         assert "two foundings take writes now" in site.report()[1]
 
 
+@pytest.mark.slow
 def test_a_foreign_node_serves_no_stale_read_while_the_cluster_has_lost_its_leader():
     with site_of() as site:
         begin_afresh(site)

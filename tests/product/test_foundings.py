@@ -59,6 +59,7 @@ def test_an_old_log_makes_no_majority_and_keeps_its_data(site):
     assert site.client.get("mode") == b"first try"
 
 
+@pytest.mark.slow
 def test_the_id_outlasts_snapshots(site):
     site.join(1, 2, 3)
     before = site.boards[3].node.store.founding[:4]
@@ -110,6 +111,7 @@ def test_an_erased_founder_gets_no_vote_from_a_founder_that_never_got_an_entry(s
     assert site.report()[0] == [("node 1", "foreign")]
 
 
+@pytest.mark.slow
 def test_recover_keeps_its_survivors_and_refuses_the_others():
     with site_of(5) as site:
         site.join(1, 2, 3, 4, 5)
@@ -126,6 +128,7 @@ def test_recover_keeps_its_survivors_and_refuses_the_others():
         assert site.client.get("mode") == b"recovered"
 
 
+@pytest.mark.slow
 def test_a_survivor_that_misses_its_recovery_joins_later():
     with site_of(5) as site:
         site.join(1, 2, 3, 4, 5)
@@ -148,6 +151,7 @@ def grow(site):
     return first
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("join_ms", [300, 3000, 10_000])
 def test_an_erased_founder_of_a_grown_cluster_only_joins(join_ms):
     with site_of(3, joining=(2, 3)) as site:
@@ -165,6 +169,7 @@ def test_an_erased_founder_of_a_grown_cluster_only_joins(join_ms):
         assert site.client.get("mode", 1) == b"kept"
 
 
+@pytest.mark.slow
 def test_a_grown_cluster_starts_afresh_only_with_the_word_of_every_voter():
     with site_of(3, joining=(2, 3)) as site:
         grow(site)
@@ -176,6 +181,7 @@ def test_a_grown_cluster_starts_afresh_only_with_the_word_of_every_voter():
         site.until(lambda: all(map(site.votes, site.boards)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("left", [(1,), (1, 2), (2, 3)], ids=str)
 def test_empty_nodes_start_afresh_once_the_lost_ones_are_not_listed(left):
     with site_of(3, joining=(2, 3)) as site:
@@ -220,6 +226,7 @@ def test_an_erased_founder_gets_no_vote_if_one_of_the_majority_has_met_it():
         assert ("node 4", "empty") in site.report()[0] and not site.votes(2)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("erased", [1, 2])
 def test_a_pair_goes_on_after_one_was_erased(erased):
     with site_of(2) as site:
@@ -245,6 +252,7 @@ def test_an_erased_lone_founder_is_not_taken_for_the_cluster():
         assert problems == [("node 2", "foreign")] and "raftctl erase" not in advice
 
 
+@pytest.mark.slow
 def test_another_founding_that_the_host_does_not_ask_is_named_while_it_runs():
     def problems_after(seconds):
         site.simulation.run(seconds)

@@ -16,6 +16,7 @@ REPLAY = "python -m tests.product --generated --seed %d --trace"
 ZONES = {4: 25, 5: 25, 13: 25}
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_a_few_seeds_pass(seed):
     result = simulate(seed)

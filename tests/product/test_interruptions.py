@@ -62,6 +62,7 @@ def test_a_restarted_board_shows_no_earlier_value_with_or_without_a_leader(tmp_p
         assert "sees horn 1" not in alone.lines
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("fault", ["router", "holder", "all"])
 def test_an_interruption_does_not_restart_max_on_s(tmp_path, fault):
     with project_of(tmp_path, PUMPING % (False, 3600)) as project:
@@ -83,6 +84,7 @@ def test_an_interruption_does_not_restart_max_on_s(tmp_path, fault):
         assert has_overrun(project) and not project.driving(26)
 
 
+@pytest.mark.slow
 def test_the_apps_own_off_restarts_max_on_s_for_the_next_board(tmp_path):
     with project_of(tmp_path, PUMPING % (True, 36)) as project:
         drivers = {board for _ in range(24) for board in project.run(5) or project.driving(26)}
@@ -90,6 +92,7 @@ def test_the_apps_own_off_restarts_max_on_s_for_the_next_board(tmp_path):
         assert len(drivers) == 3 and not has_overrun(project)
 
 
+@pytest.mark.slow
 def test_a_turn_that_leaves_the_output_off_ends_the_count(tmp_path):
     program = """
 pump, low = node.output(26, lock="top", max_on_s=20), node.setting("low", 1)

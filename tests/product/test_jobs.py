@@ -27,6 +27,7 @@ def summary(pump):
     return str(line)
 
 
+@pytest.mark.slow_variants
 @BOARDS
 @pytest.mark.parametrize("start", ['node.exclusive("pump")(water)', "node.task(by_hand)"])
 def test_a_job_that_fails_on_all_boards_pauses_ever_longer(tmp_path, nodes, has_client, start):
@@ -53,6 +54,7 @@ def test_a_job_that_fails_on_all_boards_pauses_ever_longer(tmp_path, nodes, has_
         assert summary(pump).count("no display") == count
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", ["OSError", "GiveWay"])
 def test_boards_with_broken_sensors_give_way_to_the_healthy_one_and_come_back(tmp_path, error):
     program = f"""
@@ -107,6 +109,7 @@ def test_an_active_low_relay_is_on_at_the_low_level_and_opens_at_a_reset(tmp_pat
         assert [level for _, pin, level in board.pins.changes if pin == RELAY] == [1, 0, 1, 0, 1]
 
 
+@pytest.mark.slow
 @BOARDS
 def test_a_lock_object_serves_several_tasks_again_and_again(tmp_path, nodes, has_client):
     program = """
@@ -134,6 +137,7 @@ def test_a_lock_object_serves_several_tasks_again_and_again(tmp_path, nodes, has
         assert len(periods(pump)) > 10 and not said(pump, " failure ")
 
 
+@pytest.mark.slow
 def test_a_task_that_is_cancelled_while_it_asks_leaves_no_lock_behind(tmp_path):
     program = """
     async def take():
@@ -194,6 +198,7 @@ async def meddle():
         assert len(periods(pump)) == 1
 
 
+@pytest.mark.slow
 def test_boards_that_wait_let_the_holder_of_a_deleted_lock_finish(tmp_path):
     with running(tmp_path, STEADY, has_client=True) as pump:
         holder = settled_holder(pump)
@@ -220,6 +225,7 @@ def test_a_renamed_lock_is_held_under_both_names_until_the_next_deployment(tmp_p
             assert (b" " in client.get("pump")) == is_held_twice
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("holder", [1, 11])
 def test_renewals_do_not_wait_behind_writes_that_get_nowhere(tmp_path, holder):
     program = f"""
@@ -244,6 +250,7 @@ def test_renewals_do_not_wait_behind_writes_that_get_nowhere(tmp_path, holder):
         assert len(periods(pump)) == 1 and pump.holder()
 
 
+@pytest.mark.slow
 @BOARDS
 @pytest.mark.parametrize("wait", ["await asyncio.sleep(1)", "time.sleep(1)"])
 def test_max_on_s_ends_a_job_that_never_switches_off(tmp_path, nodes, has_client, wait):
@@ -263,6 +270,7 @@ def test_max_on_s_ends_a_job_that_never_switches_off(tmp_path, nodes, has_client
         assert "pin 26 was on for longer than max_on_s" in summary(pump)
 
 
+@pytest.mark.slow
 def test_min_off_s_holds_on_one_board_across_boards_and_through_a_blackout(tmp_path):
     program = """
     @node.exclusive("pump")

@@ -118,6 +118,7 @@ def test_no_rare_code_stays_after_a_takeover_an_outage_and_a_status(project):
     assert [code_in_use(board) for board in boards] == [set()] * 3
 
 
+@pytest.mark.slow
 def test_code_that_runs_at_each_tick_is_loaded_once(project, monkeypatch):
     unloaded, forget = [], Boot._forget
     for board in project._simulation.boards.values():
@@ -134,6 +135,7 @@ def test_code_that_runs_at_each_tick_is_loaded_once(project, monkeypatch):
     project.wait_for(lambda: unloaded.count("reaper") == 3)
 
 
+@pytest.mark.slow
 def test_the_import_for_a_resumed_run_is_not_reported_as_the_apps_blocking(project):
     boards, loaded = project._simulation.boards.values(), []
     for board in boards:

@@ -73,6 +73,7 @@ def test_it_concerns_only_its_own_schedules_and_leaves_their_pauses(tmp_path):
         assert [job.name for job in client.jobs() if job.is_schedule and job.skips_next] == ["beds"]
 
 
+@pytest.mark.slow
 def test_requests_are_refused_exactly_while_it_lasts(tmp_path):
     with zones(tmp_path) as (pump, client):
         for seconds in 0, 0.3, 0.7, 1.2:

@@ -46,6 +46,7 @@ def losses(pump):
     return [parse(line[line.index("[raft]") :]).facts for line in said(pump, " lock_lost ")]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("app", APPS)
 def test_an_outage_gives_one_event_for_the_lock_that_has_lapsed(tmp_path, app):
     program, locks = APPS[app]

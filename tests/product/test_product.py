@@ -20,9 +20,8 @@ REPLAY = "python -m tests.product --seed %d --trace"
 result_of = cache(simulate)  # All tests of a file run in one process.
 
 
-@pytest.mark.parametrize(
-    "seed", [1, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in SEEDS[2:6])]
-)
+@pytest.mark.slow_variants
+@pytest.mark.parametrize("seed", [2, 1, *SEEDS[2:6]])  # The first is a short one.
 def test_a_few_seeds_pass(seed):
     result = result_of(seed)
 

@@ -16,6 +16,7 @@ def ms_until_successor(pump, holder):
     return pump.simulation.now - began
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_a_few_seeds_pass(seed):
     result = simulate(seed)
@@ -147,6 +148,7 @@ def test_a_version_that_fails_on_trial_gives_its_locks_back(tmp_path):
         assert board.node.about["gone_back"]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("safe", [0, 1])
 @pytest.mark.parametrize("call, resets", [("time.sleep(6)", 0), ("probe.hang(30)", 1)])
 def test_a_job_that_blocks_is_overruled_by_the_timer_or_else_the_watchdog(
@@ -221,6 +223,7 @@ def test_an_inner_lock_lets_the_cancellation_of_an_outer_one_pass(tmp_path):
         assert not said(pump, "caught")
 
 
+@pytest.mark.slow
 def test_a_job_that_swallows_cancellation_ends_with_its_board(tmp_path):
     program = """
     @node.exclusive("job", ttl_s=4)

@@ -50,6 +50,7 @@ def test_a_sensor_that_blocks_does_not_prolong_the_wait(tmp_path):
         assert first_run(pump, 32) == "None"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("board", [1, 11])
 @pytest.mark.parametrize("bad", ["1 / 0", "1e10", "'wet'"])
 def test_a_run_does_not_wait_for_a_sensor_that_fails(tmp_path, board, bad):
@@ -58,6 +59,7 @@ def test_a_run_does_not_wait_for_a_sensor_that_fails(tmp_path, board, bad):
         assert first_run(pump, 35) == "None"
 
 
+@pytest.mark.slow
 def test_a_run_does_not_wait_for_a_sensor_that_was_dead_before_the_outage(tmp_path):
     program = app(DAILY, "5 if now_s < -90 else None", 60)
     with running(tmp_path, program, 1, date=SIX - 110) as pump:
@@ -67,6 +69,7 @@ def test_a_run_does_not_wait_for_a_sensor_that_was_dead_before_the_outage(tmp_pa
         assert first_run(pump, 20) == "None"
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(("broken", "seen", "within_s"), [("probe", "None", 25), ("mqtt", "5", 50)])
 def test_only_exceptions_of_the_task_that_reports_end_the_wait(tmp_path, broken, seen, within_s):
     program = f"""
@@ -99,6 +102,7 @@ def test_only_exceptions_of_the_task_that_reports_end_the_wait(tmp_path, broken,
         assert first_run(pump, within_s) == seen
 
 
+@pytest.mark.slow
 def test_a_run_waits_again_for_a_sensor_that_has_recovered(tmp_path):
     program = app(DAILY, "5 if now_s > -30 and up_s > 35 else None", 60)
     with running(tmp_path, program, 1, date=SIX - 110) as pump:
@@ -108,6 +112,7 @@ def test_a_run_waits_again_for_a_sensor_that_has_recovered(tmp_path):
         assert first_run(pump, 50) == "5"
 
 
+@pytest.mark.slow
 def test_a_run_waits_for_the_spare_if_the_source_has_died_in_the_outage(tmp_path):
     sample = "5 // (now_s < -5) if node.id == 1 else 6 if up_s > 18 else None"
     with running(tmp_path, app(DAILY, sample), 1, True, date=SIX - 40) as pump:
@@ -117,6 +122,7 @@ def test_a_run_waits_for_the_spare_if_the_source_has_died_in_the_outage(tmp_path
         assert first_run(pump, 35) == "6"
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("arguments", "runs"),
     [
@@ -154,6 +160,7 @@ def test_a_waiting_run_keeps_nobody_from_a_shared_lock(tmp_path):
         until(pump, lambda: said(pump, "the urgent run starts"), 40)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(("sample", "seen"), [("5 if up_s > 25 else None", "5"), ("None", "None")])
 def test_an_interrupted_run_waits_but_is_resumed_in_time(tmp_path, sample, seen):
     program = app(
@@ -167,6 +174,7 @@ def test_an_interrupted_run_waits_but_is_resumed_in_time(tmp_path, sample, seen)
         assert said(pump, "it sees")[1].endswith(seen)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(("warm_up_s", "seen"), [(15, "5"), (99, "None")])
 def test_an_interrupted_run_waits_for_half_of_the_time_that_is_left(tmp_path, warm_up_s, seen):
     job = 'schedule("pump", at="6:00, 6:02", resume=True)'

@@ -64,6 +64,7 @@ def test_a_full_store_keeps_the_room_of_a_stale_value(tmp_path, monkeypatch):
         assert live(pump, 3, 1)[-1]
 
 
+@pytest.mark.slow
 def test_a_node_deletes_no_value_that_is_current_by_its_sources_declaration(tmp_path):
     app = 'node.air = node.reading("air", max_age_s=20 if node.id == 1 else 300)'
     with running(tmp_path, app, 1, True) as pump:
@@ -75,6 +76,7 @@ def test_a_node_deletes_no_value_that_is_current_by_its_sources_declaration(tmp_
         assert values(pump) == [None, 7]
 
 
+@pytest.mark.slow
 def test_no_board_takes_an_old_value_for_a_current_one(tmp_path):
     with running(tmp_path, PROGRAM, 3, True) as pump:
         live(pump, 15, 1)
@@ -100,6 +102,7 @@ def test_a_restarted_board_soon_has_a_value_that_is_rarely_reported(tmp_path):
         assert values(pump) == [-2, -2]
 
 
+@pytest.mark.slow
 def test_a_second_sensor_takes_over_from_a_failed_one_but_never_with_an_older_value(tmp_path):
     with running(tmp_path, 'node.air = node.reading("air", max_age_s=300)', 1, True) as pump:
         pump.simulation.run(5)
@@ -122,6 +125,7 @@ def test_a_second_sensor_takes_over_from_a_failed_one_but_never_with_an_older_va
         assert values(pump) == [1, 1]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("bad", [-1, 10000, float("nan"), float("inf"), None, "5", [5]])
 def test_a_bad_value_is_not_shared(tmp_path, bad):
     with running(tmp_path, PROGRAM, 1) as pump:
@@ -151,6 +155,7 @@ MEASURING = f"""
 """
 
 
+@pytest.mark.slow
 def test_a_board_reports_the_state_of_its_own_sensor(tmp_path):
     def states_after(seconds):
         pump.simulation.run(seconds)
@@ -209,6 +214,7 @@ IN_A_JOB = """
 """
 
 
+@pytest.mark.slow
 def test_the_source_moves_with_a_job_that_measures_and_an_outage_does_not_stall_it(tmp_path):
     with running(tmp_path, IN_A_JOB, 2) as pump:
         pump.simulation.run(75)

@@ -70,6 +70,7 @@ def test_a_time_that_is_moved_behind_its_run_is_skipped_with_that_reason(tmp_pat
         assert len(periods(pump)) == 1
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("program", [STEADY, watering("every_s=8", 7)], ids=["job", "schedule"])
 def test_an_app_ends_its_own_pause_and_never_the_owners(tmp_path, program):
     with running(tmp_path, program, 1) as pump:
@@ -110,6 +111,7 @@ def test_a_full_store_takes_settings_and_a_pause_that_holds_through_an_outage(tm
         assert call(pump, "unpause_job", "pump") and until(pump, pump.holder, 3)
 
 
+@pytest.mark.slow
 def test_a_long_pause_ends_on_time(tmp_path):
     with running(tmp_path, STEADY, 1) as pump:
         until(pump, pump.holder)
@@ -162,6 +164,7 @@ def test_a_paused_lock_skips_runs_and_refuses_requests_with_that_reason(tmp_path
             assert client.run_job("dose")
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("has_holder", [True, False])
 def test_a_pause_of_a_shared_lock_stops_a_run_even_if_no_holder_sees_it(tmp_path, has_holder):
     program = """
@@ -218,6 +221,7 @@ def test_a_pause_that_is_renewed_starts_again(tmp_path):
         assert len(periods(pump)) == 1 and record(pump).result == "skipped"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "program",
     [STEADY, watering("every_s=9", 60), watering("every_s=9, lock='pump'", 60)],

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.testing import Project
 from tests.support import projects
@@ -27,6 +29,7 @@ def test_the_dose_is_given_once_at_six(tmp_path):
     assert DOSE.count("\n") <= 12
 
 
+@pytest.mark.slow
 def test_the_irrigation_continues_in_the_zone_where_its_board_died(tmp_path):
     with project_of(tmp_path, IRRIGATION) as project:
 
@@ -44,6 +47,7 @@ def test_the_irrigation_continues_in_the_zone_where_its_board_died(tmp_path):
     assert IRRIGATION.count("\n") <= 20
 
 
+@pytest.mark.slow
 def test_two_programs_take_turns_at_one_pump(tmp_path):
     app = PROGRAMS.replace("06:05", "06:00:03").replace("600)", "8)").replace("300)", "4)")
     app = app.replace("max_on_s=1800", "min_off_s=3")

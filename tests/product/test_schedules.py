@@ -59,6 +59,7 @@ def blackout(pump, seconds=1):
         pump.cut_power(board, 1000 * seconds)
 
 
+@pytest.mark.slow_variants
 @BOARDS
 def test_an_interval_is_kept_through_outages_of_the_router(tmp_path, nodes, has_client):
     with running(tmp_path, watering("every_s=50", 5, has_client), nodes, has_client) as pump:
@@ -73,6 +74,7 @@ def test_an_interval_is_kept_through_outages_of_the_router(tmp_path, nodes, has_
         assert 50 <= intervals_s(pump)[0] < 52
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_stalls_and_faults_of_the_chip_repeat_nothing_of_a_run(tmp_path, seed):
     with running(tmp_path, watering("every_s=900, resume=True", 60), seed=seed) as pump:
@@ -93,6 +95,7 @@ def test_a_sleep_that_is_no_number_fails_the_run_and_opens_the_relay(tmp_path, s
         assert said(pump, "run.sleep()_takes_")
 
 
+@pytest.mark.slow
 def test_a_blackout_delays_an_interval_by_at_most_a_minute(tmp_path):
     with running(tmp_path, watering("every_s=150"), 1) as pump:
         pump.simulation.run(135)
@@ -124,6 +127,7 @@ def test_an_interval_follows_its_setting(tmp_path):
         assert intervals_s(pump) == pytest.approx([20.5, 5], abs=0.6)
 
 
+@pytest.mark.slow
 def test_a_run_that_is_cut_is_recorded_and_not_repeated(tmp_path):
     with running(tmp_path, watering("at='6:00'", 30), date=SIX - 10) as pump:
         holder = until(pump, pump.holder)
@@ -136,6 +140,7 @@ def test_a_run_that_is_cut_is_recorded_and_not_repeated(tmp_path):
         assert len(periods(pump)) == 1
 
 
+@pytest.mark.slow
 def test_a_resumed_run_repeats_no_zone_not_even_for_an_instant(tmp_path):
     program = """
     valves = [node.output(25, lock="pump"), relay, node.output(27, lock="pump")]
@@ -159,6 +164,7 @@ def test_a_resumed_run_repeats_no_zone_not_even_for_an_instant(tmp_path):
             assert period.end - period.start == pytest.approx(5000, abs=100)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "late_s, seconds, result", [(3000, 20, "done"), (4000, 20, "cut"), (60, 8, "cut")]
 )
@@ -173,6 +179,7 @@ def test_a_run_is_resumed_within_its_window_if_some_is_left(tmp_path, late_s, se
         assert len(periods(pump)) == 1 + (result == "done")
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "late_s, runs, missed", [(3500, 1, 0), (3700, 0, 1), (40 * 86400 + 60, 1, 40)]
 )
@@ -201,6 +208,7 @@ def test_a_bad_setting_is_reported_and_runs_nothing(tmp_path):
         assert (found.due, found.problem, found.missed, found.number) == (SIX + 12, "", 0, 1)
 
 
+@pytest.mark.slow
 def test_a_run_that_fails_is_not_repeated_and_another_board_does_the_next(tmp_path):
     with running(tmp_path, watering("every_s=15", "2 / (run.number - 1)")) as pump:
         first, second = ended(pump), ended(pump, 2)
@@ -264,6 +272,7 @@ def test_a_record_that_was_overwritten_starts_no_run_early(tmp_path, value):
         assert ended(pump, 2).result == "done" and intervals_s(pump)[0] >= 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["at='6:00'", "every_s=18"])
 def test_recovery_from_a_board_that_missed_a_run_does_not_repeat_it(tmp_path, when):
     with running(tmp_path, watering(when, 1), date=SIX - 20) as pump:

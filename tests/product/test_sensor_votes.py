@@ -32,6 +32,7 @@ def named(boards):
     return [n for n, one in enumerate(boards) if one.node.about["sensors"]["air"] == "differs"]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("samples", "value", "faulty"),
     [
@@ -55,6 +56,7 @@ def test_the_majority_is_used_and_never_blamed(tmp_path, samples, value, faulty)
         assert named(boards) == faulty
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stuck", [0, 1])
 def test_an_outvoted_sensor_is_not_used_until_it_agrees_again(tmp_path, stuck):
     with sensors(tmp_path) as (pump, boards):
@@ -71,6 +73,7 @@ def test_an_outvoted_sensor_is_not_used_until_it_agrees_again(tmp_path, stuck):
         until(pump, lambda: air.value == 33)
 
 
+@pytest.mark.slow
 def test_an_outvoted_sensor_that_moves_again_is_better_than_none(tmp_path):
     with sensors(tmp_path) as (pump, boards):
         measure(boards, 0, 35, 35)
@@ -81,6 +84,7 @@ def test_an_outvoted_sensor_that_moves_again_is_better_than_none(tmp_path):
         assert not named(boards)
 
 
+@pytest.mark.slow
 def test_sensors_vote_in_a_full_store_and_no_backup_has_their_key(tmp_path):
     with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
         assert client.keys("_sensors/") and not restore.exported(client, b"").entries
@@ -94,6 +98,7 @@ def test_sensors_vote_in_a_full_store_and_no_backup_has_their_key(tmp_path):
         until(pump, lambda: named(boards) == [0] and boards[0].node.air.value == 35)
 
 
+@pytest.mark.slow
 def test_a_key_of_the_user_with_the_same_name_is_left_alone(tmp_path):
     with sensors(tmp_path) as (pump, boards), pump.computer.client() as client:
         client.put("_sensors/air", "mine")

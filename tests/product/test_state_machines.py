@@ -56,6 +56,7 @@ def test_the_example_counts_through_a_snapshot_and_a_restart(tmp_path):
         assert not problems(scene) and not said(scene, "machine_fault")
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "right, wrong, error",
     [
@@ -72,6 +73,7 @@ def test_the_caller_gets_the_error_and_the_nodes_agree(tmp_path, right, wrong, e
         assert not problems(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "wrong, problem", [("+ node.id", "diverged"), ("+ (node.id != 2 or open('/no'))", "machine")]
 )

@@ -30,6 +30,7 @@ def test_the_time_outlives_its_server_and_each_board_in_turn(tmp_path):
             all_know(pump)
 
 
+@pytest.mark.slow
 def test_after_a_blackout_the_time_is_unknown_and_the_flash_rests(tmp_path):
     with running(tmp_path, APP, date=SIX) as pump:
         pump.simulation.run(12)
@@ -55,6 +56,7 @@ def test_a_value_from_a_backup_sets_no_clock(tmp_path, state):
         assert errors_s(pump) == [None]
 
 
+@pytest.mark.slow
 def test_a_clock_chip_on_one_board_serves_all_even_one_that_was_cut_off(tmp_path):
     program = "node.set_time((2028, 2, 29, 23, 0, 0) if node.id == 1 else (2000, 1, 1, 0, 0, 0))"
     with running(tmp_path, program) as pump:
@@ -86,6 +88,7 @@ BAD_REPLIES = {
 }
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("kind", BAD_REPLIES)
 def test_a_bad_reply_sets_no_clock_and_the_board_asks_again(tmp_path, kind):
     with running(tmp_path, APP, 1, date=SIX) as pump:

@@ -73,6 +73,7 @@ def test_a_chip_that_has_stopped_a_minute_ago_changes_no_time(tmp_path):
         assert abs(error_s(pump)) < 2
 
 
+@pytest.mark.slow
 def test_a_second_chip_does_not_overrule_the_first(tmp_path):
     with running(tmp_path, dosing()) as pump:
         start_without_server(pump, SIX + 600)
@@ -83,6 +84,7 @@ def test_a_second_chip_does_not_overrule_the_first(tmp_path):
         assert not judged(pump).healthy
 
 
+@pytest.mark.slow
 def test_a_server_that_was_wrong_at_first_corrects_the_time_and_hides_no_miss(tmp_path):
     with running(tmp_path, dosing(), 1, date=SIX + 7200) as pump:
         server = pump.simulation.time_server
@@ -99,6 +101,7 @@ def test_a_server_that_was_wrong_at_first_corrects_the_time_and_hides_no_miss(tm
         assert (doses(pump), found.missed, found.next_due) == (0, 5, SIX + DAY_S)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "wrong_s, missed",
     [(3650 * DAY_S - 30, 3649), (-DAY_S - 30, 0), (12 * 3600, 0), (-3 * DAY_S + 900, 2)],
@@ -143,6 +146,7 @@ def test_only_an_orderly_restart_keeps_the_time(tmp_path, fault, is_kept):
         assert abs(error_s(pump)) < 2 if is_kept else board.node.utc() is None
 
 
+@pytest.mark.slow
 def test_a_first_time_from_a_stopped_chip_is_withdrawn_and_yields_to_another_chip(tmp_path):
     with running(tmp_path, dosing()) as pump:
         start_without_server(pump, SIX + 9 * 3600)
@@ -157,6 +161,7 @@ def test_a_first_time_from_a_stopped_chip_is_withdrawn_and_yields_to_another_chi
         assert abs(error_s(pump, 2)) < 3 and not doses(pump)
 
 
+@pytest.mark.slow
 def test_a_sole_reading_that_is_doubted_is_given_to_no_app_and_holds_in_the_end(tmp_path):
     with running(tmp_path, dosing(), 1) as pump:
         start_without_server(pump, SIX + 600)
@@ -176,6 +181,7 @@ def blackout_until(pump, utc):
     pump.simulation.run(4)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("wrong_s", [-39 * 3600, 26 * 3600])
 def test_a_wrong_first_time_after_a_blackout_doubles_no_dose_and_is_on_record(tmp_path, wrong_s):
     with running(tmp_path, dosing(), 1) as pump:
@@ -219,6 +225,7 @@ def test_a_small_jump_after_a_run_on_request_mutes_no_run(tmp_path):
         assert abs(error_s(pump)) < 2 and record(pump).next_due == SIX + DAY_S
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("wrong_s", [-DAY_S, DAY_S])
 def test_a_chip_with_a_wrong_date_may_be_corrected_after_a_blackout(tmp_path, wrong_s):
     with running(tmp_path, dosing(), 1) as pump:
@@ -258,6 +265,7 @@ def test_a_server_corrects_a_chip_that_has_paused_in_an_outage_and_repeats_no_ru
         assert (doses(pump), record(pump).next_due) == (1, SIX + 2 * DAY_S)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("server_late_s", [0, 10])
 def test_a_stopped_chip_gives_a_new_cluster_with_a_server_no_time(tmp_path, server_late_s):
     program = f"""{dosing()}

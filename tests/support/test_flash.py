@@ -7,6 +7,7 @@ from tests.support.dice import Dice
 from tests.support.flash import PAGE_BYTES, SECTOR_BYTES, PowerCut, RamFlash
 
 PORTABLE = True
+SLOW_TESTS = ("test_a_torn_erase_has_set_any_bits",)
 
 ERASED = b"\xff" * SECTOR_BYTES
 OFFSET = 200  # of DATA: in the pages 0 to 2 of its sector

@@ -106,6 +106,7 @@ def test_messages_are_lost_as_often_as_it_is_said() -> None:
     assert 650 < len(cluster._events) - before < 750
 
 
+@pytest.mark.slow
 def test_a_leader_that_stands_still_for_longer_than_the_timeouts_is_replaced() -> None:
     stalled = [run(boards((50, 100), stall_ms=300, slow=1), seed) for seed in range(20)]
     steady = [run(boards((50, 100)), seed) for seed in range(20)]

@@ -167,6 +167,7 @@ def test_a_file_too_large_is_left_out_unless_the_app_names_it(compiled):
         compiled("open('/photo.jpg')", files)
 
 
+@pytest.mark.slow
 def test_a_folder_of_countless_files_is_refused(compiled):
     with pytest.raises(BuildError, match="more than 4096 files"):
         compiled("", {f"logs/{i}": b"" for i in range(app_folder.MAX_ENTRIES)})

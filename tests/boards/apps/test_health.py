@@ -67,6 +67,7 @@ def test_leader_followers_and_a_client_board_agree(tmp_path):
         until_all_say(project, HEALTHY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("leads", [False, True])
 def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads):
     with Project(projects.make(tmp_path, ASKING, more=projects.CLIENT)) as project:
@@ -80,6 +81,7 @@ def test_a_node_without_heap_for_its_status_is_busy_and_not_dead(tmp_path, leads
         until_all_say(project, f"Not healthy: node {short.id} is too busy to send its", others)
 
 
+@pytest.mark.slow
 def test_a_node_that_takes_long_for_its_status_is_not_dead(tmp_path):
     with Project(projects.make(tmp_path, ASKING, more=projects.CLIENT)) as project:
         until_all_say(project, HEALTHY)
@@ -98,6 +100,7 @@ def test_a_node_that_takes_long_for_its_status_is_not_dead(tmp_path):
         until_all_say(project, HEALTHY)
 
 
+@pytest.mark.slow
 def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
     with Project(projects.make(tmp_path, ASKING + SCHEDULE, more=projects.CLIENT)) as project:
         until_all_say(project, "job pump is stopped by a bad setting")
@@ -109,6 +112,7 @@ def test_boards_know_of_a_stopped_schedule_and_of_a_cut_run(tmp_path):
         until_all_say(project, HEALTHY)
 
 
+@pytest.mark.slow
 def test_without_statuses_the_leader_knows_who_votes_but_not_whose_app_runs(tmp_path):
     file = projects.make(tmp_path, ASKING) / "cluster.toml"
     file.write_text(file.read_text().replace("[cluster]", '[cluster]\nlink = "both"'))

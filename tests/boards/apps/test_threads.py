@@ -59,6 +59,7 @@ asyncio.run(main())
 each_desk = pytest.mark.parametrize("interpreter", [launcher.CPYTHON, launcher.MICROPYTHON])
 
 
+@pytest.mark.slow
 @each_desk
 def test_calls_run_in_order_with_result_exception_and_cancellation(tmp_path, interpreter):
     apps = running.write(tmp_path, CALLS, before=NODE, after="node.run()\n")
@@ -69,6 +70,7 @@ def test_calls_run_in_order_with_result_exception_and_cancellation(tmp_path, int
     ]  # fmt: skip
 
 
+@pytest.mark.slow_variants
 @each_desk
 def test_a_task_that_the_app_has_created_itself_is_named_when_it_blocks(tmp_path, interpreter):
     apps = running.write(tmp_path, BLOCKING, before=NODE)

@@ -52,7 +52,6 @@ def desk(tmp_path: Path) -> Iterator[OneBoard]:
         yield OneBoard(tmp_path, board)
 
 
-@pytest.mark.quick
 def test_a_node_that_is_as_it_should_be_is_left_alone(deployed: OneBoard) -> None:
     port = str(deployed.board.port)
     deployed.board.until(lambda: deployed.board.events("leader"))

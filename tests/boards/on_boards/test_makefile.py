@@ -14,8 +14,6 @@ from tests.host_tools.installation.ways import run
 from tests.support.make import KEPT_OUT, MAKE
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def desk(tmp_path, monkeypatch):

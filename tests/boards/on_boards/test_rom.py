@@ -36,6 +36,7 @@ def data(size: int) -> bytes:
     return b"".join(dice.randbytes(32) + bytes(32) for _ in range((size + 63) // 64))[:size]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("chip", "mb"),
     [
@@ -66,6 +67,7 @@ def test_a_chip_taken_for_another_says_so(board: Board) -> None:
     assert "This chip is ESP32, not ESP32-C3" in said.stdout + said.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("chip", "way", "commands"),
     [
@@ -95,6 +97,7 @@ def test_what_is_written_is_in_the_flash_byte_for_byte(
     assert flash[:AT].count(0xFF) == AT
 
 
+@pytest.mark.slow
 def test_a_bit_that_differs_is_found(board: Board, tmp_path: Path) -> None:
     file = tmp_path / "data"
     file.write_bytes(data(5000))
@@ -134,6 +137,7 @@ def test_flash_is_read_back(board: Board, tmp_path: Path) -> None:
     assert hashlib.sha256(back.read_bytes()).digest() == hashlib.sha256(data(300)).digest()
 
 
+@pytest.mark.slow
 def test_one_that_is_silent_is_given_up(board: Board, tmp_path: Path) -> None:
     board.silent = True
 
@@ -146,6 +150,7 @@ def test_one_that_is_silent_is_given_up(board: Board, tmp_path: Path) -> None:
     assert esptool(board.port, "read-mac").returncode == 0
 
 
+@pytest.mark.slow
 def test_one_that_goes_away_in_the_middle_can_be_written_afterwards(
     board: Board, tmp_path: Path
 ) -> None:

@@ -32,6 +32,7 @@ def answer(board: Board) -> str:
     return mpremote(board.port, "eval", "6 * 7").stdout
 
 
+@pytest.mark.slow
 def test_a_blank_board_starts_nothing_until_it_is_flashed(tmp_path: Path, file: Path) -> None:
     with several(tmp_path, 1, CHIP, blank=True) as (board,):
         board.until_printed("invalid header: 0xffffffff\n", times=9)  # again and again
@@ -82,6 +83,7 @@ def test_a_boot_loader_refuses_a_table_that_goes_beyond_what_it_states(tmp_path:
     assert "MicroPython" not in board.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("chip", "stated_mb", "flash_mb", "message"),
     [
@@ -114,6 +116,7 @@ def test_a_larger_file_system_takes_the_place_of_a_smaller_one(tmp_path: Path, f
         assert mpremote(board.port, "eval", "__import__('os').statvfs('/')[2]").stdout == "1472\n"
 
 
+@pytest.mark.slow
 def test_files_and_raft_log_survive_esptool_on_a_board_that_runs(
     tmp_path: Path, file: Path
 ) -> None:
@@ -135,6 +138,7 @@ def test_files_and_raft_log_survive_esptool_on_a_board_that_runs(
         assert board.flash.read(RAFT_LOG.offset, 5) == b"vote\xff"
 
 
+@pytest.mark.slow
 def test_a_board_that_was_pulled_in_the_middle_starts_when_it_is_flashed_again(
     tmp_path: Path, file: Path
 ) -> None:
@@ -152,6 +156,7 @@ def test_a_board_that_was_pulled_in_the_middle_starts_when_it_is_flashed_again(
         assert answer(board) == "42\n"
 
 
+@pytest.mark.slow
 def test_a_silent_board_answers_nobody(tmp_path: Path) -> None:
     with several(tmp_path, 1, CHIP) as (board,):
         board.silent = True
@@ -164,6 +169,7 @@ def test_a_silent_board_answers_nobody(tmp_path: Path) -> None:
         assert answer(board) == "42\n"
 
 
+@pytest.mark.slow
 def test_what_comes_at_once_after_esptool_meets_a_board_that_starts(tmp_path: Path) -> None:
     with several(tmp_path, 1, CHIP) as (board,), open(board.port, "r+b", buffering=0) as port:
         port.write(SYNC_PACKET)

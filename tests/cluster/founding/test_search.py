@@ -17,6 +17,7 @@ def test_no_state_breaks_a_rule(name):
     assert result.states > 1000
 
 
+@pytest.mark.slow
 def test_without_the_record_an_erased_lone_founder_founds_a_second_cluster(monkeypatch):
     assert not search(LONE_FOUNDER).broken
     monkeypatch.setattr("tests.cluster.founding.search.recorded", lambda project, members: project)

@@ -9,6 +9,7 @@ from tests.cluster.founding.walk import NO_VOTE, SIZES, Walk, walks
 from tests.cluster.mutants.persistence import TrustWithoutAskingTheOthers
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("count", [25, pytest.param(300, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("size", SIZES)
 def test_no_walk_breaks_a_rule(size, count):

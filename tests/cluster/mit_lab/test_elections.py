@@ -3,6 +3,10 @@
 from tests.cluster.mit_lab.lab import ELECTION_MS, Lab
 
 PORTABLE = True
+SLOW_TESTS = (
+    "test_re_election_3a",
+    "test_many_elections_3a",
+)
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 
 ROUNDS = 9  # of ManyElections

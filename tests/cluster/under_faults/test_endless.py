@@ -34,6 +34,7 @@ def test_seeds_of_more_than_16_bits_are_others() -> None:
     assert len({first_timeout(1 + (i << 16)) for i in range(20)}) > 10
 
 
+@pytest.mark.slow
 def test_a_node_that_makes_its_copy_younger_than_it_is_is_found() -> None:
     with pytest.raises(Violation, match="copy is"):
         for seed in range(1, 6):

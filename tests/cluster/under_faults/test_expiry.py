@@ -37,6 +37,7 @@ def _a_second_early(self, head, now, is_due=Expiry.is_due):
     return is_due(self, head, now + 1)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("name", "mistake", "violation"),
     [

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import permutations
 from pathlib import Path
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -369,6 +370,7 @@ def is_possible(order: tuple[Operation, ...]) -> bool:
     return True
 
 
+@pytest.mark.slow
 @settings(
     max_examples=400, deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
 )
@@ -427,6 +429,7 @@ def settled(o: Operation, values: dict[str, Value], dice: random.Random) -> Oper
     return replace(o, result=result)
 
 
+@pytest.mark.slow
 def test_a_long_history_is_checked_in_seconds_and_one_stale_read_in_it_is_found() -> None:
     told = long_history(1)
     began = time.monotonic()

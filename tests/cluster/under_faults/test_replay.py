@@ -22,6 +22,7 @@ for seed in range({SEEDS.start}, {SEEDS.stop}):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", portable.machine_survey()[0], ids=lambda i: i.name)
 def test_a_seed_gives_the_same_trace_in_every_interpreter(interpreter: Interpreter) -> None:
     command = [*interpreter.argv, "-X", portable.HEAP, "-c", SCRIPT]

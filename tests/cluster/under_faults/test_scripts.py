@@ -12,6 +12,10 @@ from tests.cluster.script import Line, Script, parsed
 from tests.cluster.scripted import record, replay
 
 PORTABLE = True
+SLOW_TESTS = (
+    "test_the_shipped_code_goes_through_each_script_and_heals",
+    "test_a_script_of_all_that_a_seed_has_decided_does_the_same",
+)
 LINKED = False  # a simulated board changes globals of raft.runtime.wiring
 TIMEOUT_S = 900
 

@@ -30,6 +30,7 @@ def test_a_script_that_is_kept_shows_its_mistake(file: Path) -> None:
     assert len(script.lines) <= LINES
 
 
+@pytest.mark.slow
 def test_a_seed_that_fails_becomes_a_short_script() -> None:
     # given a seed in which a mistake shows
     mutant = mistake("WhatWasSentIsCommitted")

@@ -132,6 +132,7 @@ def test_leader_led_is_lit_where_the_leader_is(tmp_path: Path) -> None:
         boards.until(lambda: boards.leader() in boards.running and is_one_lit())
 
 
+@pytest.mark.slow
 def test_shared_settings_reach_all_boards_and_one_that_comes_back(tmp_path: Path) -> None:
     with (
         running(tmp_path, "shared_settings") as boards,

@@ -135,6 +135,7 @@ class Site:
         self.longest = 0
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_leader_stays_while_the_router_goes_and_returns_on_another_channel(seed):
     site = Site(seed)

@@ -8,6 +8,7 @@ from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 
 PORTABLE = True
+SLOW_TESTS = ("test_a_node_ends_whose_program_has_left_no_memory_to_tell_of_it",)
 LINKED = False  # it changes board.tasks' PAUSE_MS
 
 machine = stand_in("machine")

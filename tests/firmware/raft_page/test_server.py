@@ -291,6 +291,7 @@ WORDS = b"POST /api HTTP/1.1\r\n", b"Host:", b"origin: ", b"Content-Length:", b"
 TOKENS = st.sampled_from((*WORDS, b"http://", b"10", b"1.2.3.4", b"x" * 1500)) | st.binary()
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None, database=None)
 @given(st.booleans(), st.lists(TOKENS, max_size=30), st.integers(20, 300))
 def test_any_bytes_are_parsed_or_refused_however_they_are_split(is_http, tokens, size):

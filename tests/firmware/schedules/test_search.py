@@ -9,12 +9,14 @@ from tests.firmware.schedules.search import DAILY, INTERVALS, search
 OUTCOMES = {"running", "done", "cut", "skipped", "stopped", "waiting"}
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("setting", [DAILY[0], DAILY[2], INTERVALS[0]], ids=str)
 @pytest.mark.parametrize("bounds", [(4, 1), pytest.param((3, 2), marks=pytest.mark.slow)], ids=str)
 def test_the_rules_hold(setting, bounds):
     assert search(setting, *bounds)[1].keys() >= OUTCOMES
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "module, name, wrong, rule",
     [

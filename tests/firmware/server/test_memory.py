@@ -20,6 +20,7 @@ def node():
     return Solo(RamFlash(SECTORS)).node
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("size, keeps_history", [(1000, True), (1001, False)])
 def test_channels_are_evicted_before_the_history_of_watches(node, monkeypatch, size, keeps_history):
     node.keep_changes(False)
@@ -31,6 +32,7 @@ def test_channels_are_evicted_before_the_history_of_watches(node, monkeypatch, s
     assert not node.gate.channels and (node.changes is not None) == keeps_history
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("use", [None, "sends", "receives"])
 def test_the_cipher_stays_while_a_session_uses_it(node, monkeypatch, use):
     unloaded, key = [], node.seal.keys[0]
@@ -45,6 +47,7 @@ def test_the_cipher_stays_while_a_session_uses_it(node, monkeypatch, use):
     assert bool(unloaded) == (use is None)
 
 
+@pytest.mark.slow
 def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
     def replies(free):
         monkeypatch.setattr(memory, "free_heap", lambda: free)
@@ -55,6 +58,7 @@ def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
         assert replies(SHORT_BYTES - 1) == [True] * MAX_DEFERRALS + [False] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("left, reply", [(MIN_STATUS_BYTES, OK), (MIN_STATUS_BYTES - 1, BUSY)])
 def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatch, left, reply):
     monkeypatch.setattr(memory, "SMALL_HEAP", True)

@@ -10,6 +10,7 @@ from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
 
 PORTABLE = True
+SLOW_TESTS = ("test_pages_lose_nothing_and_the_first_has_only_whole_fields",)
 
 
 def widened(found: object) -> object:

@@ -6,6 +6,7 @@ from tests.support.flash import RamFlash
 from tests.support.solo import SECTORS, Solo
 
 PORTABLE = True
+SLOW_TESTS = ("test_no_snapshot_of_an_old_commit_index_takes_the_room_of_the_next",)
 
 DUE = SECTORS * FULL_SHARE[0] // FULL_SHARE[1]  # sectors in use
 

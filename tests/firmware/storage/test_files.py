@@ -12,6 +12,7 @@ from raft.wire.messages import COMMAND
 from tests.support.asserts import raises
 
 PORTABLE = True
+SLOW_TESTS = ("test_a_newest_file_that_was_overwritten_is_damage",)
 SECTORS = 16
 
 

@@ -11,6 +11,7 @@ from tests.support.dice import Dice
 from tests.support.flash import RamFlash
 
 PORTABLE = True
+SLOW_TESTS = ("test_a_log_is_what_was_appended_and_not_dropped",)
 
 SECTORS = 200
 STEPS = 1500

@@ -11,6 +11,13 @@ from tests.support.dice import Dice
 from tests.support.flash import PowerCut, RamFlash
 
 PORTABLE = True
+SLOW_TESTS = (
+    "test_power_cuts_in_a_reclaim_lose_nothing_and_deceive_no_earlier_version",
+    "test_what_an_earlier_version_writes_beside_a_journal_is_kept",
+    "test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently",
+    "test_records_that_a_reclaim_cannot_erase_are_no_damage",
+    "test_a_flipped_bit_is_repaired_also_under_power_cuts",
+)
 
 SECTORS = 20
 SEEDS = range(1, 61 if sys.implementation.name == "cpython" else 4)

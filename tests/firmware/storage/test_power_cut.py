@@ -14,6 +14,12 @@ from tests.support.dice import Dice
 from tests.support.flash import CUT_STRIDE
 
 PORTABLE = True
+SLOW_TESTS = (
+    "test_nor_does_one_after_many_others",
+    "test_nor_does_one_in_an_erase_on_the_way_of_a_write",
+    "test_nor_does_one_behind_a_device_fault",
+    "test_a_power_cut_behind_any_byte_loses_nothing_acknowledged",
+)
 
 IS_QUICK = sys.implementation.name == "cpython"
 COMMANDS = 1000

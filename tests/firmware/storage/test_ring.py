@@ -10,6 +10,7 @@ from tests.support.dice import Dice
 from tests.support.flash import CUT_STRIDE, SECTOR_BYTES, PowerCut, RamFlash
 
 PORTABLE = True
+SLOW_TESTS = ("test_a_power_cut_behind_a_device_fault_leaves_the_old_log_or_a_part_of_the_new",)
 
 SECTORS = 8
 COMMAND_BYTES = 64

@@ -19,6 +19,7 @@ from tests.support.dice import Dice
 from tests.support.flash import SECTOR_BYTES, PowerCut, RamFlash
 
 PORTABLE = True
+SLOW_TESTS = ("test_the_ring_goes_round_again_and_again",)
 
 SECTORS = 12
 PIECE_BYTES = 300  # of a snapshot, written at one time

@@ -22,6 +22,7 @@ from tests.support.flash import RamFlash
 from tests.support.keys import SECRET
 
 PORTABLE = True
+SLOW_TESTS = ("test_what_gets_lost_is_sent_again",)
 LINKED = False  # it changes raft.wire.handshake's resolve
 
 STEP_MS = 20  # what a datagram takes

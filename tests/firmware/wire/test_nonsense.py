@@ -107,6 +107,7 @@ def request(rng: random.Random, target: Target) -> bytes:
     return target.request(kind, rng.randrange(MAX_NUMBER), payload)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("role", [FOLLOWER, CANDIDATE, LEADER], ids=["follower", "cand", "leader"])
 def test_nothing_that_members_and_clients_say_stops_a_node(role: int) -> None:
     for seed in range(LIVES):

@@ -17,6 +17,7 @@ from tests.support import sealing
 from tests.support.dice import Dice
 
 PORTABLE = True
+SLOW_TESTS = ("test_any_mixture_of_strangers_and_peers_lets_all_peers_through",)
 
 CLUSTER = "test"
 NODE = 1

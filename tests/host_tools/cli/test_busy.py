@@ -59,6 +59,7 @@ def test_schedules_are_listed_stopped_and_run_while_all_nodes_are_busy(project):
     assert discovery.node_states(leader, short)["role"] == b"leader"
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("is_daily", [False, True])
 @pytest.mark.parametrize("is_soon", [False, True])
 def test_a_restart_waits_for_the_next_run_of_a_busy_holder(
@@ -80,6 +81,7 @@ def test_a_restart_waits_for_the_next_run_of_a_busy_holder(
         assert held.result == "done" and runs._is_in_the_way(held, {("pump", 1)}) == is_soon
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2])
 def test_a_busy_leader_keeps_its_majority(project, count):
     client, leader = project._client, project.leader.id
@@ -171,6 +173,7 @@ async def report():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_busy", [False, True])
 def test_a_wiped_node_is_no_spare_voter(tmp_path, monkeypatch, is_busy):
     with Project(projects.make(tmp_path, REPORTING, 5)) as project:

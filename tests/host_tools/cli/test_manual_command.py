@@ -17,6 +17,7 @@ def shown(*words, status=0):
     return result.output
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("page", manual.PAGES)
 def test_a_page_is_rendered_with_its_code_intact_and_its_links_lead_somewhere(page):
     text = shown(page)
@@ -55,6 +56,7 @@ def test_a_former_name_shows_the_section_that_has_its_text_now():
     assert shown("time", "daylight").startswith("raftctl manual ")  # no section, so a search
 
 
+@pytest.mark.slow
 def test_every_page_and_section_of_version_0_6_is_still_shown(tmp_path):
     release = checked_out(tmp_path, "a132bb72")
     files = list(release.glob("host_tools/manual/*.md"))
@@ -87,6 +89,7 @@ def test_headings_are_found_first_and_the_name_of_a_page_can_be_searched_for():
     assert "raftctl manual desk" in shown("--search", "wiring")
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("words", "page"),
     [
@@ -103,6 +106,7 @@ def test_the_words_that_newcomers_bring_find_their_page(words, page):
     assert f"raftctl manual {page} " in shown(*words.split())
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     ("words", "page"),
     [

@@ -66,6 +66,7 @@ def test_several_boards_are_named_by_nodes_and_ports(
     assert asked[-1] == names
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("command", ["flash", "erase", "repl", "monitor"])
 def test_the_file_says_which_board_is_a_node(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, command: str

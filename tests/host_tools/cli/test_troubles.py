@@ -98,6 +98,7 @@ def test_all_commands_are_there() -> None:
     assert len(ALL) > 25 and len(ASKING) > 12
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("name", [DEFAULT_FILE, secrets_file.FILE])
 @pytest.mark.parametrize("content", BROKEN)
 def test_a_file_that_is_something_else(folder: Path, name: str, content: str) -> None:
@@ -148,6 +149,7 @@ def test_a_network_without_names(
     assert wrong(ASKING) == []
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("name", [boards.BOARD_FILE, boards.PARTITIONS_FILE])
 @pytest.mark.parametrize("content", BROKEN)
 def test_a_kind_of_board_that_can_not_be(
@@ -180,6 +182,7 @@ def test_a_kind_of_board_that_can_not_be(
     assert wrong(["firmware", "up", "deploy", "flash"]) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "said"),
     [

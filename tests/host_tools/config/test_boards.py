@@ -74,6 +74,7 @@ def test_a_kind_with_psram_is_its_generic_one_with_more_memory(name: str) -> Non
     assert board.partitions[-1].end == board.flash_bytes == 4 << 20
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("name", NAMED)
 def test_a_named_kind_can_take_the_place_of_the_one_it_is_like(name: str) -> None:
     like, changes = NAMED[name]

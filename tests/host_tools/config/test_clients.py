@@ -85,6 +85,7 @@ def test_clients_need_a_network(tmp_path):
         load(tmp_path, many(1), link="espnow")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unlinked")
 @pytest.mark.parametrize("options", [[], ["--check"]])
 def test_deploy_refuses_a_state_machine_that_one_node_lacks(tmp_path, options):

@@ -27,6 +27,7 @@ def load(folder, text):
     return cluster.parse(path, cluster.on_desk(path, 1).to_toml() + text)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("name", ZONES)
 @pytest.mark.parametrize(
     "at, days, weekdays",

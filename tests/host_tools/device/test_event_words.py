@@ -18,6 +18,7 @@ def test_every_documented_event_has_words():
     assert len(events) > 40 and not events - {*NEWS, *TROUBLES}
 
 
+@pytest.mark.slow
 def test_the_words_need_only_fields_that_the_firmware_prints():
     calls = [
         (node.args[0].value, {keyword.arg: 1 for keyword in node.keywords if keyword.arg})

@@ -41,6 +41,7 @@ def calls_of(source):
     return calls
 
 
+@pytest.mark.slow
 def test_random_conditions_keep_their_values_and_their_calls(tmp_path):
     rng = random.Random(1)
     for _ in range(300):

@@ -26,6 +26,7 @@ def test_attributes_of_different_classes_share_a_name(tmp_path):
     assert len({node.attr for node in nodes if isinstance(node, ast.Attribute)}) == 1
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "receiver",
     ["lamp", "[lamp][0]", "(lambda thing: thing)(lamp)", "Lamp", "type(lamp)", "max([lamp])"],

@@ -174,6 +174,7 @@ def test_its_nodes_have_the_habits_that_are_named(
     assert [cluster.habits for cluster in performed] == [names]
 
 
+@pytest.mark.slow
 def test_without_micropython_it_says_how_to_get_one(tmp_path: Path) -> None:
     done = subprocess.run(
         [*COMMAND, "--interpreter", "micropython-vax"], cwd=FIRMWARE.parent,

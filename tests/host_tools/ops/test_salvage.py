@@ -107,6 +107,7 @@ def damage(rng, image, store):
     return image
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_every_value_was_stored_and_is_the_latest_unless_reported(seed):
     rng, history = random.Random(seed), History()
@@ -154,6 +155,7 @@ def test_damaged_bytes_cost_only_the_keys_of_their_record_which_are_named(old, t
     assert result.contents.locks == {b"pump"} and result.contents.entries[b"alive"].ttl_s == 30
 
 
+@pytest.mark.slow
 def test_a_flipped_bit_costs_nothing_wherever_it_is(old):
     image, store, rng = image_of(old.flash), old.node.store, random.Random(1)
     intact = salvage(bytes(image))
@@ -198,6 +200,7 @@ def follower():
     return flash, store
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("sectors", [40, 64, 128, 256, 1024])
 def test_a_wrong_guess_of_a_lost_header_is_not_taken_for_a_flipped_bit(sectors):
     """The sequence number seeds each CRC, and that of the next lap may differ in only one bit."""

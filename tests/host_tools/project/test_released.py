@@ -162,6 +162,7 @@ def test_the_released_asyncio_client_has_what_the_other_has():
     assert all(getattr(aio, name) is getattr(client, name) for name in ERRORS)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("module", FOR_APPS)
 def test_what_apps_import_is_there_in_the_sources_and_for_the_linker(module):
     names = set(FOR_APPS[module].split())
@@ -198,6 +199,7 @@ def public_names(body):
                 yield name, node
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"])
 def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path, commit):
     lost = []

@@ -19,6 +19,7 @@ def cluster_of(folder, kind, count):
     return cluster.parse(folder / "cluster.toml", text)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("kind", boards.names())
 def test_the_starter(tmp_path, kind):
     init._save(cluster_of(tmp_path, kind, 3), has_starter=True)

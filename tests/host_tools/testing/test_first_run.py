@@ -42,6 +42,7 @@ def test_a_job_waits_quietly_for_the_first_leader(tmp_path):
         assert not [line for board in boards for line in board.lines if "lock_failed" in line]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(("late_s", "result"), [(1, "stored"), (20, "node 3 has not announced")])
 def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result):
     client = projects.CLIENT + 'app = "sensor"\n'
@@ -60,6 +61,7 @@ def test_a_sensors_first_write_waits_for_the_last_node(tmp_path, late_s, result)
         assert result in line
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", range(1, 7))
 def test_the_starter_runs_without_trouble_and_fails_over_in_time(tmp_path, seed):
     CliRunner().invoke(main, ["init", "--desk", "--starter", "--cluster", f"{tmp_path}/c.toml"])

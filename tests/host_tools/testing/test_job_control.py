@@ -50,6 +50,7 @@ def duplex():
     return app.replace("node.run()", "")
 
 
+@pytest.mark.slow
 def test_jumps_follow_turns_skips_and_a_pause(tmp_path):
     with Project(projects.make(tmp_path, PUMP % ("", ODD_RUNS))) as project:
         project.jump(hours=4.5)
@@ -61,6 +62,7 @@ def test_jumps_follow_turns_skips_and_a_pause(tmp_path):
         assert [run.boards for run in project.runs()[5:7]] == [[], []]
 
 
+@pytest.mark.slow
 def test_a_client_tries_a_board_and_stops_and_pauses(tmp_path):
     with Project(projects.make(tmp_path, PUMP % ("", ""))) as project:
         client, (first,) = project._client, project.jump_to_run().boards
@@ -129,6 +131,7 @@ def test_two_pumps_alternate_and_a_dead_one_is_left_out(tmp_path):
         assert trouble.where == "job duty on node 2" and "relay" in trouble.remedy
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "app, warning",
     [

@@ -85,6 +85,7 @@ def test_a_typo_that_an_except_hides_gets_a_warning(tmp_path):
     assert not summary.findings and "hides NameError" in summary.warnings()[0]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("catches", [True, False])
 def test_the_manuals_heartbeat_survives_an_outage(tmp_path, catches):
     page = (MANUAL_FOLDER / "apps.md").read_text("utf-8")
@@ -99,6 +100,7 @@ def test_the_manuals_heartbeat_survives_an_outage(tmp_path, catches):
         assert bool(project._observer.warnings) != catches
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(file.stem for file in FIRMWARE.glob("apps/[a-z]*.py")))
 def test_a_shipped_app_has_no_finding(tmp_path, name):
     settings = (f"{key} = {json.dumps(value)}" for key, value in settings_of(name).items())
@@ -116,6 +118,7 @@ def test_a_shipped_app_has_no_finding(tmp_path, name):
     assert not summary.findings
 
 
+@pytest.mark.slow
 def test_polling_is_slowed_and_starves_nothing(tmp_path):
     body = """
     switch, turns = machine.Pin(33, machine.Pin.IN), 0
@@ -171,6 +174,7 @@ def test_code_behind_an_input_runs_unless_the_wiring_sets_it(tmp_path, condition
     assert lines[-1] == "Nothing found, but no output of the app ever moved."
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "read",
     [

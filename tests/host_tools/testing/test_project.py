@@ -37,6 +37,7 @@ def test_a_relay_moves_whatever_cuts_its_board_off(tmp_path):
         assert project.overlap(26) is None and project.leader
 
 
+@pytest.mark.slow
 def test_without_the_router_nothing_is_driven_or_read(tmp_path):
     with Project(projects.make(tmp_path, PUMP) / "cluster.toml") as project:
         project.set("settings/limits", {"low": 1.5})
@@ -137,6 +138,7 @@ def test_a_pin_has_its_level_of_now_while_a_task_sleeps_with_it(tmp_path):
         assert project.now - began == pytest.approx(2, abs=0.02)
 
 
+@pytest.mark.slow
 def test_a_pin_wakes_a_client_that_sleeps(tmp_path):
     door = f"""{projects.HEAD}import esp32
 @node.task
@@ -159,6 +161,7 @@ node.run()
         assert project.get("opened") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offset", [5, 10, 29])  # a length, the last command's number, an address
 def test_a_bit_that_flips_during_a_deep_sleep_loses_no_write(tmp_path, offset):
     app = f"""{projects.HEAD}

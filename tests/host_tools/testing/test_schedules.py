@@ -55,6 +55,7 @@ def messages(summary):
     return "\n".join(f"{one.type}: {one.message}" for one, _ in summary.findings.values())
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("server", ["", SERVER], ids=["no server", "server"])
 def test_days_across_a_change_of_the_clocks_take_seconds(tmp_path, server):
     projects.make(tmp_path, pump("at='02:30'"), more=BERLIN + server)
@@ -66,6 +67,7 @@ def test_days_across_a_change_of_the_clocks_take_seconds(tmp_path, server):
         assert project.date.isoformat() == "2026-03-31T01:00:00+02:00" and project.now < 120
 
 
+@pytest.mark.slow
 def test_a_run_is_listed_with_the_board_that_resumed_it(tmp_path):
     with Project(projects.make(tmp_path, pump(HOURLY + RESUME, "await run.sleep(20)"))) as project:
         run = project.jump_to_run()
@@ -139,6 +141,7 @@ def test_runs_that_are_cut_without_a_fault_get_a_warning_with_the_reason(tmp_pat
     assert "cut without any fault: min_off_s kept pin 26 off" in "".join(summary.warnings())
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize(
     "when, wait, expected",
     [
@@ -178,6 +181,7 @@ BUGS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", BUGS)
 def test_a_bug_that_is_planted_in_the_firmware_is_found(tmp_path, expected):
     when, *bug = BUGS[expected]
@@ -187,6 +191,7 @@ def test_a_bug_that_is_planted_in_the_firmware_is_found(tmp_path, expected):
     assert any(re.search(expected, messages(summary)) for summary in seeds)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("boards, expected", [(1, "missed"), (3, "done")])
 def test_the_benchmark_judges_a_run_after_a_board_has_died(tmp_path, boards, expected):
     folder = redundancy.make_project(tmp_path, boards)

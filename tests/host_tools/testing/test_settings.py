@@ -185,6 +185,7 @@ def test_simulate_tries_the_extremes_and_checks_given_values(tmp_path):
     assert refused.exit_code == 2 and "from 0 to 4" in refused.output
 
 
+@pytest.mark.slow
 def test_a_setting_without_its_value_is_tested_and_compared_by_that(tmp_path):
     app = PUMP.replace("enabled.value", "enabled and seconds == 3")
     with Project(projects.make(tmp_path, app)) as project:

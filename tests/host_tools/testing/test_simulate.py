@@ -162,6 +162,7 @@ def test_bad_input_is_refused(words, message):
     assert message in raftctl("simulate", *words, status=2)
 
 
+@pytest.mark.slow
 def test_the_manuals_test_passes_for_the_starter_with_the_manuals_wiring(tmp_path):
     page = (MANUAL_FOLDER / "desk.md").read_text("utf-8")
     *tests, wiring = re.findall(r"```python\n(.*?)```", page, re.DOTALL)

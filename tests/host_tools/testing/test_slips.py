@@ -56,6 +56,7 @@ def test_a_pause_that_is_renewed_with_the_same_length_goes_on(tmp_path):
         assert stays_off(project, 45)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("lock", ["dose", "pump"])
 def test_a_skipped_run_that_goes_on_switches_nothing_on(tmp_path, lock):
     with Project(projects.make(tmp_path, CAUGHT_SKIP % (lock, lock)), check=False) as project:

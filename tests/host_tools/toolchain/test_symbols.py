@@ -167,6 +167,7 @@ def test_functions_of_one_name_are_all_told() -> None:
     assert '\n  File "a.py", in C0.go or "a.py", in C1.go' in item.text
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("found", micropython.interpreters(), ids=str)
 def test_functions_whose_names_become_longer_still_run(tmp_path, found) -> None:
     # Each has the same name, and two cells: their number is stored beside the size of the names.

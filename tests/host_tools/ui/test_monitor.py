@@ -587,6 +587,7 @@ def test_of_a_real_cluster_it_sees_one_leader_in_the_newest_term(
     assert all(len(nodes) == 1 for nodes in leaders.values())
 
 
+@pytest.mark.slow
 def test_logs_are_written_while_it_runs_and_sigterm_ends_it(
     tmp_path: Path, boards: list[PtyBoard]
 ) -> None:

@@ -39,6 +39,7 @@ def with_flipped_bit(dice):
     return ram
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("ring", [wasted_ring, with_flipped_bit])
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_a_ring_is_mended_also_after_power_cuts_in_earlier_attempts(ring, seed, tmp_path):

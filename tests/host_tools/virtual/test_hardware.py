@@ -123,6 +123,7 @@ def test_in_the_simulator(tmp_path):
         assert [board.pin(pin) for pin in (26, 2, 5, 4)] == [0, 0, 1, None]
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_on_a_local_node(tmp_path, interpreter):
     projects.make(tmp_path, APP, 1, **DESK)
@@ -141,6 +142,7 @@ def test_on_a_local_node(tmp_path, interpreter):
         node.until(lambda: outputs() == OUTPUTS | {"26": 0, "2": 0, "5": 1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_a_local_client_sleeps_wakes_and_writes(tmp_path, interpreter):
     app = """
@@ -187,6 +189,7 @@ def restarting(stack, folder, board, before, call="reset()"):
     return process
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.parametrize(
     ("board", "before", "call"),
@@ -242,6 +245,7 @@ def stub_methods(module, name):
     return methods
 
 
+@pytest.mark.slow
 def test_the_classes_have_the_methods_and_keywords_of_the_published_stubs():
     found, checked, lacking = modules.attributes(Chip(Circuit(1), Spec(), bytes(6))), 0, set()
     for module in found.keys() - {"network"}:

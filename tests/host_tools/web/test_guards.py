@@ -14,6 +14,7 @@ from tests.host_tools.web.viewed import heard, refusal, speaking, viewed
 from tests.support.clusters import INTERPRETERS, free_cluster
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("interpreter", INTERPRETERS)
 def test_only_its_own_page_may_speak_and_nonsense_is_refused(
     tmp_path: Path, interpreter: str
