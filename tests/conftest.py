@@ -20,7 +20,14 @@ from tests.support.needs import how_to_install, is_ci
 
 CPYTHON = "cpython"
 IN_MICROPYTHON = re.compile(r"\[(micropython-\w+|linked)\]$")
-LONGEST_FILE = "tests/product/test_product.py"  # It goes first, or one worker would end alone.
+# The files that take longest go first, or one worker would end alone.
+LONGEST_FILES = (
+    "tests/boards/apps/test_corpus.py",
+    "tests/boards/on_boards/test_makefile.py",
+    "tests/host_tools/client/test_client.py",
+    "tests/host_tools/ops/test_problems.py",
+    "tests/product/test_product.py",
+)
 IMPORTED = pytest.StashKey[set[str]]()  # the product's modules that collection has imported
 
 # Each of these has downloads, and a target in the Makefile.
@@ -77,7 +84,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(tiers.SLOW)
     all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
     tiers.select(config, items, all_but_first)
-    items.sort(key=lambda item: not item.nodeid.startswith(LONGEST_FILE))
+    items.sort(key=lambda item: not item.nodeid.startswith(LONGEST_FILES))
 
 
 @pytest.hookimpl(wrapper=True)

@@ -15,7 +15,7 @@ from statistics import fmean
 
 import pytest
 
-WORKS_PER_S = 200
+WORKS_PER_S = 300
 SAMPLE_EVERY_S = 0.5  # of the tests' CPU time, so that the samples are spread as the cost is
 SOURCE = "def f(a, b):\n    return [(n, a[n]) for n in sorted(a) if n > b]\n" * 25
 

@@ -38,6 +38,7 @@ def test_a_board_with_two_names_is_one(tmp_path: Path) -> None:
     assert [member.mac for member in members] == [second.mac, first.mac]
 
 
+@pytest.mark.usefixtures("unlinked")
 @pytest.mark.slow_variants
 @pytest.mark.parametrize("blank", [True, False])
 def test_ports_that_change_their_names_meanwhile_bring_nothing_onto_the_wrong_board(
