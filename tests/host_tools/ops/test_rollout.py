@@ -82,7 +82,7 @@ class Boards:
 
 
 @pytest.fixture
-def roll_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[no-untyped-def]
+def roll_out(tmp_path, monkeypatch, unlinked):
     """Deploys onto such boards of a cluster of that many nodes."""
 
     def run(boards: Boards, nodes: int, at_once: bool = False, app: str = "") -> list[Job]:
