@@ -9,13 +9,12 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from host_tools.cli import completion, targets
+from host_tools.cli import completion
 from host_tools.config import secrets_file
 from host_tools.config.cluster import DEFAULT_FILE
 from host_tools.config.model import FILE_VARIABLE
 from host_tools.device import ports
 from host_tools.device.ports import PortError
-from host_tools.local.launcher import CPYTHON
 from host_tools.terminal import is_somebody_there
 
 TIMEOUT_S = 5.0
@@ -145,20 +144,13 @@ boards_argument = _boards(
 
 def ports_of(names: Iterable[str], may_reset: bool = True) -> tuple[str, ...]:
     """Where the boards are that were named by nodes or ports (targets.py). Raises Failure."""
+    from host_tools.cli import targets  # It imports esptool, which most commands don't need.
+
     try:
         file = completion.cluster_file(click.get_current_context())
         return targets.ports_of(names, file, may_reset)
     except PortError as e:
         raise Failure(str(e), NOT_POSSIBLE) from e
-
-
-interpreter_option = click.option(
-    "--interpreter",
-    default=CPYTHON,
-    show_default=True,
-    metavar="NAME",
-    help="cpython, micropython, or an interpreter's name such as micropython-i386.",
-)
 
 
 def chosen_port(port: str | None) -> str:

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import click
 
-from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure, interpreter_option
+from host_tools.cli.commands.node import interpreter_option
+from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE, Failure
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster, on_free_ports
 from host_tools.local import launcher

@@ -5,9 +5,17 @@ from pathlib import Path
 import click
 
 from host_tools.cli import completion
-from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, interpreter_option
+from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option
 from host_tools.config import cluster
 from host_tools.local import launcher
+
+interpreter_option = click.option(
+    "--interpreter",
+    default=launcher.CPYTHON,
+    show_default=True,
+    metavar="NAME",
+    help="cpython, micropython, or an interpreter's name such as micropython-i386.",
+)
 
 
 @click.command()

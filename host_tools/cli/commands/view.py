@@ -13,7 +13,8 @@ from click.core import ParameterSource
 
 from host_tools import compat
 from host_tools.cli import make_advice
-from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option, interpreter_option
+from host_tools.cli.commands.node import interpreter_option
+from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option
 from host_tools.config import cluster as cluster_module
 from host_tools.config import keys
 from host_tools.config.cluster import Cluster
