@@ -71,16 +71,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """The quick tier imports no slow module. That is faster, and needs fewer packages."""
-    is_test_file = collection_path.match("test_*.py")
-    if is_test_file and tiers.is_quick_run(config) and tiers.has_no_quick_test(collection_path):
-        return True
-    return None
+    if not collection_path.match("test_*.py") or not tiers.may_skip_modules(config):
+        return None
+    return tiers.has_no_quick_test(collection_path) or None
 
 
-@pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the portable modules' marker
+@pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the markers that this adds
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     for item in items:
-        if tiers.is_slow_without_marker(item):
+        if tiers.is_declared_slow(item) or tiers.is_further_variant(item):
             item.add_marker(tiers.SLOW)
     all_but_first = tuple(interpreter.name for interpreter in portable.interpreters()[1:])
     tiers.select(config, items, all_but_first)

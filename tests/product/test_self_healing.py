@@ -32,6 +32,8 @@ def assert_nobody_is_blamed(pump):
     assert not said(pump, " blamed ") + said(pump, " failure ") + said(pump, " crash ")
 
 
+@pytest.mark.quick
+@pytest.mark.slow_variants
 @EITHER
 @pytest.mark.parametrize("fault", [DEAF, NO_ADDRESS])
 def test_a_board_that_only_seems_connected_joins_again(tmp_path, fault, id):

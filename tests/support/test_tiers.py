@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from host_tools.local.supervisor import PROJECT
-from tests.support.tiers import KEPT, is_quick_run
+from tests.support.tiers import KEPT, may_skip_modules
 
 # Packages that tests run without importing them, each with the start of such a test's id
 NOT_IMPORTED = {
@@ -59,7 +59,7 @@ def imported_packages(file, packages):
 
 def test_every_source_package_has_a_quick_test(request):
     config, packages = request.config, source_packages()
-    if is_quick_run(config) and not config.getoption("lf", False):
+    if may_skip_modules(config):
         quick = {item.nodeid for item in request.session.items}
     else:
         quick = collected("--tier", "quick")
@@ -84,3 +84,31 @@ def test_the_quick_tier_imports_every_module_that_has_a_quick_test():
     quick, slow = collected("--tier", "quick"), collected("--tier", "slow")
 
     assert quick.isdisjoint(slow) and quick | slow == collected()
+
+
+MARKED = """
+import pytest
+
+pytestmark = pytest.mark.slow
+
+@pytest.mark.quick
+@pytest.mark.slow_variants
+@pytest.mark.parametrize("a", [1, 2])
+@pytest.mark.parametrize("b", [3, 4])
+def test_cases(a, b): ...
+
+@pytest.mark.quick
+@pytest.mark.slow_variants
+def test_without_cases(): ...
+
+def test_slow(): ...
+"""
+
+
+@pytest.mark.slow
+def test_only_the_first_variant_is_quick(tmp_path):
+    (tmp_path / "test_marked.py").write_text(MARKED)
+
+    quick = collected("-ptests.conftest", "--tier=quick", f"-otestpaths={tmp_path}")
+
+    assert {test.partition("::")[2] for test in quick} == {"test_cases[3-1]", "test_without_cases"}

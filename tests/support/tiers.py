@@ -37,21 +37,25 @@ KEPT = {
 
 def has_no_quick_test(file: Path) -> bool:
     """Whether the module's text marks all of it as slow, so that it needn't be imported."""
-    text = file.read_text(encoding="utf-8")
+    text = file.read_text(encoding="utf-8", errors="replace")
     is_slow = portable.is_slow(file) or SLOW_MODULE.search(text)
     return bool(is_slow) and f"mark.{QUICK}" not in text
 
 
-def is_slow_without_marker(item: pytest.Item) -> bool:
-    """Whether it is a further variant, or its portable module declares it as slow."""
-    if item.get_closest_marker("slow_variants"):
-        return any(item.callspec.indices.values())
+def is_declared_slow(item: pytest.Item) -> bool:
+    """Whether its portable module says so, in place of a marker."""
     name = item.name.partition("[")[0]
     return portable.is_slow(item.path) or name in portable.slow_tests(item.path)
 
 
+def is_further_variant(item: pytest.Item) -> bool:
+    case = getattr(item, "callspec", None)
+    return bool(case and any(case.indices.values()) and item.get_closest_marker("slow_variants"))
+
+
 def is_marked_slow(item: pytest.Item) -> bool:
-    return bool(item.get_closest_marker(SLOW)) and not item.get_closest_marker(QUICK)
+    is_exempt = item.get_closest_marker(QUICK) and not is_further_variant(item)
+    return bool(item.get_closest_marker(SLOW)) and not is_exempt
 
 
 def tier_of(item: pytest.Item, others: tuple[str, ...]) -> str:
@@ -80,6 +84,11 @@ def is_named(config: pytest.Config) -> bool:
 def is_quick_run(config: pytest.Config) -> bool:
     """Whether this run selects the quick tier, as `make test` does unless it is given names."""
     return config.getoption("tier") == QUICK and not is_named(config)
+
+
+def may_skip_modules(config: pytest.Config) -> bool:
+    """With `--lf`, a slow failure must be collected, or pytest would run all other tests."""
+    return is_quick_run(config) and not config.getoption("lf", False)
 
 
 def select(config: pytest.Config, items: list[pytest.Item], others: tuple[str, ...]) -> None:

@@ -57,8 +57,9 @@ class PortableFile(pytest.File):
 
     def collect(self) -> Iterator["PortableItem"]:
         tests, said = outline(self.path)
-        if unknown := set(said.get("SLOW_TESTS", ())) - {test.name for test in tests}:
-            raise self.CollectError(f"{self.path.name}: SLOW_TESTS names no test: {min(unknown)}")
+        slow = slow_tests(self.path)
+        if "SLOW_TESTS" in said and not (slow and set(slow) <= {test.name for test in tests}):
+            raise self.CollectError(f"{self.path.name}: SLOW_TESTS must be a tuple of its tests")
         for test in tests:
             if test.args.args or test.decorator_list:
                 raise self.CollectError(
@@ -180,13 +181,14 @@ def is_slow(path: Path) -> bool:
 
 
 def slow_tests(path: Path) -> tuple[str, ...]:
-    return _constant(path, "SLOW_TESTS") or ()
+    names = is_portable(path) and _constant(path, "SLOW_TESTS")
+    return names if isinstance(names, tuple) else ()
 
 
 @functools.cache
 def _constant(path: Path, name: str) -> Any:
     with suppress(SyntaxError):  # pytest's own collector reports it
-        if f"\n{name} =".encode() in b"\n" + path.read_bytes():
+        if name.encode() in path.read_bytes():
             return outline(path)[1].get(name)
     return None
 
