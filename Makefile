@@ -13,6 +13,8 @@ OLDEST := tests/boards/on_boards tests/host_tools tests/benchmarks/elections/tes
 PYTHON ?= python3
 PYTHONS := $(PYTHON) python3.14 python3.13 python3.12 python3.11
 VENV    := .venv
+# make splits a path at its spaces, and recipes would then remove the wrong folder.
+$(if $(filter-out 1,$(words $(VENV))),$(error VENV must be one path without spaces))
 TYPINGS  = $(VENV)/typings/$$version
 BIN     := $(VENV)/bin
 MYPY    := $(BIN)/mypy --config-file .ci/types.toml
@@ -33,6 +35,8 @@ BUDGET  := 350
 HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 
 .DEFAULT_GOAL := help
+# Two of pip can't install into one environment at once.
+.NOTPARALLEL:
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-sample test-home-assistant webassembly
 .PHONY: lint bench sizes screenshots clean init boards firmware up deploy flash monitor doctor repl erase
@@ -219,7 +223,8 @@ $(VENV)/core: $(BIN)/python pyproject.toml
 $(VENV)/quick: $(BIN)/python pyproject.toml
 	@echo "Installing raftctl and pytest into $(VENV)/ ..."
 	@$(PIP) install --no-compile --editable . $(call group,quick) || { $(no_install); }
-	@touch $(VENV)/runtime $@
+	@test -e $(VENV)/runtime || touch $(VENV)/runtime
+	@touch $@
 
 $(VENV)/dev: $(VENV)/runtime
 	@echo "Installing test tools into $(VENV)/ ..."

@@ -6,11 +6,14 @@ from host_tools.local.supervisor import PROJECT
 
 # What a `make` that has started these tests hands on, and names that mean something to ours
 KEPT_OUT = ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "PORT", "NODE", "BOARD", "FIRMWARE", "ARGS")
-STAMPS = "runtime", "quick", "dev", "proof", "firmware"  # of what it has installed
-# It uses the environment of these tests, and installs nothing into it.
-MAKE = [
-    "make",
-    f"--file={PROJECT / 'Makefile'}",
-    f"VENV={sys.prefix}",
-    *(f"--old-file={sys.prefix}/{name}" for name in STAMPS),
-]
+INSTALLED = "bin/python", "runtime", "quick", "dev", "proof", "firmware"
+
+
+def make_in(folder):
+    """The command for that folder. It uses the environment of these tests, and installs nothing.
+
+    The folder gets a link to that environment, because make can't take a path with spaces.
+    """
+    (folder / ".venv").symlink_to(sys.prefix)
+    old_files = [f"--old-file=.venv/{name}" for name in INSTALLED]
+    return ["make", f"--file={PROJECT / 'Makefile'}", *old_files]

@@ -11,7 +11,7 @@ import pytest
 from host_tools.config.free_ports import free_port
 from host_tools.local.supervisor import PROJECT
 from tests.support import needs
-from tests.support.make import MAKE
+from tests.support.make import make_in
 
 SOURCES = "boards", "firmware", "host_tools", "tests"
 TIMEOUT_S = 600
@@ -55,7 +55,7 @@ def test_make_test_passes_and_says_what_to_install(tmp_path):
         "npm_config_offline": "true",
         "npm_config_update_notifier": "false",
     }
-    command = [*MAKE, "test", f"ARGS=-n 0 --basetemp=temporary {shlex.join(FILES)}"]
+    command = [*make_in(copy), "test", f"ARGS=-n 0 --basetemp=temporary {shlex.join(FILES)}"]
 
     done = subprocess.run(
         command, cwd=copy, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S

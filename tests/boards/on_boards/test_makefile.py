@@ -11,7 +11,7 @@ from tests.boards.several_boards import PASSWORD, Desk
 from tests.boards.wired import AUTO_RESET, WiredBoard, virtual_usb
 from tests.host_tools.installation.manual_path import commands, running, without_warning
 from tests.host_tools.installation.ways import run
-from tests.support.make import KEPT_OUT, MAKE
+from tests.support.make import KEPT_OUT, make_in
 from tests.support.waiting import until
 
 
@@ -30,8 +30,10 @@ def desk(tmp_path, monkeypatch):
 
 
 def test_the_readme_leads_from_blank_flash_to_an_election_in_the_monitor(desk, tmp_path):
+    command = make_in(tmp_path)
+
     def make(*words, status=0):
-        said = run(*MAKE, *words, cwd=tmp_path, status=status, with_stderr=True)
+        said = run(*command, *words, cwd=tmp_path, status=status, with_stderr=True)
         assert "raftctl" not in said.replace("make raftctl", "")
         return said
 
@@ -52,7 +54,7 @@ def test_the_readme_leads_from_blank_flash_to_an_election_in_the_monitor(desk, t
     assert [board.sessions for board in desk.boards] == sessions
     until(lambda: make(status, "--ignore-errors").startswith("Healthy."))
 
-    with running([*MAKE, monitor], tmp_path) as until_shown:
+    with running([*command, monitor], tmp_path) as until_shown:
         for node in 1, 2, 3:  # all ports are open
             until_shown(rf" n{node} .* stat ")
         leader, term = map(int, until_shown(r" n(\d) .* role=leader .*term=(\d+)").groups())

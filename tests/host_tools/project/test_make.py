@@ -136,6 +136,15 @@ def test_the_quick_tests_and_the_cores_install_only_a_part_of_the_test_tools(tmp
     assert "[dev]" in made("-n", "test", "ARGS=tests/host_tools/web", f"VENV={tmp_path}")
 
 
+def test_an_environment_with_spaces_is_refused_before_anything_is_removed(tmp_path):
+    (tmp_path / "my").mkdir()
+
+    with pytest.raises(subprocess.CalledProcessError) as raised:
+        made("demo", f"VENV={tmp_path}/my {tmp_path}/raft", "PYTHONS=false")
+
+    assert "without spaces" in raised.value.output and (tmp_path / "my").exists()
+
+
 def test_a_variable_that_a_target_cannot_use_gets_a_warning():
     assert "selftest ignores NODE=" in made("-n", "selftest", "NODE=2")
 
