@@ -140,7 +140,10 @@ def judge(members, leader: int, last: int, summaries, runs, clients=(), listed=(
     problems += _job_problems(everyone, runs, has_unseen)
     problems += _app_problems(sound, "time" in [problem[1] for problem in problems])
     spare = 0 if has_unseen else min(fit - needed, _fewest_able(everyone, sound) - 1)
-    return _verdict(max(0, spare), problems)
+    verdict = _verdict(max(0, spare), problems)
+    if MAY_ADD_MACHINE:
+        verdict["text"] += _uncompared(summaries)
+    return verdict
 
 
 def _board_problems(board: str, one: "Summary") -> list:
@@ -275,6 +278,14 @@ def _replica_problems(summaries: dict) -> list:
             if checksum != expected:
                 problems.append(("nodes %d and %d" % (other, board), type_))
     return problems
+
+
+def _uncompared(summaries: dict) -> str:
+    """A sentence about the machines in which a difference would go unnoticed, which is no fault."""
+    names = {name or "the default" for one in summaries.values() for name in one.uncompared}
+    if not names:
+        return ""
+    return " State machines that give no checksum() aren't compared: %s." % ", ".join(sorted(names))
 
 
 def _job_fault(jobs: list, has_unseen: bool, result: str, problem: str) -> str:

@@ -54,6 +54,7 @@ def test_the_example_counts_through_a_snapshot_and_a_restart(tmp_path):
         restart(scene)
         until(scene, lambda: counts(scene) == [b"6"] * 3)
         assert not problems(scene) and not said(scene, "machine_fault")
+        assert "uncompared" not in scene.boards[0].node.status()
 
 
 @pytest.mark.slow_variants
@@ -95,6 +96,20 @@ def test_the_verdict_shows_swapped_values_but_not_the_order_of_a_dict(tmp_path):
         assert not problems(scene)
         states[0].counts = {b"a": 2, b"b": 1}
         assert problems(scene) == {"diverged"}
+
+
+@pytest.mark.slow_variants
+@pytest.mark.parametrize(
+    "wrong",
+    ["def unused(self):", "def checksum(self, data):", "def checksum(self):\n        return"],
+)
+def test_the_verdict_names_a_machine_that_it_cannot_compare(tmp_path, wrong):
+    with voting(tmp_path, "def checksum(self):", wrong) as scene:
+        until(scene, lambda: counts(scene) == [b"3"] * 3)
+        with scene.simulation.computer().client() as client:
+            judged = verdict.judge(client.statuses(), {}, (), {})
+
+    assert not judged.problems and judged.text.endswith("aren't compared: votes.")
 
 
 def test_the_log_stays_while_there_is_no_snapshot(tmp_path):

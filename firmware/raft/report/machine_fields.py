@@ -24,24 +24,32 @@ MAX_SLOW_CALLS = 3
 
 
 def machine_fields(node: "Node") -> dict:
-    """`machines`: whether one has a problem, the scope of the checksum, and that or None."""
+    """`machines`: whether one has a problem, the scope of the checksum, and that or None.
+
+    `uncompared`: the names of the working machines that give no checksum, if there are any.
+    """
     guards = [one for one in node.sessions.machine.each() if hasattr(one, "measure")]
     if not guards or node.core.overfull_sectors:
         return {}
-    names, sums = 0, []
+    names, sums, uncompared = 0, [], []
     for guard in guards:
         if _needs_snapshot(node, guard):
             _call_unless_slow(node, guard, "snapshot", type(guard).measure)
         if node.compaction.restored and not guard.problem:
             checksum = _call_unless_slow(node, guard, "checksum", _checksum)
-            if checksum is not None:
+            if checksum is None:
+                uncompared.append(guard.machine_name)
+            else:
                 names ^= crc32(guard.machine_name.encode())
                 sums.append((guard.machine_name, checksum))
     # Verdicts of all versions compare checksums only within a scope. It names the platform, the
     # method (versions up to 0.6.0 summed snapshots), and the machines that have contributed.
     scope = "%s/3/%x" % ("cpython" if IS_CPYTHON else sys.platform, names & 0xFFFFFF)
     total = crc32(repr(sorted(sums)).encode()) if sums else None
-    return {"machines": [any([guard.problem for guard in guards]), scope, total]}
+    fields: dict = {"machines": [any([guard.problem for guard in guards]), scope, total]}
+    if uncompared:
+        fields["uncompared"] = sorted(uncompared)
+    return fields
 
 
 def _needs_snapshot(node: "Node", guard: "Guarded") -> bool:

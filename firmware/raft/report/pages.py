@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 # read only the first page, so what they need most comes first, and new fields go to the end.
 # A list of the names would take a kilobyte, and one text a larger block than a heap may have.
 ORDER = (
-    " machines checksum left_out unshown readings no_values failing troubles doubted idf_taken ",
+    " machines checksum uncompared ",  # Later pages don't compute these again (status.py).
+    " left_out unshown readings no_values failing troubles doubted idf_taken ",
     " settings outputs jobs clock last_failure idf_free idf_min healed channel espnow retry_s ",
     " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
     " sensors uses locks ended source ",
@@ -22,6 +23,7 @@ ORDER = (
 # These grow with the app, so a later page may end in the middle of one.
 DIVISIBLE = (
     " unshown readings failing troubles settings outputs jobs active sensors uses locks ended "
+    "uncompared "
 )
 ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
 TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace

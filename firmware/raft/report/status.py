@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raft.server.request import Request
 
 ATTEMPTS = 3  # of a node at its own status
-LAST_CHECKSUM = b"\2"  # its position in pages.ORDER, as the third byte of a cursor
+LAST_CHECKSUM = b"\3"  # the position of `uncompared` in pages.ORDER, as the third byte of a cursor
 
 
 def reply_steps(

@@ -33,6 +33,7 @@ class Summary:
     uptime_ms = 0
     checksum: "Sequence[int]" = ()
     machines: "Sequence" = ()  # the applied index, and then that field of the status
+    uncompared: "Sequence[str]" = ()  # the state machines that give no checksum
 
     def __init__(self, fault: str, leader: int = 0) -> None:
         """fault: the type of its problem as a member, or "". leader: the one that it follows."""
@@ -122,6 +123,7 @@ def summary(status: "Mapping") -> Summary:
         one.has_time = bool(status["clock"])
     if MAY_ADD_MACHINE and "machines" in status:
         one.machines = [status["applied"]] + status["machines"]
+        one.uncompared = status.get("uncompared", ())
     return one
 
 

@@ -5,6 +5,7 @@ import json
 from raft import members
 from raft.members import MAX_MEMBERS
 from raft.report import member_states, pages, status
+from raft.report.status import LAST_CHECKSUM
 from raft.values.summaries import add_page, is_complete, next_request
 from raft.wire.messages import MAX_NUMBER, MAX_REPLY
 from tests.support.largest import largest
@@ -49,6 +50,14 @@ def test_pages_lose_nothing_and_the_first_has_only_whole_fields():
         assert "silent" in first and "hosts" in first
         assert first.get("jobs", whole["jobs"]) == whole["jobs"]
         assert completed(first, whole) == whole
+
+
+def test_any_number_of_uncompared_machines_is_reported_with_the_checksums():
+    whole = dict(with_jobs(9, "x" * 60), uncompared=["machine %d" % n for n in range(200)])
+    first = through_a_reply(whole)
+
+    assert next_request(first)[2:] == LAST_CHECKSUM
+    assert completed(first, whole) == whole
 
 
 def test_no_job_is_lost_when_lengths_change_between_pages():
