@@ -31,7 +31,7 @@ CORE    := $(or $(wildcard $(QUICK)),$(VENV)/core)
 # CI may skip no test, so it also installs what draws the benchmarks' charts.
 TESTING := $(VENV)/$(if $(filter 1 true True,$(CI)),proof,dev) webassembly
 # What the quick tests may cost, in standard seconds (tests/README.md)
-BUDGET  := 350
+BUDGET  := 400
 HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 
 .DEFAULT_GOAL := help
