@@ -35,7 +35,7 @@ BUDGET  := 400
 HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 
 .DEFAULT_GOAL := help
-# Two of pip can't install into one environment at once.
+# Two pip processes can't install into one environment at once.
 .NOTPARALLEL:
 .PHONY: help setup micropython demo view test test-all test-oldest test-windows proof test-power soak
 .PHONY: test-sample test-home-assistant webassembly
