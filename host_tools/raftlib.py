@@ -27,10 +27,12 @@ from raft.settings import form as setting_form
 from raft.settings import publish as setting_publish
 from raft.settings import reading, reading_form, reading_keys, sensors
 from raft.settings import rules as setting_rules
-from raft.storage import file_damage, repair, sector
 from raft.storage import files as log_files
+from raft.storage import repair, sector
 from raft.storage.compaction import Compaction, sectors_needed
 from raft.storage.log import Log
+from raft.storage.note_file import NOTE_FILE, NoteFile
+from raft.storage.recovery import read_note
 from raft.storage.store import Store
 from raft.values import counters, listing, padded, records, summaries
 from raft.wire import access, board_requests, client_codec, handshake, messages, seal, udp
@@ -43,11 +45,13 @@ __all__ = [
     "EXPIRING",
     "FIRMWARE",
     "LEARNER",
+    "NOTE_FILE",
     "OUT",
     "ROLES",
     "Compaction",
     "Log",
     "Machines",
+    "NoteFile",
     "Store",
     "StoreError",
     "access",
@@ -62,7 +66,6 @@ __all__ = [
     "draw",
     "excuses",
     "expiry",
-    "file_damage",
     "handshake",
     "history",
     "hold_format",
@@ -82,6 +85,7 @@ __all__ = [
     "messages",
     "node_parameters",
     "padded",
+    "read_note",
     "reading",
     "reading_form",
     "reading_keys",

@@ -16,7 +16,8 @@ RECORD_BYTES = 70  # what follows is the app's (firmware/board/app/app_rtc.py)
 SUPERVISED, OWN = "+", "-"
 SELF_RESTART = 1  # in its place: a count and a cause follow (self_restart.py)
 
-# In NVS: the identity of the flash log, a commit index, and the term of that entry (checkpoint.py)
+# In NVS: the identity of the flash log, a commit index, and the term of that entry; then the log's
+# note (checkpoint.py)
 NAMESPACE, COMMIT_KEY, COMMIT_RECORD = "raft", "commit", "<III"
 CHANNEL_KEY = "channel"  # on which the board last had a leader (radio/channels.py)
 OUTPUTS_KEY = "outputs"  # the safe levels of guarded outputs (levels.py)

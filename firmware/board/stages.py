@@ -8,7 +8,7 @@ import sys
 from board.memory.heap import collections
 from board.radio.health import Health
 from board.record import FAILURE_FILE
-from board.storage.checkpoint import save_commits
+from board.storage.checkpoint import save_checkpoints
 from raft.interpreter import (
     IS_CLIENT,
     MAY_JOIN,
@@ -54,7 +54,7 @@ async def open_node(board: "Board", node: "Node", has_app: bool) -> None:
         _limit_pauses(board.tasks, node, health)
     _connect_parts(board, node, parts)
     if board.wifi:
-        board.lives.checkpoint = save_commits(node)
+        board.lives.checkpoint = save_checkpoints(node, board.tasks)
         board.wifi.on_address = node.greeter.look
     if has_app:
         _start_app(board.tasks, node)
@@ -118,7 +118,7 @@ def _open_log(node: "Node") -> None:
     from board.storage import identity
     from board.storage.flash import raft_partition
 
-    node.open(getattr(node, "log_device", None) or raft_partition(), identity)
+    node.open(getattr(node, "log_device", None) or raft_partition(), identity, identity)
     identity.restore_commit(node)
 
 
@@ -192,13 +192,15 @@ def _start_app(tasks: "Tasks", node: "Node") -> None:
         from board.storage.kept_time import restore
 
         restore(node.time_of_day, tasks.lives)
+        save_checkpoint = tasks.after_stop
 
         def save() -> None:
+            save_checkpoint()
             from board.storage import kept_time
 
             kept_time.save(node.time_of_day)
 
-        tasks.after_stop = save  # type: ignore[assignment]
+        tasks.after_stop = save  # type: ignore[method-assign]
     node.begin(tasks)
 
 

@@ -75,6 +75,7 @@ ON_DEMAND = (
     "raft.server.texts raft.server.vetoes raft.server.watchers "
     "raft.settings.form raft.settings.publish raft.settings.reading_form raft.settings.sensors "
     "raft.settings.new_reading raft.settings.stale "
+    "raft.storage.damage "
     "raft.storage.journal raft.storage.mending raft.storage.read_back raft.storage.reclaim "
     "raft.storage.repair raft.storage.snapshot_start raft.storage.write_out "
     "raft.values.json_text raft.values.listing raft.values.local_keys raft.verdict "

@@ -1,4 +1,4 @@
-"""Reads a board's flash log through its REPL, without writing to it."""
+"""Reads a board's flash log and its note through its REPL, without writing to it."""
 
 import binascii
 from contextlib import suppress
@@ -10,7 +10,7 @@ ATTEMPTS = 3  # for each sector
 
 ON_BOARD = """
 from binascii import b2a_base64, crc32
-from esp32 import Partition
+from esp32 import NVS, Partition
 
 logs = Partition.find(Partition.TYPE_DATA, label="raft")
 
@@ -21,11 +21,22 @@ def dump(sector):
         crc = crc32(data, crc)
         print(b2a_base64(data).decode(), end="")
     print(crc)
+
+def checkpoint():
+    record = bytearray(32)
+    try:
+        return list(record[: NVS("raft").get_blob("commit", record)])
+    except OSError:
+        return []
 """
+NOTE_AT = 12  # in the checkpoint (firmware/board/storage/identity.py)
 
 
-def read(port: str) -> bytes:
-    """What ran on the board runs again afterwards. Raises PortError, ReplError, FlashError."""
+def read(port: str) -> tuple[bytes, bytes]:
+    """The log and its note. What ran on the board runs again afterwards.
+
+    Raises PortError, ReplError, FlashError.
+    """
     board = detect.ask(port, may_reset=False)
     with Repl(board.port) as repl:
         try:
@@ -33,7 +44,8 @@ def read(port: str) -> bytes:
             sectors = repl.value("print(logs[0].ioctl(4, 0) if logs else 0)")
             if not sectors:
                 raise ReplError(f"{port} has no partition for the raft log: choose a node's board")
-            return b"".join(_sector(repl, sector) for sector in range(sectors))
+            image = b"".join(_sector(repl, sector) for sector in range(sectors))
+            return image, bytes(repl.value("print(checkpoint())"))[NOTE_AT:]
         finally:
             if board.runs != detect.AT_REPL:
                 repl.restart()

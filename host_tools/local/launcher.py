@@ -4,7 +4,7 @@ import errno
 import json
 import socket
 import sys
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +13,7 @@ from host_tools.client.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
 from host_tools.folders import PACKAGE
-from host_tools.raftlib import Store, StoreError, file_damage, sync, sync_folder
+from host_tools.raftlib import NOTE_FILE, sync, sync_folder
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings, conflicts, estimate, inner_locks, timing
 from host_tools.toolchain.apps import app_folder, sharing
@@ -27,7 +27,6 @@ from host_tools.toolchain.apps.app_folder import (
 )
 from host_tools.toolchain.errors import BuildError
 from host_tools.virtual import loopback
-from host_tools.virtual.flash import Flash
 from host_tools.virtual.hardware.modules import FOLDER, IMITATED, INPUTS, PINS
 
 CPYTHON = "cpython"
@@ -42,7 +41,7 @@ SIZE_FILE = "raft.size"  # the size that FLASH_FILE was made with
 # No data of an app, though they may lie beside it: what raftctl keeps, and a desk's hardware
 NOT_DATA = (
     *RESERVED, secrets_file.FILE, "backup", "credentials", "state", "symbols", FLASH_FILE,
-    "nvs.json", "rtc.bin", SIZE_FILE, INPUTS, PINS, FOLDER,
+    "nvs.json", "rtc.bin", SIZE_FILE, NOTE_FILE, INPUTS, PINS, FOLDER,
 )  # fmt: skip
 ERASED_KB = b"\xff" * 1024
 ALL = "0.0.0.0"  # addresses of this machine
@@ -104,8 +103,6 @@ def become_node(
         lock = _lock(state)
         # A client's log is empty, and only marks its folder.
         _prepare_log(state, ERASED_KB * cluster.flash_kb * (not member.is_client))
-        if not member.is_client and "flash" not in cluster.habits:  # That habit tears writes.
-            _check_log(state / FLASH_FILE, node)
         # MicroPython joins no pair of escapes to one character.
         secrets_file.write(state / CONFIG_FILE, json.dumps(config, ensure_ascii=False).encode())
         _remove_old_config(state / OLD_CONFIG_FILE)
@@ -276,16 +273,6 @@ def _prepare_log(state: Path, erased: bytes) -> None:
             f"{log} is damaged, since its size has changed: if all other nodes are healthy, delete "
             "only that file, and they bring this node up to date"
         )
-
-
-def _check_log(log: Path, node: int) -> None:
-    """The node takes this file for NOR flash, and so damage at its end for a torn write."""
-    # The node itself reports a log that it can't open.
-    with suppress(StoreError, OSError), closing(Flash(str(log))) as flash:  # type: ignore[no-untyped-call]
-        store = Store(flash, node)  # type: ignore[no-untyped-call]
-        if file_damage.damaged_sectors(store):
-            print(f"warning: {log} is damaged", file=sys.stderr)
-            file_damage.record_damage(store)
 
 
 def _write(path: Path, content: bytes) -> None:

@@ -3,8 +3,10 @@
 import asyncio
 
 from host_tools.virtual import access_point, loopback, process, system
+from host_tools.virtual.config import path
 from raft.interpreter import SMALL_HEAP
 from raft.node import Node
+from raft.storage.note_file import NoteFile
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.udp import resolve
 
@@ -29,6 +31,12 @@ class DeskNode(Node):
         # "", "always" or "synchronized"; see time_source.py
         self.share_clock = config.get("desk", {}).get("share_clock", "")
         super().__init__(config, *args, **kwargs)
+
+    def open(self, partition: object, memory: object = None, keeper: object = None) -> None:
+        """A computer keeps the log's note in a file, which each write brings up to date."""
+        notes = NoteFile(path("."))
+        super().open(partition, memory, notes)
+        self.store.on_write = notes.update
 
     def _move(self, host: str) -> None:
         """Follow the imitated Wi-Fi to a new address, as a board's sockets do."""

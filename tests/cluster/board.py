@@ -45,6 +45,7 @@ class Board:
         self.lives = 0
         self.disk = Model()  # what its flash has to hold
         self.identity = 0  # of its flash, as remembered elsewhere
+        self.note = b""  # of its log, as kept elsewhere
         self.has_lost = False  # something that its flash held, since it was last up
         self.write: Write | Install | None = None  # or may hold: what the last crash has cut
         self.is_installed = number in world.plan.voters
@@ -61,6 +62,17 @@ class Board:
 
     def save(self, identity: int) -> None:
         self.identity = identity
+
+    def load_note(self) -> bytes:
+        return self.note
+
+    def save_note(self, note: bytes) -> None:
+        self.note = note
+
+    def on_write(self, store: WatchedStore) -> None:
+        """Odd nodes note each write, as a computer does. The others' notes lag, as a board's do."""
+        if self.id % 2 or not store.programs % 16:
+            self.note = store.note()
 
     def draw(self, low: int, high: int) -> int:
         """What the driver wants of an interpreter."""
@@ -168,12 +180,14 @@ class SimNode(Node):
             setattr(wiring, name, stand_ins[name])
         try:
             super().__init__(world.config(board), WatchedMachine(), self._event)
-            self.open(board.flash, board if world.plan.remembers else None)
+            memory = board if world.plan.remembers else None
+            self.open(board.flash, memory, memory)
         finally:
             for name in real:
                 setattr(wiring, name, real[name])
         if not world.plan.founds:
             self.store.founding = record_of(claim_in(b""), FRESH if self._founders.ids else LATE)
+        self.store.on_write = board.on_write  # type: ignore[assignment]
         self.store.forgets = world.plan.forgets  # type: ignore[attr-defined]
         self.compaction.eager_at = world.plan.eager_at  # type: ignore[attr-defined]
         self.core.uncommitted_bytes = world.plan.uncommitted_bytes

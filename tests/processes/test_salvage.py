@@ -5,6 +5,7 @@ from click.testing import CliRunner
 
 from host_tools.cli import main
 from host_tools.local.launcher import FLASH_FILE, state_folder
+from host_tools.raftlib import NOTE_FILE
 from tests.support.backups import AWKWARD, raftctl, values_of
 from tests.support.versions import cluster_of
 
@@ -52,6 +53,26 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
         assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
         report = CliRunner().invoke(main, ["salvage", str(flash)]).stderr
         assert "the latest writes may be missing" in report
+
+
+@pytest.mark.slow
+def test_a_folder_that_is_copied_while_its_node_runs_is_whole_or_says_that_it_is_not(tmp_path):
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1)
+        flash, note = (state_folder(nodes.cluster, 1) / name for name in (FLASH_FILE, NOTE_FILE))
+        nodes.client.put("first", "1")
+        early = {file: file.read_bytes() for file in (flash, note)}
+        nodes.client.put("second", "2")
+        nodes.kill(1)
+
+        note.write_bytes(early[note])
+        nodes.run(1)
+        assert values_of(nodes.client) == {b"first": b"1", b"second": b"2"}
+
+        nodes.kill(1)
+        flash.write_bytes(early[flash])
+        nodes.run(1)
+        assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
 
 
 @pytest.mark.slow

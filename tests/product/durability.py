@@ -8,6 +8,7 @@ class Durability:
         self._run = run
         self._written = {}  # by id: what the store had after its last whole write
         self._is_writing = {}
+        self._was_damaged = set()
 
     def forget(self, board):
         """Its flash was erased, or damaged beyond repair."""
@@ -19,6 +20,9 @@ class Durability:
         before, now = self._written.get(board.id), _contents(store)
         if before and board.id in run.damaged and store.base <= store.snapshot.index:
             before = (*before[:4], now[4])  # it may do without a damaged snapshot
+        if before and store.damage is not None and board.id not in self._was_damaged | run.damaged:
+            run.fail(f"node {board.id} reports damage to a log that had none")
+        self._was_damaged |= run.damaged
         if before and not (board.id in run.damaged and store.doubt):
             # A write that was cut may have added anything, and replaced uncommitted entries.
             if now[0] < before[0] if self._is_writing[board.id] else now != before:

@@ -149,7 +149,7 @@ def damage(run):
 
 
 def _place_to_damage(store, random):
-    """Never in the newest sector: there it may look like a torn write (manual/storage.md)."""
+    """Never in the newest sector: a write that is newer than the note is lost unnoticed."""
     snapshot = range(store.snapshot.first, store.snapshot.final + 1)
     sequences = random.choice((snapshot, range(store.floor, store.newest)))
     sectors = [s % store.sectors for s in sequences if s < store.newest]

@@ -1,7 +1,8 @@
-"""Keeps the commit index in NVS, so that a board without a leader has its own copy after a start.
+"""Keeps the commit index and the log's note in one record in NVS. identity.py reads it back.
 
 Raft itself doesn't store that index: a node that starts applies only its snapshot, until a leader
-tells it how much of its log is committed. `identity.restore_commit` reads it back.
+tells it how much of its log is committed. With it, a board without a leader has its own copy. The
+note (raft/storage/sector.py) shows whether the log has lost its end.
 """
 
 import struct
@@ -10,25 +11,32 @@ from esp32 import NVS
 
 from board.record import COMMIT_KEY, COMMIT_RECORD, NAMESPACE
 
-PAUSE_S = 30  # between two writes: at that rate NVS lasts 20 years
+PAUSE_S = 30  # between two writes for new commits: at that rate NVS lasts 20 years
 
 
-def save_commits(node):
-    """Save the commit index when it has changed. A generator: advance it once a second."""
-    core = node.core
-    saved = core.commit
+def save_checkpoints(node, tasks):
+    """A generator: advance it once a second, and at an orderly stop.
+
+    So no write of NVS lies on the path of a commit or of a vote.
+    """
+    core, store = node.core, node.store
+    commit, voted_in, pause_s = core.commit, 0, 0
     nvs = NVS(NAMESPACE)  # only once: MicroPython never closes a handle
     while True:
-        if saved != core.commit:
-            saved = core.commit
+        pause_s -= pause_s > 0
+        has_voted = store.vote and store.term != voted_in
+        # A step that has failed or was interrupted may have left the store ahead of the flash.
+        if not node._is_amid and (
+            has_voted or tasks.is_stopped or commit != core.commit and not pause_s
+        ):
+            if commit != core.commit:
+                commit, pause_s = core.commit, PAUSE_S
+            if has_voted:
+                voted_in = store.term
             try:
-                record = struct.pack(
-                    COMMIT_RECORD, node.store.identity, saved, core.log.term(saved)
-                )
-                nvs.set_blob(COMMIT_KEY, record)
+                record = struct.pack(COMMIT_RECORD, store.identity, commit, core.log.term(commit))
+                nvs.set_blob(COMMIT_KEY, record + store.note())
                 nvs.commit()
             except Exception:  # such as NVS that an app has filled
                 pass
-            for _ in range(PAUSE_S):
-                yield
         yield

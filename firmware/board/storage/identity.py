@@ -1,6 +1,6 @@
-"""The second place for the identity of the raft flash: NVS, a partition of its own.
+"""The second place for the identity and the note of the raft flash: NVS, a partition of its own.
 
-A module with `load` and `save` is what node.Node.open wants as `memory`.
+This module is both the `memory` and the `keeper` of `Node.open`.
 """
 
 import struct
@@ -8,9 +8,11 @@ import struct
 from esp32 import NVS
 
 from board.record import COMMIT_KEY, COMMIT_RECORD, NAMESPACE
+from raft.storage.sector import NOTE_BYTES
 
 KEY = "identity"
 NOT_FOUND = -0x1102  # ESP_ERR_NVS_NOT_FOUND, as esp32.NVS raises it (ports/esp32/mphalport.c)
+NOTE_AT = 12  # in the checkpoint, after COMMIT_RECORD
 
 
 def load():
@@ -30,14 +32,34 @@ def save(identity):
     nvs.commit()
 
 
-def restore_commit(node) -> None:
-    """Let a node that has just been opened know the commit index that checkpoint.py has saved."""
-    core, record = node.core, bytearray(struct.calcsize(COMMIT_RECORD))
+def _checkpoint() -> bytes:
+    """What checkpoint.py has saved. Zeros, which claim nothing, stand for what is missing."""
+    record = bytearray(NOTE_AT + NOTE_BYTES)
     try:
         NVS(NAMESPACE).get_blob(COMMIT_KEY, record)
     except OSError:
-        return  # there is none yet
-    identity, index, term = struct.unpack(COMMIT_RECORD, record)
+        pass
+    return bytes(record)
+
+
+def load_note() -> bytes:
+    return _checkpoint()[NOTE_AT:]
+
+
+def save_note(note: bytes) -> None:
+    """Only a start that has found damage calls this, so the commit index is void."""
+    nvs = NVS(NAMESPACE)
+    try:
+        nvs.set_blob(COMMIT_KEY, bytes(NOTE_AT) + note)
+    except OSError:  # To erase needs no room, and the old note must not stay.
+        nvs.erase_key(COMMIT_KEY)
+    nvs.commit()
+
+
+def restore_commit(node) -> None:
+    """Let a node that has just been opened know the commit index that checkpoint.py has saved."""
+    core = node.core
+    identity, index, term = struct.unpack_from(COMMIT_RECORD, _checkpoint())
     # With that entry, by Log Matching, the log has all entries that were committed before it.
     is_in_log = core.commit < index <= core.log.last and core.log.term(index) == term
     if is_in_log and identity == node.store.identity and not core.doubt:

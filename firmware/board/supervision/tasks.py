@@ -59,6 +59,11 @@ class Tasks(Runner):
                 # A program that has taken all memory gives it back by a new start alone.
                 self.node.failed(name, error)
 
+    def after_stop(self) -> None:  # type: ignore[override]
+        """Save the log's note (board/storage/checkpoint.py)."""
+        if self.lives.checkpoint:
+            next(self.lives.checkpoint)
+
     def keep_failure(self, name: str, error: BaseException) -> None:
         """Let `raftctl status` and `raftctl logs` show that exception."""
         from board.supervision.failure import keep

@@ -5,9 +5,13 @@ import os
 
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
-from raft.storage.file_damage import damaged_sectors, record_damage
+from raft.storage.damage import record_damage
 from raft.storage.files import COUNT, OWNER_FILE, FileDevice
+from raft.storage.folder import exists
 from raft.storage.store import Store
+
+# Versions 0.6.0 and 0.7.0 keep this file. After a rollback they would take an old one for current.
+NEWEST_FILE = "raft.newest"
 
 
 class Owner:
@@ -38,7 +42,7 @@ class Owner:
         self._sectors = stored["sectors"]  # 0 in log folder 1, whose files may be short
 
     def check_files(self, files: FileDevice) -> list:
-        """Call it before the log is opened. Returns the sectors whose files are damaged.
+        """Call it before the log is opened. Returns the sectors whose files were cut short.
 
         Those may have held entries and a vote, so the node is untrusted then. Raises StoreError.
         """
@@ -48,11 +52,10 @@ class Owner:
         short = [sector for sector, _ in files.short_files()]
         # Without an owner, a log has only whole files, or in log folder 1 only short ones.
         lost = short if was_whole or not self._identity and len(short) < sectors else []
-        store = Store(files, self._fields["id"])
-        if not short:
-            lost = damaged_sectors(store, files.reached)
         if lost:
-            record_damage(store)
+            record_damage(Store(files, self._fields["id"]))
+        if exists(newest := self._folder + "/" + NEWEST_FILE):
+            os.remove(newest)
         if lost or not was_whole:
             files.extend_files()
         self._sectors = sectors

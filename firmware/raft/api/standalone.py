@@ -16,8 +16,9 @@ from raft.interpreter import IS_CPYTHON, sleep_ms
 from raft.report.events import Events
 from raft.requests import STOPPED
 from raft.storage.compaction import sectors_needed
-from raft.storage.files import LOCAL_FLASH, FileDevice
-from raft.storage.folder import FolderLock, make_folder
+from raft.storage.files import LOCAL_FLASH, OWNER_FILE, FileDevice
+from raft.storage.folder import FolderLock, is_on_boards_fat, make_folder
+from raft.storage.note_file import NoteFile
 from raft.wakeup import wake_all
 from raft.wire.udp import ANY, Endpoint, loopback_of
 
@@ -104,7 +105,7 @@ def host(node, serve):
 
 async def _serve(node, serve) -> None:
     runner = runner_for(node.events)
-    runner.node, files, lock = node, None, None
+    runner.node, files, notes, lock = node, None, None, None
     founders = [] if node.core else _founders(node._given[2])
     try:
         if not node.core:
@@ -112,8 +113,10 @@ async def _serve(node, serve) -> None:
             if path := _folder(node):
                 make_folder(path)
                 lock = FolderLock(path)
-                files = FileDevice(path, _sectors(node))
-            node.open(files or node.log_device, files and _owner(node, files))
+                files, notes = FileDevice(path, _sectors(node)), NoteFile(path)
+                _open_files(node, files, notes)
+            else:
+                node.open(node.log_device)
         node.about["library"] = True
         node.begin(runner)
         runner.start("hints", _print_hints, node, founders)
@@ -131,8 +134,9 @@ async def _serve(node, serve) -> None:
             node._begin_step()  # which never ends, so `leave` can't reach the log either
             if node.service:
                 wake_all(node.service.sleepers)
-            if files:
+            if files and notes:
                 files.close()
+                notes.close()
             if lock:
                 lock.unlock_folder()
         await _end_jobs(node)
@@ -217,13 +221,17 @@ def _founders(peers: dict) -> list:
     return sorted([peer for peer in peers if not peers[peer].get("join")])
 
 
-def _owner(node, files: FileDevice) -> Owner:
+def _open_files(node, files: FileDevice, notes: NoteFile) -> None:
     owner = Owner(files.path, node.id, node.cluster, _founders(node._given[2]))
     if files.is_new:
         node.events("log_created", path=files.path)
-    if lost := owner.check_files(files):
-        warn(node, "The log %s is damaged in %d of its files." % (files.path, len(lost)))
-    return owner
+    lost = owner.check_files(files)
+    node.open(files, owner, notes)
+    node.store.on_write = notes.update
+    if lost or node.store.damage is not None:
+        warn(node, "The log %s is damaged: this node has no vote until it is healed." % files.path)
+    if is_on_boards_fat(files.path + "/" + OWNER_FILE):
+        warn(node, "A power cut can destroy %s, on a FAT in flash: use littlefs." % files.path)
 
 
 async def _print_hints(node, founders: list) -> None:

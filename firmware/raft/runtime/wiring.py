@@ -102,14 +102,16 @@ class Wiring:
         self._is_stopped = False
         self._reserve_attributes()
 
-    def open(self, partition, memory=None):
+    def open(self, partition, memory=None, keeper=None):
         """Read the flash log, and open the sockets.
 
         partition: its block device. memory: a second place for the identity of the flash, with
         `load() -> int` (0: none) and `save(int)`; without one, a flash that was wiped or swapped
-        isn't recognised. Raises ConfigError, StoreError, OSError.
+        isn't recognised. keeper: of the log's note (`check_note`); without one, a lost end of the
+        log passes for a power cut. Raises ConfigError, StoreError, OSError.
         """
-        from raft.storage.recovery import identify, needs_mending, tell  # a board unloads it
+        # A board unloads this module.
+        from raft.storage.recovery import check_note, identify, needs_mending, tell
 
         config, keys, peers = self._given
         del self._given  # some heap
@@ -127,6 +129,8 @@ class Wiring:
 
             mended = mend(self.store, partition, "trial" not in self.about)
         stranger = identify(self.store, memory, self.draw) if memory else None
+        if keeper:
+            check_note(self.store, keeper)
         self.seal = Seal(self.id, keys, self.draw, self.is_secret, "trial" in self.about)
         self.codec = Codec(self.id, self.seal.sessions)
         self.gate = Gate(self.id, keys, self.draw, self.codec.buf)

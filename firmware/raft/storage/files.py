@@ -11,7 +11,7 @@ import os
 from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
 from raft.storage.folder import exists, make_folder
-from raft.storage.sector import MAGIC, SECTOR_BYTES
+from raft.storage.sector import SECTOR_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -21,7 +21,6 @@ COUNT, SIZE, ERASE = 4, 5, 6  # operations of `ioctl`
 GROUP = 8  # sectors in one subfolder
 UNFINISHED = "raft.unfinished"  # this file is in the folder until all sectors are
 OWNER_FILE = "owner.json"  # see api/log_owner.py
-NEWEST_FILE = "raft.newest"  # has `reached`, since a lost sector can look like an unused one
 LOCAL_FLASH = "raft.flash"  # the log of a node that `raftctl node` runs
 ERASED = b"\xff" * SECTOR_BYTES
 
@@ -30,8 +29,7 @@ class FileDevice:
     """Has the methods that store.py names. A write is durable when it returns.
 
     path: of the folder. sectors: that it gets at least, if it has no log yet.
-    is_new: whether the log was created now. reached: the sequence number of the sector that
-    was started last, or -1 if that is unknown. Raises OSError, StoreError.
+    is_new: whether the log was created now. Raises OSError, StoreError.
     """
 
     def __init__(self, path: str, sectors: int) -> None:
@@ -47,12 +45,6 @@ class FileDevice:
         # To open a file takes littlefs hundreds of reads, so the last one stays open.
         self._sector = -1
         self._file: Any = None
-        try:
-            with open(path + "/" + NEWEST_FILE, "rb") as file:
-                first, second = file.read(10), file.read(10)
-            self.reached = -1 if self.is_new else min(int(first), int(second or first))
-        except (OSError, ValueError):
-            self.reached = -1
 
     def ioctl(self, operation: int, sector: int) -> int:
         if operation == ERASE:
@@ -69,8 +61,6 @@ class FileDevice:
     def writeblocks(self, sector: int, buffer, offset: int = 0) -> None:
         file = self._opened(sector)
         try:
-            if not offset and self.reached >= 0 and sector == self.reached % self._sectors:
-                self._save_reached(-1)
             start = min(offset, file.seek(0, 2))
             data = b"\xff" * (offset - start) + bytes(buffer)
             file.seek(start)
@@ -78,17 +68,8 @@ class FileDevice:
                 raise OSError("a write was cut short")
             sync(file)
             os.stat(self._name(sector))  # An open file outlives its deletion, and takes writes.
-            if not offset and data.startswith(MAGIC):
-                self._save_reached(int.from_bytes(data[8:12], "little"))
         except OSError as e:
             raise self._unwritable(e)
-
-    def _save_reached(self, sequence: int) -> None:
-        self.reached, path = sequence, self.path + "/" + NEWEST_FILE
-        with open(path, "r+b" if exists(path) else "wb") as file:
-            # A torn write can turn 19 into 29 on its way to 20, but only in one of two copies.
-            file.write(b"%10d%10d" % (sequence, sequence))
-            sync(file)
 
     def short_files(self) -> list:
         """(sector, size) of each file that lacks its end. Raises StoreError if one is read-only."""

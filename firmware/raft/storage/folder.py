@@ -18,6 +18,7 @@ PRIVATE = 0o700
 EXCLUSIVE_NOW = 6  # LOCK_EX | LOCK_NB of flock(2)
 WOULD_BLOCK = 35 if sys.platform == "darwin" else 11
 WINDOWS_LOCK = "raft.lock"  # Windows can lock a file, but no folder
+HAS_PAGE_CACHE = IS_CPYTHON or sys.platform in ("linux", "darwin")  # a computer, and no board
 
 _os: "Any" = os  # type: ignore[explicit-any]  # its functions differ between the interpreters
 _locked: set = set()  # the paths that this program has locked; a board has no other lock
@@ -37,6 +38,16 @@ def exists(path: str) -> bool:
     except OSError:
         return False
     return True
+
+
+def is_on_boards_fat(file: str) -> bool:
+    """Whether that file, whose name is in lower case, is on a FAT in a board's own flash.
+
+    That flash is mounted at the root. Of a board's file systems, only FAT ignores the case.
+    """
+    if HAS_PAGE_CACHE or not exists(file[:-1] + file[-1].upper()):
+        return False
+    return bool(_os.statvfs(file)[:3] == _os.statvfs("/")[:3])
 
 
 def make_folder(path: str) -> None:

@@ -3,6 +3,7 @@
 Each step changes the flash behind the store's back, so the store is recovered again afterwards.
 """
 
+from raft.storage.damage import require_free_sector
 from raft.storage.journal import Journal
 from raft.storage.recovery import has_broken_snapshot, is_broken, is_short_of_room, journal_in
 from raft.storage.sector import NONE
@@ -27,6 +28,8 @@ def mend(store, device, may_repair: bool) -> tuple:
         _reclaim(store, device, store.coming.first)
     if is_short_of_room(store):
         _reclaim(store, device, 0)
+    if store.damage is not None:
+        require_free_sector(store)
     return repaired, newest - store.newest
 
 

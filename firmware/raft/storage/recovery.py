@@ -2,9 +2,10 @@
 
 The newest sector's header tells from which sector on the log is needed; only those are read.
 The log ends at the last whole record. A broken record is a torn tail if no later program is
-found behind it: what was cut off was never acknowledged, and is dropped. Otherwise it may be
-damage: what is sound before it stays, and how far the log had got is remembered, as the doubt. If a
-record of term and vote may be among what is lost, nobody knows what the node has promised.
+found behind it, and is dropped. Otherwise it may be damage: what is sound before it stays, and how
+far the log had got is remembered, as the doubt. If a record of term and vote may be among what is
+lost, nobody knows what the node has promised. A torn tail and a lost one can be the same bytes, so
+only the note tells them apart (`check_note`).
 
 But the next sector's header tells where the log goes on. If that continues what was read, then
 nothing that was lost matters: same index and term mean the same log (Log Matching), and the hard
@@ -17,6 +18,7 @@ that was being erased): a header may be torn although the record behind it is wh
 """
 
 import struct
+from binascii import crc32
 
 from raft.consensus.rpc import CONFIG
 from raft.storage.ring import RESERVE, Snapshot, StoreError
@@ -29,14 +31,16 @@ from raft.storage.sector import (
     HEADER_BYTES,
     JOURNAL_MAGIC,
     NONE,
+    NOTE_BYTES,
+    NOTE_FIELDS,
     SECTOR_BYTES,
     STATE,
     VERSION,
+    VOTE_UNKNOWN,
 )
 
 _OPEN = SECTOR_BYTES + 1  # the end of a sector that nothing tells
 _LOOK_BEHIND = 3  # sectors: the next one may have been left out
-_VOTE_UNKNOWN = 255  # no node's id: a vote was given, but it can't be read any more
 
 
 def identify(store, memory, draw):
@@ -56,7 +60,7 @@ def identify(store, memory, draw):
         _begin_anew(store)
         store.founding = b""
         store.doubt = store.ALL
-        store.vote = store.vote or _VOTE_UNKNOWN
+        store.vote = store.vote or VOTE_UNKNOWN
     store.identity = store.identity or known or draw(1, NONE - 1)
     # First here and then there: the other way round, a power cut between the two would look
     # like a ring that was wiped.
@@ -64,6 +68,32 @@ def identify(store, memory, draw):
     store.append(True, store.term, store.vote, 0, ())
     memory.save(store.identity)
     return what
+
+
+def read_note(note: bytes, identity: int) -> tuple:
+    """(term, has voted, index). A note that is broken or another log's claims nothing: it is ()."""
+    if len(note) != NOTE_BYTES or struct.pack("<I", crc32(note[:-4])) != note[-4:]:
+        return ()
+    fields = struct.unpack_from(NOTE_FIELDS, note)
+    return fields[1:] if fields[0] == identity else ()
+
+
+def check_note(store, keeper) -> None:
+    """A log that falls short of its note is damaged. Raises StoreError, OSError.
+
+    keeper: has `load_note() -> bytes`, and `save_note(bytes)`, which is durable on return.
+    """
+    term, has_voted, index = read_note(keeper.load_note(), store.identity) or (0, 0, 0)
+    # A doubt already admits the loss of the entries up to its index.
+    reached = max(store.doubt, store.last if store.last_term == term else 0)
+    is_short = index > reached or has_voted and not store.vote
+    if term > store.term or term == store.term and is_short:
+        if store.doubt != store.ALL:
+            from raft.storage.damage import record_damage
+
+            record_damage(store, index)
+        # The doubt may end before the log has reached the old note's term again.
+        keeper.save_note(store.note())
 
 
 def configurations_of(log) -> list:
@@ -341,7 +371,7 @@ class Recovery:
     def _take_term(self, term):
         if term > self.store.term:  # its record of term and vote was lost
             self.store.term = term
-            self.store.vote = _VOTE_UNKNOWN
+            self.store.vote = VOTE_UNKNOWN
 
     def _take_state(self, term, vote, doubt):
         store = self.store
@@ -356,7 +386,7 @@ class Recovery:
         self.reachable = False
         self.knows_state = False
         if self.store.vote == 0:
-            self.store.vote = _VOTE_UNKNOWN
+            self.store.vote = VOTE_UNKNOWN
 
     def _damaged(self, index):
         """The log has held entries up to `index` that can't be read any more."""

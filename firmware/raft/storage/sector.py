@@ -36,6 +36,17 @@ A snapshot counts once its end is there, and all that it says: see `recovery.py`
 kind 2 the entries behind the snapshot go on from it, with one of kind 3 the log begins anew.
 
 A record of type 3 and kind 4, with index and term 0, names the log's founding (founding/claims.py).
+
+The note, which is kept outside the ring, says how far the log has come:
+
+    0       4     identity of the flash
+    4       4     term
+    8       1     1 if the node has voted in that term, else 0
+    9       4     index of the last entry if that is of this term, else 0
+    13      4     CRC-32 of the above
+
+A later leader may replace the entries of earlier terms, so the note leaves them out. What it does
+name never falls in an intact log, and so a note stays true however old it is.
 """
 
 import struct
@@ -69,6 +80,9 @@ DROP = 3  # its end; the log begins anew
 FOUNDING = 4  # no part of a snapshot; versions before 0.5.0 skip a record of this type and kind
 
 NONE = 0x3FFFFFFF  # in place of an index: there is none
+VOTE_UNKNOWN = 255  # no node's id: a vote was given, but it can't be read any more
+
+NOTE_FIELDS, NOTE_BYTES = "<IIBI", 17  # The length includes the CRC.
 
 MAGIC = b"RAFT"
 JOURNAL_MAGIC = b"RJ"  # see journal.py

@@ -17,6 +17,7 @@ was programmed, or can't be erased, is left out, and what was to go there goes i
 """
 
 import struct
+from binascii import crc32
 
 from raft.storage.ring import RESERVE, Ring, Snapshot, StoreError, StoreFull
 from raft.storage.sector import (
@@ -35,6 +36,7 @@ from raft.storage.sector import (
     MAX_RECORD_BYTES,
     MIN_PIECE_BYTES,
     NONE,
+    NOTE_FIELDS,
     RECORD_BYTES,
     SECTOR_BYTES,
     SNAPSHOT,
@@ -69,9 +71,11 @@ class Store(Ring):
     configurations: indexes of the last two configurations in the log, as found at this start.
     founding: the record of the log's founding (founding/claims.py), or empty. It is written with
     the first vote or entry, and again with each snapshot, so that a needed sector always has it.
+    on_write: None, or called with the store when a `write` is durable (note_file.py).
     """
 
     ALL = NONE
+    on_write = None
 
     def __init__(self, device, node, reader=None):
         """reader: an earlier store's, since a small heap has no piece for a second buffer."""
@@ -120,6 +124,14 @@ class Store(Ring):
         if self.doubt != ready.doubt:
             # Not before that is there again which it was about.
             self.append(True, ready.term, ready.vote, 0, (), ready.doubt)
+        if self.on_write:
+            self.on_write(self)
+
+    def note(self) -> bytes:
+        """The log's note (sector.py). After a failed write it names what isn't durable."""
+        index = self.last if self.last_term == self.term else 0
+        fields = struct.pack(NOTE_FIELDS, self.identity, self.term, self.vote > 0, index)
+        return fields + struct.pack("<I", crc32(fields))
 
     def _write_chunks(self, ready):
         if ready.save:

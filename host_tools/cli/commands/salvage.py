@@ -17,7 +17,7 @@ from host_tools.device.repl import ReplError
 from host_tools.local.launcher import FLASH_FILE
 from host_tools.ops.salvage import replay, report
 from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
-from host_tools.raftlib import log_files
+from host_tools.raftlib import NoteFile, log_files
 
 
 @click.command()
@@ -53,8 +53,8 @@ def salvage(flash: Path | None, port: str | None, output: str, unverified: bool)
     if output != STDOUT and Path(output).is_file():
         raise Failure(f"{output} exists, and may be a backup: choose another name", NOT_POSSIBLE)
     try:
-        image = _of_file(flash) if flash else _of_board(str(port))
-        result = replay.salvage(image, unverified, _newest_sector(flash) if flash else -1)
+        image, note = (_of_file(flash), _note_of(flash)) if flash else _of_board(str(port))
+        result = replay.salvage(image, unverified, note)
     except NoLog as e:
         raise Failure(f"{flash or port} can't be salvaged: {e}", NOT_POSSIBLE) from e
     for sentence in report.sentences(result, unverified):
@@ -94,17 +94,11 @@ def _of_sector_files(folder: Path) -> bytes:
     return bytes(image)
 
 
-def _newest_sector(folder: Path) -> int:
-    """The sequence number that a script's log is known to have reached, or -1 (storage.md)."""
-    try:
-        with (folder / log_files.NEWEST_FILE).open("rb") as file:
-            first, second = file.read(10), file.read(10)
-        return min(int(first), int(second or first))
-    except (OSError, ValueError):
-        return -1
+def _note_of(path: Path) -> bytes:
+    return NoteFile(str(path if path.is_dir() else path.parent)).load_note()
 
 
-def _of_board(name: str) -> bytes:
+def _of_board(name: str) -> tuple[bytes, bytes]:
     port = ports_of([name], may_reset=False)[0]
     click.echo(f"{port}: reading the flash log, which can take minutes", err=True)
     try:

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from host_tools.raftlib import file_damage, repair, sector
+from host_tools.raftlib import repair, sector
 
 SECTOR_BYTES = sector.SECTOR_BYTES
 
@@ -22,15 +22,17 @@ class NoLog(Exception):
 
 @dataclass(frozen=True)
 class Header:
-    """last, last_term, doubt: the log's end and the store's doubt when the sector was started.
+    """last, last_term, term, doubt: the log's end and the node's state when the sector was started.
 
     before, end, low: the sequence number of the previous sector, where its records end, and the
     lowest index of an entry in it.
     """
 
     sequence: int
+    identity: int
     last: int
     last_term: int
+    term: int
     doubt: int
     before: int
     end: int
@@ -60,11 +62,8 @@ class Hole:
 Item = Header | Record | Hole
 
 
-def scan(image: bytes, reached: int = -1) -> list[Item]:
-    """In the order in which they were written. Raises NoLog.
-
-    reached: a sequence number that the log is known to have had.
-    """
+def scan(image: bytes) -> list[Item]:
+    """In the order in which they were written. Raises NoLog."""
     if not image or len(image) % SECTOR_BYTES:
         raise NoLog("its size is not that of a flash log")
     sectors = [_Sector(image[at : at + SECTOR_BYTES]) for at in range(0, len(image), SECTOR_BYTES)]
@@ -72,10 +71,6 @@ def scan(image: bytes, reached: int = -1) -> list[Item]:
     if not used:
         raise NoLog("it holds no record of a flash log")
     items: list[Item] = []
-    following = sectors[(max(used) + 1) % len(sectors)]
-    is_unreadable = following not in used.values() and not file_damage.is_unwritten(following.data)
-    if is_unreadable or reached > max(used):
-        items.append(Hole(SECTOR_BYTES))
     before, end, low = max(used), None, 0
     for sequence in sorted(used, reverse=True):
         if sequence > before:
@@ -117,8 +112,10 @@ class _Sector:
             if (version := self.data[4]) != sector.VERSION:
                 raise NoLog(f"its log has format {version}, and raftctl reads {sector.VERSION}")
             (index, term), (before, end) = reader.next_index(), reader.before()
-            doubt, low = struct.unpack_from("<I12xI", self.data, 24)
-            self.header = Header(reader.sequence(), index - 1, term, doubt, before, end, low)
+            own_term, doubt, identity, low = struct.unpack_from("<I8xI4xI4xI", self.data, 12)
+            self.header = Header(
+                reader.sequence(), identity, index - 1, term, own_term, doubt, before, end, low
+            )
 
     def readblocks(self, block: int, buf: memoryview, offset: int) -> None:
         buf[:] = self.data[offset : offset + len(buf)]
@@ -139,8 +136,7 @@ class _Sector:
 
     def items(self, sequence: int, end: int | None, low: int) -> Iterator[Item]:
         """end, low: from the next sector's header, if that is intact."""
-        is_end_known = end is not None and end <= SECTOR_BYTES
-        if end is None or not is_end_known:
+        if end is None or end > SECTOR_BYTES:
             end = len(self.data.rstrip(sector.BLANK))
         # A node that restarted with damage knew no index in the hole.
         low = 0 if low == sector.NONE else low
@@ -160,5 +156,5 @@ class _Sector:
             data = bytes(reader.data_view(at, reader.data_bytes(at)))
             yield Record(type_, kind, index, term, data)
             at = intact = at + sector.record_bytes(len(data))
-        if intact < at and (is_end_known or not file_damage.is_unwritten(self.data[intact:])):
+        if intact < at:
             yield Hole(at - intact, self.data[intact:at], low)

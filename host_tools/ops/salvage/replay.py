@@ -9,19 +9,20 @@ from host_tools.config.export_file import Contents
 from host_tools.ops.internal_keys import for_backup
 from host_tools.ops.salvage import snapshots
 from host_tools.ops.salvage.entries import Entries
-from host_tools.ops.salvage.records import Item, Record, scan
+from host_tools.ops.salvage.records import Header, Hole, Item, Record, scan
 from host_tools.ops.salvage.sessions import PAYLOAD_AT, PartialSessions
 from host_tools.ops.salvage.snapshots import Fragment
 from host_tools.ops.salvage.state import State
-from host_tools.raftlib import members, messages, sector
+from host_tools.raftlib import members, messages, read_note, sector
 
 
 @dataclass(frozen=True)
 class Salvaged:
     """last: the log's last index. gaps: the indexes of lost entries that no snapshot covers.
 
-    is_snapshot_damaged: and older records don't replace it. is_end_lost: unreadable records follow
-    the last entry. is_in_doubt: the node has recorded that it may have lost later entries.
+    is_snapshot_damaged: and older records don't replace it. has_note: the log's own note is intact.
+    is_end_lost: the log falls short of that, or a later write follows unreadable records after the
+    last entry. is_in_doubt: the node has recorded that it may have lost later entries.
     Keys: stale ones may have changed later, lost ones have no value, and unverified ones have one
     that may never have been stored.
     """
@@ -30,6 +31,7 @@ class Salvaged:
     last: int
     gaps: list[range]
     is_snapshot_damaged: bool
+    has_note: bool
     is_end_lost: bool
     is_in_doubt: bool
     stale: set[bytes]
@@ -37,9 +39,14 @@ class Salvaged:
     unverified: set[bytes]
 
 
-def salvage(image: bytes, with_unverified: bool = False, reached: int = -1) -> Salvaged:
-    """reached: as for `scan`. Raises NoLog."""
-    items = scan(image, reached)
+def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> Salvaged:
+    """note: the log's note, as the node has stored it (raft/storage/sector.py). Raises NoLog."""
+    items = scan(image)
+    if isinstance(items[-1], Hole):
+        items.pop()  # Only the note tells whether that write was torn or lost.
+    identities = [item.identity for item in items if isinstance(item, Header)]
+    noted = read_note(note, identities[-1]) if identities else ()
+    term, _, index = noted or (0, 0, 0)
     fragments = snapshots.fragments(items)
     entries = Entries(items, _is_alone(items, fragments))
     last = max([entries.last, *(fragment.index for fragment in fragments)])
@@ -59,12 +66,28 @@ def salvage(image: bytes, with_unverified: bool = False, reached: int = -1) -> S
         last,
         gaps=[gap for gap in gaps if gap.start > covered],
         is_snapshot_damaged=any(gap.start <= covered for gap in gaps),
-        is_end_lost=entries.is_end_lost,
+        has_note=bool(noted),
+        is_end_lost=entries.is_end_lost or _reached(items) < (term, index),
         is_in_doubt=entries.doubt > last,
         stale=unknown & saved,
         lost=unknown - saved - state.unverified.keys(),
         unverified=unknown & state.unverified.keys(),
     )
+
+
+def _reached(items: list[Item]) -> tuple[int, int]:
+    """The latest term that the intact records show, and the last index of an entry of that term."""
+    reached = [(0, 0)]
+    for item in items:
+        if isinstance(item, Header):
+            reached += [(item.term, 0), (item.last_term, item.last)]
+        elif isinstance(item, Record) and item.type == sector.STATE:
+            reached.append((item.term, 0))
+        elif isinstance(item, Record) and (
+            item.type == sector.ENTRY or item.kind in (sector.KEEP, sector.DROP)
+        ):
+            reached.append((item.term, item.index))
+    return max(reached)
 
 
 def _replay(entries: Entries, fragments: list[Fragment], last: int) -> tuple[State, list[range]]:

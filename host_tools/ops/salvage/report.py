@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from host_tools.ops.restore import shown
 from host_tools.ops.salvage.replay import Salvaged
 
+MAY_BE_STALE = "the latest writes may be missing, so any value may be stale."
+
 
 def sentences(result: Salvaged, with_unverified: bool) -> Iterator[str]:
     if result.is_snapshot_damaged:
@@ -16,17 +18,22 @@ def sentences(result: Salvaged, with_unverified: bool) -> Iterator[str]:
         spans = ", ".join(f"{g[0]} to {g[-1]}" if len(g) > 1 else str(g[0]) for g in result.gaps)
         yield f"Log entries are lost: {spans}. Keys that only they wrote are missing."
     if result.is_end_lost:
-        yield (
-            "The end of the log is unreadable, from damage or a power cut: the latest writes may "
-            "be missing, so any value may be stale."
-        )
+        yield f"The end of the log is lost: {MAY_BE_STALE}"
     elif result.is_in_doubt:
         yield (
             "The node was waiting for others to bring it up to date, as it does after damage: "
-            "the latest writes may be missing, so any value may be stale."
+            + MAY_BE_STALE
+        )
+    elif not result.has_note:
+        yield (
+            f"The log ends with entry {result.last}, but no note of the node confirms that this "
+            f"was its last: {MAY_BE_STALE}"
         )
     elif not (result.is_snapshot_damaged or result.gaps):
-        yield f"Nothing is lost up to log entry {result.last}, the last in this flash."
+        yield (
+            f"Nothing is lost up to log entry {result.last}, and the node's note names no later "
+            "one. After a power cut, that note may lack the writes of the last half minute."
+        )
     if result.lost:
         yield f"Lost (a name may be damaged too): {_names(result.lost)}."
     if result.stale:

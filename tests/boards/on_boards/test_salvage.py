@@ -25,4 +25,5 @@ def test_a_running_board_is_read_and_runs_again(tmp_path):
         assert result.exit_code == 0, result.output
         assert values_in(result.stdout_bytes) == {b"lamp": b"on", b"mode": b"auto"}
         assert "victim" in result.stderr and board.events("stopped")
+        assert "no note" not in result.stderr
         board.until(lambda: board.events("damage"))

@@ -9,36 +9,11 @@ from raft.storage.files import FileDevice
 from raft.storage.folder import FolderLock, make_folder
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
+from tests.firmware.storage.folders import Folder, remove
 from tests.support.asserts import raises
 
 PORTABLE = True
-SLOW_TESTS = ("test_a_newest_file_that_was_overwritten_is_damage",)
 SECTORS = 16
-
-
-def remove(path):
-    if os.stat(path)[0] & 0x4000:
-        for name in os.listdir(path):
-            remove(path + "/" + name)
-        os.rmdir(path)
-    else:
-        os.remove(path)
-
-
-class Folder:
-    """A temporary one; MicroPython has no `tempfile`."""
-
-    devices = []  # that are open
-
-    def __enter__(self):
-        self.path = "%s/raft-files-%s" % (os.getenv("TMPDIR") or "/tmp", os.urandom(6).hex())
-        os.mkdir(self.path)
-        return self.path
-
-    def __exit__(self, *error):
-        while self.devices:
-            self.devices.pop().close()
-        remove(self.path)
 
 
 def opened(path, sectors):
@@ -146,49 +121,14 @@ def test_a_node_whose_newest_file_was_cut_short_stays_untrusted():
             assert Store(device, 1).doubt == Store.ALL
 
 
-def overwrite(path, at, data):
-    with open(path, "r+b") as file:
-        file.seek(at)
-        file.write(data)
-
-
-def test_a_newest_file_that_was_overwritten_is_damage():
-    for fill in b"\0", b"\xff", b"U":
-        for at, size in (0, 4096), (0, 512), (100, 3996), (600, 8):
-            with Folder() as folder:
-                Store(written(folder), 1).append(False, 7, 2, 2, [(7, COMMAND, b"b" * 1000)] * 4)
-                overwrite(folder + "/0/1", at, fill * size)
-                if fill != b"\xff":  # as in a log of version 0.5.0
-                    os.remove(folder + "/raft.newest")
-                elif at == 100:
-                    continue  # A card's torn write looks like this.
-
-                assert owner_of(folder).check_files(opened(folder, SECTORS)) == [1], (fill, at)
-                assert owner_of(folder).check_files(opened(folder, SECTORS)) == []
-                assert Store(opened(folder, SECTORS), 1).doubt == Store.ALL
-
-
-def test_a_torn_note_of_the_newest_sector_names_no_later_one():
+def test_the_newest_sector_file_of_earlier_versions_is_removed():
     with Folder() as folder:
         device = written(folder)
-        for old, new in (9, 10), (19, 20), (-1, 20), (199, -1):
-            device._save_reached(new)
-            with open(folder + "/raft.newest", "rb") as file:
-                data = file.read()
-            for size in range(len(data) + 1):
-                device._save_reached(old)
-                overwrite(folder + "/raft.newest", 0, data[:size])
-                assert opened(folder, SECTORS).reached <= max(old, new)
-            assert opened(folder, SECTORS).reached == new
+        with open(folder + "/raft.newest", "wb") as file:
+            file.write(b"%10d%10d" % (19, 19))
 
-
-def test_a_flipped_bit_and_an_erase_by_the_node_are_no_damage():
-    with Folder() as folder:
-        device = written(folder)
-        overwrite(folder + "/0/0", 100, b"c")
         assert owner_of(folder).check_files(device) == []
-        device.ioctl(6, 0)
-        assert owner_of(folder).check_files(opened(folder, SECTORS)) == []
+        assert "raft.newest" not in os.listdir(folder)
 
 
 def test_the_short_files_of_log_folder_1_are_no_damage():

@@ -11,7 +11,9 @@ from host_tools.cli.commands import salvage as salvage_command
 from host_tools.config import export_file
 from host_tools.ops.salvage.records import SECTOR_BYTES, NoLog
 from host_tools.ops.salvage.replay import salvage
-from host_tools.raftlib import Store, file_damage, kv, log_files, messages, requests, sessions
+from host_tools.raftlib import NoteFile, Store, kv, log_files, messages, requests, sessions
+from raft.storage.damage import record_damage
+from raft.storage.recovery import check_note
 from tests.support.flash import RamFlash
 from tests.support.solo import Solo, found
 
@@ -233,7 +235,7 @@ def test_a_record_that_suggests_the_wrong_lap_hides_no_loss(sectors):
     byte, bit = divmod(sectors.bit_length() - 1, 8)
     image[SECTOR_BYTES + 48 + byte] ^= 1 << bit
 
-    result = salvage(bytes(image))
+    result = salvage(bytes(image), note=store.note())
 
     assert result.is_end_lost or values(result) == latest
 
@@ -261,9 +263,41 @@ def test_a_broken_off_snapshot_and_a_failed_sector_lose_nothing(follower):
 
 
 def test_a_damaged_last_entry_and_only_header_are_survived(follower):
-    result = salvage(spoiled(image_of(follower[0]), b"uncommitted", b"RAFT"))
+    flash, store = follower
 
-    assert values(result) == {b"a": b"old"} and result.is_end_lost
+    result = salvage(spoiled(image_of(flash), b"uncommitted", b"RAFT"), note=store.note())
+
+    assert values(result) == {b"a": b"old"} and not result.has_note
+
+
+def test_only_the_note_tells_a_lost_last_write_from_a_torn_one(follower):
+    flash, store = follower
+    before = store.note()
+    store.append(False, 1, 0, 11, [put(1, 10, b"c", b"the last")])
+    image = spoiled(image_of(flash), b"the last")
+
+    torn, lost = salvage(image, note=before), salvage(image, note=store.note())
+
+    assert (torn.has_note, torn.is_end_lost, lost.is_end_lost) == (True, False, True)
+    store.identity += 1
+    assert not salvage(image, note=store.note()).has_note
+
+
+def test_a_lost_entry_before_a_vote_is_a_lost_end(follower):
+    flash, store = follower
+    store.append(True, 2, 3, 0, ())
+
+    assert salvage(spoiled(image_of(flash), b"uncommitted"), note=store.note()).is_end_lost
+
+
+def test_a_failed_write_hides_no_erased_newest_sector(follower):
+    flash, store = follower
+    flash.bad = {0}
+    for number in range(10, 13):
+        store.append(False, 1, 0, number + 1, [put(1, number, b"c", b"later")])
+    flash.ioctl(6, 1)
+
+    assert salvage(bytes(image_of(flash)), note=store.note()).is_end_lost
 
 
 @pytest.mark.parametrize("size", [0, 100, SECTOR_BYTES])
@@ -279,7 +313,7 @@ def test_a_node_that_has_caught_up_after_damage_has_lost_nothing(follower):
     store.append(False, 1, 0, 11, [put(1, 10, b"c", b"new")])
     assert not salvage(bytes(image_of(flash))).is_in_doubt
 
-    file_damage.record_damage(store)
+    record_damage(store)
     assert salvage(bytes(image_of(flash))).is_in_doubt
     store.append(True, 1, 0, 0, (), 0)
     assert not salvage(bytes(image_of(flash))).is_in_doubt
@@ -289,9 +323,7 @@ def start_in(folder):
     """Opens the folder's log as a script's node does, and returns its store."""
     files = log_files.FileDevice(str(folder), 8)
     store = Store(files, 1)
-    if files.short_files() or file_damage.damaged_sectors(store, files.reached):
-        file_damage.record_damage(store)
-        files.extend_files()
+    check_note(store, NoteFile(str(folder)))
     return store, files
 
 
@@ -312,6 +344,9 @@ def test_damage_to_the_newest_file_is_reported_as_a_loss(tmp_path, how, is_resta
     for number in range(1, 13):
         store.append(False, 1, 1, number + 1, [put(1, number, b"key", b"<%d>" % number * 200)])
     files.close()
+    unproven = CliRunner().invoke(salvage_command.salvage, [str(tmp_path)]).output
+    assert "no note of the node confirms" in unproven and "Nothing is lost" not in unproven
+    NoteFile(str(tmp_path)).save_note(store.note())
     assert "Nothing is lost" in CliRunner().invoke(salvage_command.salvage, [str(tmp_path)]).output
     newest = tmp_path / "0" / str(store.newest)
     newest.write_bytes(DAMAGE_TO_THE_NEWEST_FILE[how](newest.read_bytes()))
