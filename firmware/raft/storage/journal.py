@@ -93,7 +93,8 @@ class Journal:
     def _erase_all(self, first: int, last: int) -> None:
         for sequence in range(first, last + 1):
             sector = sequence % self._store.sectors
-            if sector != self._spare:
+            self._store.reader.open(sector)
+            if sector != self._spare and not self._store.reader.is_blank(0):
                 self._erase(sector)
                 self._clear(sector)
 
@@ -107,17 +108,17 @@ class Journal:
                     pass  # the node is untrusted then, which is safe
 
     def _erase(self, sector: int) -> None:
-        self._store.reader.open(sector)
-        if self._store.reader.is_blank(0):
-            return
         try:
             # An erase that is cut may leave a sound header before records that are gone.
             self._device.writeblocks(sector, bytes(4), 0)
             self._device.ioctl(ERASE, sector)
         except OSError:
             pass  # the next write to it is read back
-        if is_sealed(self._read(sector, 0, HEADER_BYTES)):
-            raise StoreError("the flash is damaged: sector %d can't be erased" % sector)
+        header = self._read(sector, 0, HEADER_BYTES)
+        if is_sealed(header):
+            self._is_sound = False
+            if _sequences_in(header)[0] >= self._store.safe:  # else it is of an earlier lap
+                raise StoreError("the flash is damaged: sector %d can't be erased" % sector)
 
     def _read(self, sector: int, at: int, size: int = PIECE_BYTES) -> bytearray:
         data = bytearray(size)

@@ -50,6 +50,10 @@ from raft.storage.sector import (
 )
 from raft.values.blobs import HEAD_BYTES, position_of
 
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Callable
+
 PAGE_BYTES = 256  # what flash programs at once (W25Q32 datasheet, "Page Program")
 ERASED_AHEAD = 2  # sectors kept erased, so that none is erased while a command waits
 MOST_LEFT_OUT = 4  # a fourth of the sectors
@@ -75,7 +79,7 @@ class Store(Ring):
     """
 
     ALL = NONE
-    on_write = None
+    on_write: "Callable[[Store], None] | None" = None
 
     def __init__(self, device, node, reader=None):
         """reader: an earlier store's, since a small heap has no piece for a second buffer."""
@@ -291,10 +295,10 @@ class Store(Ring):
         """
         if not self.is_erase_due():
             return False
-        erased = self._make_blank((self.newest + 1 + self._erased) % self.sectors)
+        self._erase((self.newest + 1 + self._erased) % self.sectors)
         self._erased += 1
         self._forget_oldest()
-        return erased
+        return True
 
     def is_erase_due(self):
         free = self.sectors - (self.newest - self.safe + 1)
@@ -359,7 +363,8 @@ class Store(Ring):
             sector = self.newest % self.sectors
             if self._erased:
                 self._erased -= 1
-            elif self._make_blank(sector):
+            else:
+                self._erase(sector)
                 self.late_erases += 1
             self.low[sector] = self.offsets[sector] = NONE
             self.ends[sector] = 0
@@ -435,10 +440,8 @@ class Store(Ring):
                 return False
         return True
 
-    def _make_blank(self, sector):
-        """Erase a sector unless it is blank. Returns whether it has erased."""
-        if self._is_blank(sector):
-            return False
+    def _erase(self, sector):
+        """Even one that reads blank: after an interrupted erase, its cells may not hold data."""
         try:
             self._device.ioctl(6, sector)
             is_blank = self._is_blank(sector)
@@ -447,7 +450,6 @@ class Store(Ring):
         self.erases += 1
         if not is_blank:
             self._leave_out(sector)
-        return True
 
     def _leave_out(self, sector):
         self.faults += 1

@@ -109,7 +109,7 @@ def cut_life(name):
             cuts += 1
 
     life = Life(1, mirror, RamFlash(SECTORS))
-    while life.seen.get("erases", 0) < 6:
+    while life.store.newest < SECTORS + 6:
         life.turn()
     device.close()
     return cuts

@@ -46,7 +46,7 @@ class Flash(WatchedFlash):
         store = Store(self, NODE)
         for number, write in enumerate(writes):
             write.to(store)
-            for program in operations:
+            for program in [one for one in operations if one.data]:
                 self.programmed.append((program.sector, program.offset, len(program.data), number))
             operations.clear()
             self.history.append(self.history[-1].copy())

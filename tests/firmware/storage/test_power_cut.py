@@ -99,7 +99,7 @@ def test_nor_does_one_behind_a_device_fault() -> None:
     # given programs that fail, half done: what they were to write goes into the next sector
     sample = Sample(lambda life, operation: life.is_retry)
 
-    life = lead(Life(2, sample, faults=15 if IS_QUICK else 80))
+    life = lead(Life(2, sample, faults=15 if IS_QUICK else 50))
 
     assert sample.cuts > 6 * life.seen["faults"] > 6 * 3
 
@@ -120,7 +120,7 @@ def test_a_power_cut_behind_any_byte_loses_nothing_acknowledged() -> None:
                 raise
             cuts += 1
 
-    life = lead(Life(20, look), YOUNG)
+    life = lead(Life(186, look), YOUNG)
 
     assert cuts > 3000 // CUT_STRIDE
     assert life.seen["compactions"] and life.seen["installs that drop"] and life.seen["truncations"]

@@ -173,15 +173,6 @@ def test_sectors_are_erased_ahead_and_none_while_a_command_waits() -> None:
     assert store.erases == flash.erases == store.used_sectors() + ERASED_AHEAD
 
 
-def test_a_blank_sector_is_not_erased() -> None:
-    flash, store = new_store()
-    fill(store)
-    while free_sectors(store) > -RESERVE:
-        store.append(True, store.term + 1, 0, 0, ())
-        assert not store.idle()
-    assert flash.erases == store.erases == store.late_erases == 0
-
-
 def test_an_erase_on_the_way_of_a_write_is_counted() -> None:
     flash = used_flash()
     store = Store(flash, NODE)
@@ -191,18 +182,20 @@ def test_an_erase_on_the_way_of_a_write_is_counted() -> None:
     assert store.late_erases == store.erases == flash.erases == 1
 
 
-def test_after_a_restart_nothing_that_was_erased_ahead_is_erased_again() -> None:
-    flash = used_flash()
-    store = Store(flash, NODE)
-    while store.idle():
-        pass
-    restarted = flash.copy()
-    store = Store(restarted, NODE)
-    for _ in range(2 * ERASED_AHEAD):
-        store.idle()
-    store.append(True, 1, 1, 0, ())
+def test_a_sector_that_reads_blank_after_an_interrupted_erase_is_erased_again() -> None:
+    for is_ahead in True, False:
+        flash = used_flash()
+        flash.power_bytes, flash.half_erased = 0, SECTOR_BYTES
+        raises(PowerCut, Store(flash, NODE).idle)
+        restarted = flash.copy()
+        assert restarted.sector(0) == b"\xff" * SECTOR_BYTES
 
-    assert restarted.erases == 0
+        store = Store(restarted, NODE)
+        if is_ahead:
+            store.idle()
+        store.append(True, 1, 1, 0, ())
+
+        assert (store.newest, restarted.erased[0]) == (0, 1)
 
 
 def test_a_full_ring_refuses_commands_while_terms_and_votes_go_on() -> None:

@@ -240,14 +240,14 @@ def test_until_then_they_are_not_given_back_even_if_the_ring_is_nearly_full() ->
     assert (store.safe, store.floor, store.newest) == (0, first, first)
     for _ in range(ERASED_AHEAD):
         store.idle()
-    assert flash.erases == 0
+    assert flash.erased == [0] * (SECTORS - 1) + [1]
 
     # when the next write begins a sector, which says so, then they are
     store.append(True, 2, 0, 0, ())
     assert store.safe == store.floor == first
     assert opened(flash).used_sectors() == 2
     store.idle()
-    assert flash.erases == 1
+    assert flash.erased[0] == 1
 
 
 def test_one_that_would_leave_no_sector_for_what_comes_next_is_refused() -> None:
@@ -453,6 +453,7 @@ def test_the_ring_goes_round_again_and_again() -> None:
     ring.store.snapshot_sectors = snapshot_sectors(data_bytes)
     term = 1
     compacted = 0
+    again = [0] * SECTORS  # A start erases the sectors ahead once more.
     while ring.store.newest < 12 * SECTORS:
         # entries, now and then of a new term that replaces some which no snapshot stands for
         if dice.one_in(15):
@@ -465,10 +466,14 @@ def test_the_ring_goes_round_again_and_again() -> None:
             ring.compact(index, some(dice.draw(0, data_bytes), term))
             compacted += 1
         if dice.one_in(20):
+            for ahead in range(ring.store._erased):
+                again[(ring.store.newest + 1 + ahead) % SECTORS] += 1
             ring.store = Store(ring.flash, NODE)
+            while ring.store.idle():
+                pass
             ring.check(ring.store)
     ring.check_all()
     assert compacted > 20 and term > 20
-    worn = ring.flash.erased
+    worn = [count - again[sector] for sector, count in enumerate(ring.flash.erased)]
     assert min(worn) >= 8 and max(worn) - min(worn) <= 2, "worn unevenly: %r" % worn
     assert ring.store.late_erases == 0
