@@ -57,7 +57,11 @@ class Flash(NorFlash):
     if the file can't be used. slow: whether the process stands still for as long as with a
     board's flash, and `kill -9` meanwhile leaves what a power cut would: some bits of the page
     or block under way are new.
+
+    disk_error: the type of what a failure of the disk raises.
     """
+
+    disk_error: "type[Exception]" = OSError
 
     def __init__(self, path, slow=False, start=0, size=None):
         self.path = path
@@ -75,7 +79,11 @@ class Flash(NorFlash):
         self._write(at, _ERASED, BLOCK_BYTES, ERASE_MS)
 
     def _program(self, at, buf):
-        if not _is_erased(self._file, len(buf), self.start + at):
+        try:
+            is_erased = _is_erased(self._file, len(buf), self.start + at)
+        except OSError as e:
+            raise self._failed("read", e)
+        if not is_erased:
             self._check_overwrite(at, buf)
         self._write(at, buf, PAGE_BYTES, PAGE_MS)
 
@@ -93,21 +101,30 @@ class Flash(NorFlash):
                     "holds 0x%02x" % (at + i, block, offset, byte)
                 )
 
+    def _failed(self, verb: str, cause: object) -> Exception:
+        return self.disk_error("%s can't be %s: check its disk (%s)" % (self.path, verb, cause))
+
     def _read(self, at, buf):
-        if _read_at(self._file, buf, self.start + at) != len(buf):
-            raise OSError("%s has become shorter" % self.path)
+        try:
+            if _read_at(self._file, buf, self.start + at) != len(buf):
+                raise OSError("the file has become shorter")
+        except OSError as e:
+            raise self._failed("read", e)
 
     def _write(self, at, buf, step, step_ms):
         """step: the bytes that change at a time, where the chip is slow; step_ms: how long."""
-        if self.slow:
-            view, start, end = memoryview(buf), at, at + len(buf)
-            while start < end:
-                after = min(end, (start // step + 1) * step)
-                self._change(start, view[start - at : after - at], step_ms)
-                start = after
-        else:
-            self._put(at, buf)
-        sync(self._file)
+        try:
+            if self.slow:
+                view, start, end = memoryview(buf), at, at + len(buf)
+                while start < end:
+                    after = min(end, (start // step + 1) * step)
+                    self._change(start, view[start - at : after - at], step_ms)
+                    start = after
+            else:
+                self._put(at, buf)
+            sync(self._file)
+        except OSError as e:
+            raise self._failed("written", e)
 
     def _change(self, at, new, step_ms):
         old = bytearray(len(new))
@@ -118,7 +135,7 @@ class Flash(NorFlash):
 
     def _put(self, at, buf):
         if _write_at(self._file, buf, self.start + at) != len(buf):
-            raise OSError("%s: the disk is full" % self.path)
+            raise OSError("the disk is full")
 
 
 def _torn(old, new):

@@ -4,8 +4,10 @@ import asyncio
 
 from host_tools.virtual import access_point, loopback, process, system
 from host_tools.virtual.config import path
+from host_tools.virtual.flash import Flash
 from raft.interpreter import SMALL_HEAP
 from raft.node import Node
+from raft.refusals import StoreError
 from raft.storage.note_file import NoteFile
 from raft.storage.sector import SECTOR_BYTES
 from raft.wire.udp import resolve
@@ -34,6 +36,9 @@ class DeskNode(Node):
 
     def open(self, partition: object, memory: object = None, keeper: object = None) -> None:
         """A computer keeps the log's note in a file, which each write brings up to date."""
+        if isinstance(partition, Flash):
+            # The store would take an OSError for a worn sector, and go on to the next.
+            partition.disk_error = StoreError
         notes = NoteFile(path("."))
         super().open(partition, memory, notes)
         self.store.on_write = notes.update

@@ -4,6 +4,8 @@ Entries lie between those remains, so the ring's end can't simply be erased. Ins
 sectors whose entries fit into one are merged, and move up to the one before them. Each merge is
 atomic (journal.py), and leaves a valid log: recovery passes over erased sectors if the next header
 continues the log. The last merge moves the ring's end back.
+
+Sectors that were left out as faulty get another chance, since the fault may have passed.
 """
 
 import struct
@@ -24,18 +26,19 @@ from raft.storage.sector import (
 def reclaim(store, device, first: int) -> bool:
     """Merge the sectors from that sequence number on. Returns whether `store` is outdated then."""
     first = max(first, store.floor, store.snapshot.final + 1 if store.snapshot.size else 0)
-    target, before = _in_use(store, first), _before(store, first)
-    source, has_merged = target, False
+    target, before = first, _before(store, first)
+    source, has_merged = _in_use(store, first), False
     while source <= store.newest:
         end = _end_of_group(store, source)
-        has_merged = has_merged or end > _in_use(store, source + 1)
-        if has_merged:
-            before = _merge(store, device, range(source, end), target, before)
-            if not before:
-                break
+        if target == source and end <= _in_use(store, source + 1):
+            before, source = _before(store, end), end
         else:
-            before = _before(store, end)
-        source, target = end, _in_use(store, target + 1)
+            has_merged = True
+            if merged := _merge(store, device, range(source, end), target, before):
+                before, source = merged, end
+            elif store.ends[target % store.sectors]:
+                break
+        target += 1
     return has_merged
 
 
@@ -109,11 +112,14 @@ def _spare(store, target: int, source: int) -> int:
     """A free sector; in a full ring, one without entries that a later header passes over; or -1."""
     if store.newest + 1 - store.safe < store.sectors:
         return store.newest + 1
+    spare = -1
     for sequence in range(store.newest - 1, target, -1):
         sector = sequence % store.sectors
-        if store.ends[sector] and (sequence < source or store.low[sector] == NONE):
-            return sequence
-    return -1
+        if sequence < source or store.low[sector] == NONE:
+            if store.ends[sector]:
+                return sequence
+            spare = max(spare, sequence)  # It was left out, so it is the last resort.
+    return spare
 
 
 def _header(store, group: range, target: int, before: tuple) -> bytearray:

@@ -7,6 +7,7 @@ from raft.storage.recovery import needs_mending
 from raft.storage.ring import StoreError, StoreFull
 from raft.storage.store import Store
 from raft.wire.messages import COMMAND
+from tests.support.asserts import raises
 from tests.support.dice import Dice
 from tests.support.flash import PowerCut, RamFlash
 
@@ -14,6 +15,7 @@ PORTABLE = True
 SLOW_TESTS = (
     "test_power_cuts_in_a_reclaim_lose_nothing_and_deceive_no_earlier_version",
     "test_what_an_earlier_version_writes_beside_a_journal_is_kept",
+    "test_a_ring_that_disk_errors_have_filled_is_reclaimed_also_under_power_cuts",
     "test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently",
     "test_records_that_a_reclaim_cannot_erase_are_no_damage",
     "test_a_flipped_bit_is_repaired_also_under_power_cuts",
@@ -175,6 +177,59 @@ def test_what_an_earlier_version_writes_beside_a_journal_is_kept():
 
         assert contents(started(flash)) == contents(Store(flash, 1)), seed
         assert (Store(flash, 1).last, Store(flash, 1).term) == (unmended.last, unmended.term), seed
+
+
+class FailingDisk:
+    """Each write reaches the file and then fails, as when fsync does."""
+
+    def __init__(self, flash):
+        self.readblocks, self.ioctl = flash.readblocks, flash.ioctl
+        self._flash = flash
+        self.is_failing = True
+
+    def writeblocks(self, block, data, offset):
+        self._flash.writeblocks(block, data, offset)
+        if self.is_failing:
+            raise OSError(5)
+
+
+def ring_after_disk_errors(dice):
+    """Version 0.7.0 took each error for a worn sector, and so began all sectors of its ring."""
+    flash = used_ring(dice)
+    disk = FailingDisk(flash)
+    raises(StoreFull, write_something, Store(disk, 1), dice, 1200)
+    try:
+        for _ in range(dice.pick([0, 3, 300])):  # Its restarts have added votes to the last sector.
+            store = Store(flash, 1)
+            store.append(True, store.term + 1, 1, 0, ())
+    except StoreFull:
+        pass
+    return flash
+
+
+def test_a_ring_that_disk_errors_have_filled_is_reclaimed_also_under_power_cuts():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        filled = ring_after_disk_errors(dice)
+        expected = contents(Store(filled, 1))
+        assert not Store(filled, 1).has_room(0)
+
+        for flash in after_cuts(filled, dice):
+            store = started(flash.copy())
+            assert contents(store) == expected and store.has_room(4 * 4096), seed
+        assert_goes_on(flash, dice)
+
+
+def test_a_worn_sector_that_was_left_out_stops_no_reclaim():
+    for seed in SEEDS:
+        dice = Dice(seed)
+        flash = ring_after_disk_errors(dice)
+        store = Store(flash, 1)
+        left_out = [s for s in range(store.floor, store.newest) if not store.ends[s % SECTORS]]
+        flash.bad.add(left_out[0] % SECTORS)
+
+        assert contents(started(flash)) == contents(Store(flash, 1)), seed
+        assert started(flash).has_room(4 * 4096) and not started(flash).doubt, seed
 
 
 def test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently():

@@ -1,0 +1,52 @@
+"""An error of a computer's disk stops a local node, and costs its ring nothing."""
+
+import os
+
+import pytest
+
+from host_tools.client import Client, ClusterError
+from tests.support.backups import values_of
+from tests.support.versions import CURRENT, Nodes, cluster_of
+from tests.support.waiting import until
+
+pytestmark = pytest.mark.slow
+
+FAILING_DISK = """
+import errno, os
+
+def fsync(file, real=os.fsync):
+    if os.path.exists({flag!r}):
+        raise OSError(errno.EIO, "Input/output error")
+    real(file)
+
+os.fsync = fsync
+"""
+
+
+@pytest.mark.parametrize("version", [CURRENT, "1225d1aa"])
+def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch, version):
+    flag, disk, environment = tmp_path / "failing", tmp_path / "disk", Nodes.environment
+    disk.mkdir()
+    (disk / "sitecustomize.py").write_text(FAILING_DISK.format(flag=str(flag)), encoding="utf-8")
+
+    def with_failing_disk(nodes, version):
+        variables = environment(nodes, version)
+        return variables | {"PYTHONPATH": os.pathsep.join((variables["PYTHONPATH"], str(disk)))}
+
+    monkeypatch.setattr(Nodes, "environment", with_failing_disk)
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1, version=version)
+        nodes.client.put("before", "kept")
+        flag.touch()
+        with Client(nodes.cluster.path, 1) as client, pytest.raises(ClusterError):
+            client.put("before", "kept")
+        until(lambda: nodes.printed("reset error="))
+        nodes.kill(1)
+        flag.unlink()
+        cause = "Input/output error" if version == CURRENT else "StoreFull"
+        assert cause in nodes.printed("reset error=")[0]
+
+        nodes.run(1)
+        nodes.client.put("after", "written")
+
+        assert values_of(nodes.client) == {b"before": b"kept", b"after": b"written"}
