@@ -45,6 +45,7 @@ class Node:
     """It has those parts of `raft.node.Node` that the founding uses."""
 
     about = ()
+    now = 0  # No time passes in the search: of three nodes, a leader and its peer are a majority.
 
     def __init__(self, state, rank=0):
         self.id, self.project, self.rank = state.id, state.project, rank
@@ -62,7 +63,7 @@ class Node:
         self.seal = SimpleNamespace(begin=self._end_sessions)
         self.greeter = SimpleNamespace(
             foreign=dict(state.foreign), replies=dict(state.replies), look=lambda: None,
-            left_ids=state.left_ids, _places=peers,
+            left_ids=state.left_ids, _places=peers, first_led=(0, 0),
         )  # fmt: skip
 
     def draw(self, low, high):

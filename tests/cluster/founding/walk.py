@@ -1,8 +1,9 @@
 """Seeded random walks through a founding and the loss of logs, for what is too large to search.
 
 The nodes stay alive from step to step, so leaders outlive erasures and terms overlap. A step may
-deliver a single message, however old. At its end a walk switches off any nodes that an intact
-majority can do without. The rest must elect a leader, and all of them must vote again.
+deliver a single message, however old. A minority of the founders may start late. At its end a walk
+switches off any nodes that an intact majority can do without. The rest come together one by one.
+They must elect a leader, and all of them must vote again.
 """
 
 from collections import Counter
@@ -12,7 +13,7 @@ from random import Random
 
 from raft.consensus.rpc import COMMAND, MAX_NUMBER
 from raft.founding.claims import LATE, own_claim
-from raft.founding.voting import no_vote
+from raft.founding.voting import MET, no_vote
 from raft.refusals import Refused
 from raft.storage.recovery import _VOTE_UNKNOWN
 from tests.cluster.founding.node import Node, Project, State, started
@@ -22,6 +23,7 @@ NO_VOTE = "a running node never votes again"
 SIZES = 2, 3, 4, 5
 STEPS = 60
 HEALING_BEATS = 300
+SHORT_WHILES = 0, 2, 5, 20  # in heartbeats; a leader without a majority steps down within 12
 MAX_DELAYED = 60  # messages
 
 
@@ -45,7 +47,12 @@ class WalkingNode(Node):
 
 
 class Walk:
-    """seen: counts the situations that it has reached. lost: nodes that have yet to recover."""
+    """One walk.
+
+    seen: counts the situations that it has reached. lost: nodes that have yet to recover.
+    off: founders that have yet to start. excused: founders that may join without a vote although
+    they have lost nothing, for one of the reasons that raft/founding/adoption.py states.
+    """
 
     def __init__(self, size, seed):
         self.random = Random(f"{size}/{seed}")
@@ -55,6 +62,7 @@ class Walk:
         self.nodes, self.delayed, self.script = {}, [], [f"Walk({size}, {seed})"]
         self.founding, self.committed = 0, []
         self.lost, self.erased, self.may_go_unnoticed = set(), set(), False
+        self.off, self.excused = set(), set()
         self.seen = Counter()
         for id in self.ids:
             self._start(State(id, self.project))
@@ -63,12 +71,15 @@ class Walk:
         """Raises Broken."""
         steps = (
             self._together, self._hello, self._timeout, self._late_message, self._write,
-            self._restart, self._erase, self._damage, self._depose,
+            self._restart, self._erase, self._damage, self._depose, self._switch_on,
         )  # fmt: skip
         weights = [5] + [self.random.choice((0, 1, 3)) for _ in steps[1:]]
+        if self.project.founders and self.random.random() < 0.5:
+            self.off = set(self.random.sample(self.ids, len(self.ids) - self.quorum))
+            self.script.append(("off", sorted(self.off)))
         try:
             for step in self.random.choices(steps, weights, k=self.random.randint(1, STEPS)):
-                node = self.nodes[self.random.choice(self.ids)]
+                node = self.nodes[self.random.choice(self._running())]
                 self.script.append((step.__name__[1:], node.id))
                 step(node)
             self._heal()
@@ -80,7 +91,8 @@ class Walk:
 
     def _together(self, node):
         """Some nodes hear each other for a while. The others stand still, also a leader."""
-        group = [id for id in self.ids if id == node.id or self.random.random() < 0.7]
+        share = self.random.choice((0.4, 0.7, 0.7, 1))
+        group = [id for id in self._running() if id == node.id or self.random.random() < share]
         self.script[-1] += (group,)
         for _ in range(self.random.choice((0, 1, 8, 16))):
             self._beat(group)
@@ -90,17 +102,26 @@ class Walk:
         """The others replace a leader, which then meets a node that has forgotten that."""
         for old in [id for id in self.ids if self.nodes[id].core.leading and id != node.id][:1]:
             for _ in range(10):
-                self._beat([id for id in self.ids if id != old])
+                self._beat([id for id in self._running() if id != old])
             self.random.choice((self._erase, self._damage))(node)
             self._write(node)
             for _ in range(5):
                 self._beat([old, node.id])
 
+    def _switch_on(self, node: WalkingNode) -> None:
+        """A late founder starts, and at first reaches only that node."""
+        if self.off and self.random.random() < 0.3:
+            late = self.random.choice(sorted(self.off))
+            self.off.remove(late)
+            self.script[-1] += (late,)
+            for _ in range(self.random.choice(SHORT_WHILES)):
+                self._beat([node.id, late])
+
     def _hello(self, node):
-        self._greet(node.id, self.random.choice([id for id in self.ids if id != node.id]))
+        self._greet(node.id, self.random.choice([id for id in self._running() if id != node.id]))
 
     def _timeout(self, node):
-        node.core.tick(node.core.election_high)
+        self._tick([node.id], node.core.election_high)
         self._exchange([node], self.random.sample(self.ids, self.quorum), self.random.randrange(6))
 
     def _late_message(self, node):
@@ -142,7 +163,7 @@ class Walk:
             self.script[-1] += ("loses nothing",)
             return False
         self.lost.add(node.id)
-        if is_erased and node.core.term:
+        if is_erased and (node.core.term or node.core.doubt):  # Damage may have taken the term.
             self.erased.add(node.id)
         holders = [self.nodes[id] for id in self._intact() if self.nodes[id].entries]
         for id in self.erased:
@@ -154,13 +175,13 @@ class Walk:
         return True
 
     def _intact(self):
-        """A late founder that has reached no majority yet may have to join without a vote."""
-        return {
+        """A node that has lost nothing counts even if it has no vote, unless it is excused."""
+        unsure = {
             id
             for id, node in self.nodes.items()
-            if not (id in self.lost or node.core.doubt or own_claim(node).stage == LATE)
-            and no_vote(node) != "late"
+            if node.core.doubt or own_claim(node).stage == LATE or no_vote(node) == "late"
         }
+        return set(self.ids) - self.lost - (unsure & self.excused)
 
     def _can_go_on(self, ids):
         """Whether these intact nodes are enough. Of a pair, one with entries is."""
@@ -170,15 +191,25 @@ class Walk:
         return len(ids) >= self.quorum or has_entries and len(self.ids) == 2
 
     def _heal(self):
-        running = set(self.ids)
+        running, order = set(self.ids), self.random.sample(self.ids, len(self.ids))
+        if self.random.random() < 0.5:  # The hardest order is a leader, then the shortest logs.
+            order.sort(key=lambda id: len(self.nodes[id].entries))
+            order.sort(key=lambda id: not self.nodes[id].core.leading)
         if self.committed and len(self.ids) > 2:
-            for id in self.random.sample(self.ids, self.random.randrange(len(self.ids))):
+            for id in order[::-1][: self.random.randrange(len(self.ids))]:
                 if self._can_go_on(self._intact() & running - {id}):
                     running.remove(id)
-        self.script.append(("only", sorted(running)))
+        order = [id for id in order if id in running]
+        self.script.append(("only", order))
+        self.seen["majorities that need a late founder"] += bool(
+            self.committed and len(running - self.off) < self.quorum
+        )
         self.seen["recoveries beside a dead node"] += bool(
             self.lost & running and len(running) < len(self.ids)
         )
+        for count in range(2, len(order)):
+            for _ in range(self.random.choice(SHORT_WHILES)):
+                self._beat(order[:count])
         for beat in range(HEALING_BEATS):
             self._beat(sorted(running))
             nodes = [self.nodes[id] for id in running]
@@ -190,6 +221,9 @@ class Walk:
         raise Broken(NO_VOTE if has_leader else NO_LEADER, self.script)
 
     # The network
+
+    def _running(self) -> list[int]:
+        return [id for id in self.ids if id not in self.off]
 
     def _start(self, state):
         state = started(state, self.project, self.random.randrange(1 << 20))
@@ -204,6 +238,8 @@ class Walk:
     def _greet(self, asker, peer):
         node = self.nodes[asker]
         node.greet(self.nodes[peer])
+        if MET in node.greeter.replies.values():
+            self.excused.add(asker)
         if node.has_new_incarnation:
             self._end_sessions(asker)
         # Until now, the asker has accepted what the peer had sent before it restarted.
@@ -221,9 +257,17 @@ class Walk:
             if peer not in node.admitted or not node.core.leader and self.random.random() < 0.1:
                 self._greet(asker, peer)
         nodes = [self.nodes[id] for id in group]
-        for node in nodes:
-            node.core.tick(node.core.heartbeat_ms)
+        self._tick(group, nodes[0].core.heartbeat_ms)
         self._exchange(nodes, group, rounds)
+
+    def _tick(self, group: list[int], ms: int) -> None:
+        """Time passes for these nodes. One that loses sight of a leader can't see it step down."""
+        for id in group:
+            node = self.nodes[id]
+            if any(has_led and peer not in group for peer, has_led in node.greeter.foreign.items()):
+                self.excused.add(id)
+            node.now += ms
+            node.core.tick(ms)
 
     def _exchange(self, senders, group, rounds):
         """Deliver that many rounds of messages within the group, and delay all others."""
