@@ -8,7 +8,7 @@ import pytest
 from host_tools.client import ClusterError, NotCommitted
 from host_tools.folders import FIRMWARE
 from host_tools.ops import verdict
-from tests.product.sites import site_of
+from tests.product.sites import Site, site_of
 from tests.support.release import checked_out
 
 # Earlier releases run only as processes: see tests/processes/test_versions.py.
@@ -210,6 +210,38 @@ def test_founders_that_were_never_met_make_a_majority(count):
         site.join(*late)
 
         assert site.client.get("mode") == b"kept"
+
+
+def test_a_late_founder_keeps_its_vote_beside_a_leader_that_has_lost_its_majority():
+    with site_of(5) as site:
+        site.join(1, 2, 3)
+        site.put("mode", "kept")
+        leader = site.boards[site.boards[1].node.core.leader]
+        others = {1, 2, 3} - {leader.id}
+        reach_only(site, 4, leader.id)
+        site.start(4)
+        site.until(lambda: site.boards[4].node and site.boards[4].node.greeter.foreign)
+        site.stop(*others)
+        site.until(lambda: not leader.node.core.leading)
+        site.simulation.network.cuts.clear()
+
+        site.join(5)
+
+        assert site.votes(4) and site.client.get("mode") == b"kept"
+
+
+def test_a_late_founder_that_reaches_only_a_working_leader_joins():
+    with site_of(5) as site:
+        site.join(1, 2, 3)
+        reach_only(site, 4, site.boards[1].node.core.leader)
+
+        site.join(4)
+
+
+def reach_only(site: Site, id: int, peer: int) -> None:
+    host = site.boards[id].host
+    others = [board.host for board in site.boards.values() if board.id not in (id, peer)]
+    site.simulation.network.cuts |= {pair for h in others for pair in [(h, host), (host, h)]}
 
 
 def test_an_erased_founder_gets_no_vote_if_one_of_the_majority_has_met_it():

@@ -6,8 +6,9 @@
    passes that on. A founder that a majority has never met keeps its vote. Any other node waits for
    a leader. It is then untrusted until it has caught up, and the leader has committed a later entry
    without it or has heard from all other voters. That includes a founder that had left this id for
-   another one during the first election and has restarted since, a late founder that reaches the
-   leader but no majority, and a late founder of a cluster with the id 0, which has no such record.
+   another one during the first election and has restarted since, and a late founder of a cluster
+   with the id 0, which has no such record. A late founder that reaches the leader but no majority
+   joins in that way too, but only once the leader has proved to have a majority without it.
 3. A peer vouches for its log. It does so for a member that has joined before, and whose log has
    lost its id in a rollback, or has the id from before the last `recover`. A survivor that was off
    during two recoveries is refused, and has to be erased.
@@ -27,6 +28,7 @@ from raft.founding.claims import (
     record_of,
 )
 from raft.founding.voting import AWAITED, EMPTY, MET, NOT_MET
+from raft.interpreter import ticks_diff
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -34,6 +36,9 @@ if TYPE_CHECKING:
 
 MAX_STEP = 1 << 16  # by which an id falls when founders begin again
 MAX_LEFT_IDS = 6
+# A leader without a majority steps down at its second quorum check, so within two of the longest
+# election timeouts. Twice that allows for a slow leader, and for hellos that get lost.
+LEADER_TIMEOUTS = 4
 
 
 def consider(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
@@ -59,7 +64,7 @@ def _join(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     """An empty node joins a founding that has entries, with a vote if it can have lost none."""
     members, replies = node.core.members, node.greeter.replies
     is_founder = LATE < own.stage < WRITTEN
-    has_waited = replies.get(peer) == NOT_MET
+    has_majority = _keeps_leading(node, peer, theirs)
     # A founding that this very log has left for another has met no log that is lost.
     has_lost_nothing = node.id in theirs.absent or theirs.id in node.greeter.left_ids
     replies[peer] = NOT_MET if is_founder and has_lost_nothing else MET
@@ -74,9 +79,27 @@ def _join(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
             _adopt(node, theirs, WRITTEN)
     elif MET not in replies.values() and len(heard) + 1 >= members.quorum:
         _adopt(node, theirs, WRITTEN)
-    elif theirs.stage == LEADING and (has_waited or replies[peer] == MET):
+    elif theirs.stage == LEADING and (has_majority or replies[peer] == MET):
         node.core.withhold_vote(True)
         _adopt(node, theirs, LATE)
+
+
+def _keeps_leading(node: "Wiring", peer: int, theirs: Claim) -> bool:
+    """Note whether the peer leads. Returns whether it has done so for too long to lack a majority.
+
+    A founder that joins without a vote counts as met from then on, and only a majority without it
+    can restore that vote.
+    """
+    greeter = node.greeter
+    leader, since = greeter.first_led
+    if theirs.stage != LEADING:
+        if peer == leader:
+            greeter.first_led = 0, 0
+    elif peer != leader:
+        greeter.first_led = peer, node.now
+    else:  # The difference turns negative after six days.
+        return abs(ticks_diff(node.now, since)) >= LEADER_TIMEOUTS * node.core.election_high
+    return False
 
 
 def _has_lost_its_vote(node: "Wiring", own: Claim, theirs: Claim) -> bool:

@@ -61,7 +61,10 @@ class Greeter:
     foreign_checks: for how many more checks of who is silent such a peer counts as running.
     replies: what a node with an empty log has learnt from each peer (raft/founding/voting.py).
     left_ids: the latest foundings that it has left with an empty log (raft/founding/adoption.py).
+    first_led: (id, ticks) of the leader that it may join, and since when that is known to lead.
     """
+
+    first_led: tuple = 0, 0  # Class attribute: only a node that joins spends heap on its own.
 
     def __init__(self, node, seal, endpoint, places, addresses, clients, broadcast=BROADCAST):
         self.asked = {}

@@ -3,7 +3,7 @@
 import pytest
 
 from raft.consensus.leader import Leading
-from raft.founding import meeting
+from raft.founding import adoption, meeting
 from tests.cluster.founding.search import LOST_WRITE, NO_LEADER, Broken
 from tests.cluster.founding.walk import NO_VOTE, SIZES, Walk, walks
 from tests.cluster.mutants.persistence import TrustWithoutAskingTheOthers
@@ -43,6 +43,13 @@ def test_without_the_vote_for_a_partner_a_damaged_pair_elects_nobody(monkeypatch
 
     with pytest.raises(Broken, match=NO_LEADER):
         walks(2, range(100))
+
+
+def test_a_founder_that_joins_a_leader_without_a_majority_leaves_five_without_one(monkeypatch):
+    monkeypatch.setattr(adoption, "LEADER_TIMEOUTS", 0)
+
+    with pytest.raises(Broken, match=NO_LEADER):
+        walks(5, range(100, 300))
 
 
 def test_a_leader_that_waits_for_all_voters_leaves_a_minority_untrusted(monkeypatch):
