@@ -29,7 +29,7 @@ class Leading(Reconfiguring):
 
     peers: node id -> Progress, of all other members. round: the number of the latest round of
     messages. own_term_from: index of its term's first entry. successor: whom leadership is
-    being handed over to, or 0. others_wait: whether any member without a vote lacks something.
+    being handed over to, or 0. others_wait: whether a non-voter waits for the next tick.
     uncommitted: bytes of data proposed and not committed. clock: ms since it leads; wraps.
     """
 
@@ -238,7 +238,7 @@ class Leading(Reconfiguring):
             self._wants_more(peer)
 
     def _wants_more(self, peer):
-        if peer.votes:
+        if peer.votes or peer.node in self._paced:
             self._more = True
         else:
             self.others_wait = True

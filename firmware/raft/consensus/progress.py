@@ -29,7 +29,7 @@ class Progress:
     # What few peers ever need stands here: then it takes no heap for each of thirty.
     floor = 0  # rejections of rounds up to this one are old news
     told = -1  # without a vote: the latest commit index sent
-    sent_at = 0  # without a vote: when that was, by the leader's clock
+    sent_at = 0  # without a vote: when a tick last sent to it, by the leader's clock
     is_overfull = False  # it has no state, and so is never chosen to lead (capacity/overfull.py)
     doubts = False  # it can't trust its flash: nothing that it says counts
     doubt_number = 0  # which doubt it is: it may have been trusted, and damaged again

@@ -9,8 +9,6 @@ from raft.consensus.rpc import TRANSFER
 from raft.interpreter import MAY_LEASE
 from raft.refusals import Busy, Refused
 
-STEADY = 10  # checks of the quorum: as long a better leader must have been heard before it leads
-
 
 class Reconfiguring(Sending):
     """Looks after who belongs to the cluster, and who leads it next."""

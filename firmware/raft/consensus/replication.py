@@ -24,6 +24,10 @@ STREAM = 2
 class Sending(Reads):
     """Sends to each peer what it lacks."""
 
+    # The ids of the non-voters whose replies set their pace (upkeep.py). It is a class attribute,
+    # so that a cluster without non-voters spends no heap on it.
+    _paced: tuple = ()
+
     def __init__(self, core):
         super().__init__(core)
         self.others_wait = False
@@ -37,7 +41,10 @@ class Sending(Reads):
         self._first = None  # message of this round: those that say the same are its twins
 
     def send_round(self):
-        """Messages to all voters: new entries, a heartbeat, or the news of a commit."""
+        """Messages to all voters: new entries, a heartbeat, or the news of a commit.
+
+        Those to the non-voters that are catching up come last.
+        """
         if self._reads:
             self._number_reads()
         if not (self._must_send or self._news or self._more):
@@ -55,6 +62,10 @@ class Sending(Reads):
         elif self._reads and not self._voters:
             self.round += 1
             self._confirm_reads()
+        if self._paced:
+            from raft.consensus.upkeep import send_to_paced
+
+            send_to_paced(self)
 
     def _stands_for_heartbeat(self):
         """Whether this round has asked all voters for an answer, and none of them lacks anything.

@@ -3,7 +3,7 @@
 from raft.consensus.core import HEARTBEAT_MS, Busy, NotLeader, Refused
 from raft.consensus.progress import Progress
 from raft.consensus.state import OTHERS_BEATS
-from raft.consensus.upkeep import OTHERS_AT_ONCE
+from raft.consensus.upkeep import MAX_PACED, OTHERS_AT_ONCE
 from raft.members import (
     DEAD,
     LEARNER,
@@ -16,7 +16,16 @@ from raft.members import (
     is_valid,
     record,
 )
-from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, DOUBT_REPLY, MAX_NUMBER, Message
+from raft.wire.messages import (
+    APPEND,
+    APPEND_REJECT,
+    APPEND_REPLY,
+    COMMAND,
+    DOUBT_REPLY,
+    MAX_NUMBER,
+    SNAPSHOT_REPLY,
+    Message,
+)
 from tests.firmware.consensus.group import HIGH_MS, Group, Member, settled_leader
 from tests.support.asserts import raises
 
@@ -304,6 +313,104 @@ def test_a_learner_that_has_lost_replies_gets_heartbeats_in_a_busy_cluster() -> 
         answer(node, sent, 2, 3)
 
     assert [m for m in to_learner if m.kind == APPEND and not m.entries]
+
+
+def far_ahead_of(*learners: int) -> Member:
+    """A leader that has committed thirty datagrams' worth which these learners lack."""
+    node = settled_leader()
+    with_members(node, LEARNER, *learners)
+    pass_checks(node, 2, 2, 3, *learners)
+    for _ in range(30):
+        node.core.propose(COMMAND, bytes(900))
+        node.replicate()
+    return node
+
+
+def accept(node: Member, m: Message) -> list[Message]:
+    """What the leader sends when that append is acknowledged."""
+    return node.hear(APPEND_REPLY, m.dst, node.core.term, m.index + len(m.entries), ctx=m.ctx)
+
+
+def follow_up(node: Member, sent: list[Message], count: int) -> list[int]:
+    """Acknowledge up to `count` appends in order, without a tick. Returns who was sent more."""
+    more: list[Message] = []
+    for _ in range(count):
+        if sent:
+            new = accept(node, sent.pop(0))
+            sent += new
+            more += new
+    return [m.dst for m in more]
+
+
+def test_a_learner_that_is_behind_catches_up_by_its_replies_alone() -> None:
+    node = far_ahead_of(4)
+
+    follow_up(node, node.tick(0), 100)
+
+    assert node.core.peers[4].match == node.log.last
+
+
+def test_a_learner_gets_a_snapshot_by_its_replies_alone() -> None:
+    node = far_ahead_of(4)
+    node.applied = node.applied[:2] + [(1, COMMAND, b"")] * (node.log.last - 2)  # to keep it small
+    node.compact(6000)
+    node.forget()
+    (beat,) = [m for m in node.tick(HEARTBEAT_MS * OTHERS_BEATS) if m.dst == 4]
+    node.hear(APPEND_REJECT, 4, node.core.term, ctx=beat.ctx)
+
+    sent, held = [m for m in node.tick(0) if m.dst == 4], 0
+    while sent:
+        m = sent.pop(0)
+        held = m.offset + len(m.data)
+        sent += node.hear(SNAPSHOT_REPLY, 4, node.core.term, m.index, held, ctx=m.ctx)
+
+    assert held == 6000
+
+
+def test_a_learner_that_is_level_gets_new_commits_only_at_ticks() -> None:
+    node = far_ahead_of(4)
+    follow_up(node, node.tick(0), 100)
+    node.core.propose(COMMAND, b"first")
+    node.replicate()
+    (sent,) = node.tick(0)
+    node.core.propose(COMMAND, b"second")
+    node.replicate()
+
+    assert accept(node, sent) == []
+
+
+def test_learners_that_are_behind_take_turns_and_a_dead_one_takes_none() -> None:
+    live = tuple(range(4, 6 + MAX_PACED))
+    node = far_ahead_of(20, *live)
+    sent: list[Message] = []
+    paced: set[int] = set()
+
+    for _ in live:
+        sent += [m for m in node.tick(HEARTBEAT_MS) if m.dst in live]
+        node.replicate_to(2)
+        now = set(follow_up(node, sent, 2 * len(live)))
+        assert len(now) <= MAX_PACED
+        paced |= now
+
+    assert paced == set(live)
+
+
+def test_a_learner_that_is_behind_gets_a_heartbeat_as_soon_as_a_voter_would() -> None:
+    node = far_ahead_of(4)
+    node.tick(0)  # These appends are lost.
+
+    assert [m.kind for m in node.tick(HEARTBEAT_MS) if m.dst == 4] == [APPEND]
+
+
+def test_a_learner_that_returns_gets_heartbeats_from_its_first_reply_on() -> None:
+    node = far_ahead_of(4)
+    pass_checks(node, 6, 2, 3)
+    leading = node.core.leading
+    assert leading
+    node.hear(APPEND_REJECT, 4, node.core.term, 2, node.core.term, ctx=leading.round)
+    node.tick(0)  # The probe is lost.
+
+    assert [m.kind for m in node.tick(HEARTBEAT_MS) if m.dst == 4] == [APPEND]
 
 
 # The dead

@@ -1,7 +1,7 @@
 """Bugs that other projects had, or this one: members that come and go."""
 
 from raft.consensus.core import HEARTBEAT_MS, LEADER, NOBODY, Busy
-from raft.consensus.reconfig import STEADY
+from raft.consensus.upkeep import STEADY
 from raft.members import LEARNER, STANDBY, VOTER, Members, founders, record
 from raft.wire.messages import (
     APPEND,
