@@ -48,7 +48,8 @@ class Node(Lifecycle):
 
     def hear_peers(self):
         if self._begin_step():
-            if self._take_in(True):
+            # A debt of slices goes first. The socket stays readable, so another turn follows.
+            if not self._keep_pace() and self._take_in(True):
                 self._awake = 0 if self._is_batched and not self.core.leading else AWAKE_TURNS
                 self._drive()
             self._is_amid = False
@@ -56,10 +57,11 @@ class Node(Lifecycle):
     def _hear_clients(self):
         if self._begin_step():
             self._awake = AWAKE_TURNS
-            self.service.receive(MAX_BURST)
-            self._drive()
-            if self._take_in(True):  # acknowledgements that came while the command was written
+            if not (self.core.leading and self._keep_pace()):
+                self.service.receive(MAX_BURST)
                 self._drive()
+                if self._take_in(True):  # acknowledgements that came while the command was written
+                    self._drive()
             self._is_amid = False
 
     def _pass_tick(self):
@@ -195,7 +197,7 @@ class Node(Lifecycle):
         if self.service.watching:
             self.service.watching.look()
         if has_written:
-            self.compaction.keep_pace(self.applied)
+            self._keep_pace()
             self._reporter.on_flash_written()
         if core.log.durable < core.log.last:  # commands that were pending have been proposed
             self._drive()

@@ -2,7 +2,7 @@
 
 from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
-from raft.interpreter import SMALL_HEAP, ticks_diff, ticks_ms
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.loader import unload_idle
 from raft.runtime.pacing import Pacing
 from raft.wire import messages
@@ -14,12 +14,15 @@ if TYPE_CHECKING:
 
 STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
 HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
+MAX_PACE_SLICES = 16  # that a large heap writes in a row, within a quarter of a heartbeat
 
 
 class Housekeeping(Pacing):
     """Logs the time for locks, compacts the log, reports, and keeps in touch with peers."""
 
-    _drive: "Callable"  # defined by `Node`
+    # Defined by `Node`
+    _drive: "Callable"
+    pass_time: "Callable"
 
     def _propose_due(self) -> None:
         """Propose the node's own entries: the time, its capacity and the cluster's table."""
@@ -59,6 +62,18 @@ class Housekeeping(Pacing):
     def _use_quiet(self):
         """Nothing is to be sent for a while: erase a sector, or write a slice of a snapshot."""
         self.store.idle() or self.compaction.step(self.applied)
+
+    def _keep_pace(self) -> bool:
+        """Pay a part of the debt of slices (compaction.py). Returns whether that took the turn."""
+        has_paid = self.compaction.keep_pace(self.applied)
+        if HAS_PSRAM and has_paid:
+            began = self.now
+            for _ in range(MAX_PACE_SLICES - 1):
+                self.pass_time()  # A slice may have waited for an erase or for a slow disk.
+                is_late = ticks_diff(self.now, began) >= self._heartbeat_ms // 4
+                if is_late or not self.compaction.keep_pace(self.applied):
+                    break
+        return has_paid
 
     def _check_progress(self) -> None:
         core = self.core

@@ -1,10 +1,13 @@
 """Keeps the flash log short: when a snapshot is due, how it is written, and how it is read back.
 
-The state machine writes itself out in slices, one in each quiet moment, or one per so many bytes
-of entries when there is none; a slice is one program of the flash. The first chunk of a snapshot is
-the configuration: u32 index of its entry, and its bytes (`members.py`). What the others are is the
-state machine's business (`sessions.py`). Each has its length in front, u16 little endian, and they
-lie one behind the other.
+The state machine writes itself out in slices; a slice is one program of the flash. The first chunk
+of a snapshot is the configuration: u32 index of its entry, and its bytes (`members.py`). What the
+others are is the state machine's business (`sessions.py`). Each has its length in front, u16 little
+endian, and they lie one behind the other.
+
+A slice is written in each quiet moment. Entries also put the node in debt: it owes a slice for each
+SLICE_PAYS_BYTES of them, and more as the ring gets tight. A turn pays only a few slices. The rest
+is carried over, and paid before the node reads more entries from its sockets (node.py).
 
 A snapshot is due when five eighths of the ring are in use, or earlier if it might not fit. Without
 PSRAM, long values make a node keep room for three. A board also takes one after 1,700 entries, to
@@ -30,8 +33,10 @@ from raft.storage.ring import RESERVE
 from raft.storage.sector import SECTOR_BYTES, SLICED_BYTES
 from raft.wire.messages import MAX_NUMBER, MAX_PIECE
 
-# Of entries for which so many slices are written, if there is no quiet moment. Until it is whole, a
-# snapshot has all values as they were, and a small heap no room for many that are others by now.
+# One slice pays for so many bytes of entries, at most and at least.
+SLICE_PAYS_BYTES, MIN_SLICE_PAYS_BYTES = 256, 32
+# From this debt on, so many slices are written at a time. A small heap hurries, because a snapshot
+# keeps the old value of each key that changes before it is whole.
 PACE_BYTES = 64 if SMALL_HEAP else 256
 PACE_SLICES = 3 if SMALL_HEAP else 1
 LOG_RATIO = 6  # bounds the wear by snapshots that are due because of `most_entries`
@@ -78,7 +83,7 @@ class Compaction:
         self._core = core
         self._sessions = machine
         self.writer = None  # of the snapshot that is being written (write_out.py)
-        self._written = store.bytes  # when the last slice was
+        self._written = store.bytes  # The bytes that the store has written beyond are the debt.
         self._restoring = None  # the snapshot that is being read back
         self._pieces = None  # what does that (read_back.py)
         # It may be from times when there was more room.
@@ -98,7 +103,7 @@ class Compaction:
 
         Late, for each one has to be programmed, and followers that are behind get by without
         one as long as what they lack is still in the ring. But what comes while it is written
-        must have its place: a byte for two of the snapshot at most, see PACE_BYTES.
+        must have its place: a byte for two of the snapshot at most, see SLICE_PAYS_BYTES.
         """
         store = self._store
         if store.snapshot.index < self.wanted:
@@ -153,6 +158,7 @@ class Compaction:
         applied: the index up to which the machine's state goes.
         """
         store = self._store
+        debt, self._written = store.bytes - self._written, store.bytes  # void without a slice
         if self.writer is None and not self.is_due() or not store.can_end_snapshot():
             return False
         writer = self.writer
@@ -165,11 +171,15 @@ class Compaction:
         if has_written and not writer.write_slice():
             self.writer = writer
             store.snapshot_sectors = max(1, self._sectors - writer.count_sectors())
+            # Entries between slices take room twice (`count_sectors`). At this rate, a whole
+            # snapshot lets them use up less than two thirds of the spare sectors.
+            spare = store.sectors - store.used_sectors() - store.snapshot_sectors - RESERVE - 1
+            paid = SLICE_PAYS_BYTES * min(spare, self._sectors) // self._sectors
+            self._written = store.bytes - max(0, debt - max(paid, MIN_SLICE_PAYS_BYTES))
         elif writer:
             self.writer = None
             self._core.log.spent = 0
             store.snapshot_sectors = self._sectors
-        if has_written:
             self._written = store.bytes
         return has_written
 
@@ -195,13 +205,14 @@ class Compaction:
         core.log.coming = None
         return Writer(core, self._sessions, applied, members)
 
-    def keep_pace(self, applied):
-        """After entries were written: as much of the snapshot as goes with them."""
-        if self._store.bytes - self._written >= PACE_BYTES:
-            self._written = self._store.bytes
-            for _ in range(PACE_SLICES):
-                if not self.step(applied):
-                    return
+    def keep_pace(self, applied: int) -> bool:
+        """Write PACE_SLICES slices if the node is in debt. Returns whether it has written all."""
+        if self._store.bytes - self._written < PACE_BYTES:
+            return False
+        for _ in range(PACE_SLICES):  # noqa: SIM110 - a generator takes heap
+            if not self.step(applied):
+                return False
+        return True
 
     # Reading back
 
