@@ -103,6 +103,12 @@ def watch(board, node, fail, count):
     def after_step(_):
         for name, measure in AFTER_A_STEP.items():
             check(name, measure(node))
+        if getattr(core.leading, "_paced", ()):  # Versions up to 0.7.0 lack it.
+            count("non-voters paced by their replies")
+
+    def after_pace(has_paid, _):
+        if has_paid and node.compaction._written < node.store.bytes:
+            count("debts of slices carried over")
 
     def after_stable(_, commit):
         cached = log._entries[: max(0, commit + 1 - log._first)]
@@ -140,6 +146,7 @@ def watch(board, node, fail, count):
 
     _follow(node, "_hear_clients", after_step)
     _follow(node, "_pass_tick", after_step)
+    _follow(node.compaction, "keep_pace", after_pace)
     _follow(log, "stable", after_stable)
     _follow(log, "slice", after_slice)
     _follow(log, "append", after_append)

@@ -12,7 +12,7 @@ SITUATIONS = (
     "old clusters", "sectors reused", "writes torn", "snapshots written", "snapshots received",
     "snapshots restored", "snapshots broken off", "transfers of snapshots cut",
     "outages during a snapshot", "rings reclaimed", "bits repaired", "damage reported",
-    "nodes trusted again", "last indexes reached",
+    "nodes trusted again", "last indexes reached", "debts of slices carried over",
     # The state
     "long values swapped", "keys expired", "sessions expired", "sessions evicted", "stores filled",
     "commands logged twice", "commands of an app's machine", "nodes overfull",
@@ -27,6 +27,7 @@ SITUATIONS = (
     "members added", "members removed", "transfers", "updates rolled back", "trials finished",
     "outages during an update", "imports", "clusters wiped", "clusters recovered",
     "foundings interrupted", "old logs refused", "empty logs caught up", "old copies noticed",
+    "non-voters paced by their replies",
     # Liveness
     "calm periods", "leaders stuck",
     *(f"a minority {sickness.replace('_', ' ')}" for sickness in SICKNESSES),
