@@ -90,9 +90,12 @@ def test_nor_does_one_in_an_erase_on_the_way_of_a_write() -> None:
         lambda life, operation: operation.offset == ERASE and life.seen["erases"] % 4 == 0
     )
 
-    life = lead(Life(3, sample, is_busy=True))
+    life, late_erases = Life(3, sample, is_busy=True), 0
+    while life.seen.get("commands", 0) < COMMANDS:
+        life.turn()
+        late_erases = max(late_erases, life.store.late_erases)  # Each start counts from 0.
 
-    assert sample.cuts >= 60 and life.store.late_erases > 3
+    assert sample.cuts >= 60 and late_erases > 3
 
 
 def test_nor_does_one_behind_a_device_fault() -> None:
