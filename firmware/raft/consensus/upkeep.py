@@ -5,8 +5,8 @@ them. Sections as in core.py.
 
 A non-voter is sent to at ticks, so that one datagram carries many commits. It is *behind* if its
 window couldn't take all that was committed then. Like a voter, it then gets more for each reply,
-and every heartbeat. Only MAX_PACED do so at a time, in turns from tick to
-tick, so that their replies never crowd out those of the voters.
+and every heartbeat. Only MAX_PACED do so at a time, in turns from tick to tick, so that their
+replies never crowd out those of the voters.
 """
 
 from raft.consensus.progress import REPLICATE
