@@ -306,12 +306,12 @@ def test_a_follower_notices_that_its_leader_returns_with_an_older_copy(site):
     site.join(1, 2, 3)
     leader = site.boards[site.boards[1].node.core.leader]
     lagging = leader.id % 3 + 1
-    image = bytes(leader.flash.data)
+    image, nvs = bytes(leader.flash.data), dict(leader.nvs)
     site.stop(lagging)
     site.put("mode", "kept")
     site.simulation.run(1)
     site.stop(leader.id)
-    leader.flash.data[:] = image
+    leader.flash.data[:], leader.nvs = image, nvs  # With a newer note, it would notice by itself.
     site.start(leader.id)
 
     site.until(lambda: any(" old_copy " in line for line in site.lines))

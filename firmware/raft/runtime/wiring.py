@@ -128,6 +128,8 @@ class Wiring:
             from raft.storage.mending import mend
 
             mended = mend(self.store, partition, "trial" not in self.about)
+        while self.store.idle():  # Erase ahead now, or it could delay the first election.
+            pass
         stranger = identify(self.store, memory, self.draw) if memory else None
         if keeper:
             check_note(self.store, keeper)

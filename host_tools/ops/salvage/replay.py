@@ -67,7 +67,7 @@ def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> S
         gaps=[gap for gap in gaps if gap.start > covered],
         is_snapshot_damaged=any(gap.start <= covered for gap in gaps),
         has_note=bool(noted),
-        is_end_lost=entries.is_end_lost or _reached(items) < (term, index),
+        is_end_lost=entries.is_end_lost or _reached(items, last) < (term, index),
         is_in_doubt=entries.doubt > last,
         stale=unknown & saved,
         lost=unknown - saved - state.unverified.keys(),
@@ -75,7 +75,7 @@ def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> S
     )
 
 
-def _reached(items: list[Item]) -> tuple[int, int]:
+def _reached(items: list[Item], last: int) -> tuple[int, int]:
     """The latest term that the intact records show, and the last index of an entry of that term."""
     reached = [(0, 0)]
     for item in items:
@@ -87,7 +87,8 @@ def _reached(items: list[Item]) -> tuple[int, int]:
             item.type == sector.ENTRY or item.kind in (sector.KEEP, sector.DROP)
         ):
             reached.append((item.term, item.index))
-    return max(reached)
+    term, index = max(reached)
+    return term, min(index, last)
 
 
 def _replay(entries: Entries, fragments: list[Fragment], last: int) -> tuple[State, list[range]]:

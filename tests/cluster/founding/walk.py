@@ -15,7 +15,7 @@ from raft.consensus.rpc import COMMAND, MAX_NUMBER
 from raft.founding.claims import LATE, own_claim
 from raft.founding.voting import MET, no_vote
 from raft.refusals import Refused
-from raft.storage.recovery import _VOTE_UNKNOWN
+from raft.storage.sector import VOTE_UNKNOWN
 from tests.cluster.founding.node import Node, Project, State, started
 from tests.cluster.founding.search import LOST_WRITE, NO_LEADER, SECOND_CLUSTER, Broken
 
@@ -151,7 +151,7 @@ class Walk:
         state = state._replace(entries=kept, doubt=max(state.doubt, len(state.entries) + 1))
         if self.random.random() < 0.8:
             term = self.random.randint(kept[-1][0] if kept else 0, state.term)
-            state = state._replace(term=term, vote=_VOTE_UNKNOWN, doubt=MAX_NUMBER)
+            state = state._replace(term=term, vote=VOTE_UNKNOWN, doubt=MAX_NUMBER)
             if self.random.random() < 0.3:
                 state = state._replace(founding=b"")
         self.script[-1] += (f"keeps {len(kept)} entries",)

@@ -4,6 +4,8 @@ import time
 from pathlib import Path
 
 from host_tools.client import Client, NotCommitted
+from host_tools.local.launcher import state_folder
+from host_tools.raftlib import NOTE_FILE
 from tests.cluster.mutants.persistence import WritesStayInACache
 from tests.cluster.mutants.process import MutantProcesses
 from tests.support.clusters import free_cluster
@@ -35,6 +37,7 @@ def test_what_was_acknowledged_and_stayed_in_a_cache_is_lost_by_kill_9(tmp_path:
         assert when_led(client, "key") == b"%d" % (WRITES - 1)
 
         processes.kill(1)
+        (state_folder(cluster, 1) / NOTE_FILE).unlink()  # which would reveal the loss
         processes.start(1)
 
         assert when_led(client, "key") != b"%d" % (WRITES - 1)

@@ -42,6 +42,8 @@ class Medium:
         store = Store(device, NODE)
         if needs_mending(store):
             mend(store, device, True)
+        while store.idle():
+            pass
         identify(store, memory, None)
         check_note(store, self.keeper)
         return store
