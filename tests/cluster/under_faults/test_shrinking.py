@@ -34,11 +34,11 @@ def test_a_script_that_is_kept_shows_its_mistake(file: Path) -> None:
 def test_a_seed_that_fails_becomes_a_short_script() -> None:
     # given a seed in which a mistake shows
     mutant = mistake("WhatWasSentIsCommitted")
-    script, failure = record(1, mutant.steps, mutant.parts)
+    script, failure = record(2, mutant.steps, mutant.parts)
     assert len(script.lines) > 100
 
     # when it is reduced
-    shrinking = shrink(1, mutant.steps, mutant.parts)
+    shrinking = shrink(2, mutant.steps, mutant.parts)
 
     # then a few lines are left, which the shipped code goes through
     assert len(shrinking.script.lines) < 10
