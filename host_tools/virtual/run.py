@@ -62,6 +62,22 @@ def main():
     with open(path) as f:
         code = compile(f.read(), path, "exec")
     exec(code, {"__name__": "__main__", "__file__": path})
+    explain_end()
+
+
+def explain_end() -> None:
+    """A board in safe mode announces a retry. This process ends instead, so it says that last."""
+    from board.record import FAILURE_FILE
+    from board.supervision.safe_mode import END, RETRY, RTC
+    from host_tools.virtual.config import path
+
+    if RTC().memory()[END : END + 1] == bytes((RETRY,)):
+        try:
+            with open(path(FAILURE_FILE), encoding="utf-8") as file:
+                cause = file.read().strip().split("\n")[-1]
+        except OSError:
+            cause = "see the last traceback"
+        print("A computer doesn't retry: start the node again once this is mended: " + cause)
 
 
 def find_apps(folder):

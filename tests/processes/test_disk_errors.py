@@ -40,13 +40,15 @@ def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch, versi
         flag.touch()
         with Client(nodes.cluster.path, 1) as client, pytest.raises(ClusterError):
             client.put("before", "kept")
-        until(lambda: nodes.printed("reset error="))
+        end = "start the node again" if version == CURRENT else "reset error="
+        until(lambda: nodes.printed(end))
+        cause = "Input/output error" if version == CURRENT else "StoreFull"
+        assert cause in nodes.printed(end)[0]
         nodes.kill(1)
         flag.unlink()
-        cause = "Input/output error" if version == CURRENT else "StoreFull"
-        assert cause in nodes.printed("reset error=")[0]
 
         nodes.run(1)
         nodes.client.put("after", "written")
 
         assert values_of(nodes.client) == {b"before": b"kept", b"after": b"written"}
+        nodes.lines.clear()  # `cluster_of` allows no traceback.
