@@ -20,9 +20,9 @@ from host_tools.raftlib import members, messages, read_note, sector
 class Salvaged:
     """last: the log's last index. gaps: the indexes of lost entries that no snapshot covers.
 
-    is_snapshot_damaged: and older records don't replace it. has_note: the log's own note is intact.
-    is_end_lost: the log falls short of that, or a later write follows unreadable records after the
-    last entry. is_in_doubt: the node has recorded that it may have lost later entries.
+    is_snapshot_damaged: and older records don't replace it. is_end_lost: the log falls short of its
+    note, or unreadable records follow its last entry. is_end_confirmed: the note ends where the log
+    does. is_in_doubt: the node has recorded that it may have lost later entries.
     Keys: stale ones may have changed later, lost ones have no value, and unverified ones have one
     that may never have been stored.
     """
@@ -31,8 +31,8 @@ class Salvaged:
     last: int
     gaps: list[range]
     is_snapshot_damaged: bool
-    has_note: bool
     is_end_lost: bool
+    is_end_confirmed: bool
     is_in_doubt: bool
     stale: set[bytes]
     lost: set[bytes]
@@ -42,14 +42,15 @@ class Salvaged:
 def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> Salvaged:
     """note: the log's note, as the node has stored it (raft/storage/sector.py). Raises NoLog."""
     items = scan(image)
-    if isinstance(items[-1], Hole):
-        items.pop()  # Only the note tells whether that write was torn or lost.
+    if isinstance(items[-1], Hole) and len(items[-1].raw.strip(sector.BLANK)) == 1:
+        items.pop()  # A flipped bit in blank space is no record.
     identities = [item.identity for item in items if isinstance(item, Header)]
     noted = read_note(note, identities[-1]) if identities else ()
-    term, _, index = noted or (0, 0, 0)
+    noted_end = (noted[0], noted[2]) if noted else ()
     fragments = snapshots.fragments(items)
     entries = Entries(items, _is_alone(items, fragments))
     last = max([entries.last, *(fragment.index for fragment in fragments)])
+    reached = _reached(items, last)
     state, gaps = _replay(entries, fragments, last)
     contents = state.contents(with_unverified)
     kept = for_backup(contents.entries)
@@ -66,8 +67,8 @@ def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> S
         last,
         gaps=[gap for gap in gaps if gap.start > covered],
         is_snapshot_damaged=any(gap.start <= covered for gap in gaps),
-        has_note=bool(noted),
-        is_end_lost=entries.is_end_lost or _reached(items, last) < (term, index),
+        is_end_lost=entries.is_end_lost or reached < noted_end,
+        is_end_confirmed=reached == noted_end,
         is_in_doubt=entries.doubt > last,
         stale=unknown & saved,
         lost=unknown - saved - state.unverified.keys(),

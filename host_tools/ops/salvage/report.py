@@ -18,21 +18,21 @@ def sentences(result: Salvaged, with_unverified: bool) -> Iterator[str]:
         spans = ", ".join(f"{g[0]} to {g[-1]}" if len(g) > 1 else str(g[0]) for g in result.gaps)
         yield f"Log entries are lost: {spans}. Keys that only they wrote are missing."
     if result.is_end_lost:
-        yield f"The end of the log is lost: {MAY_BE_STALE}"
+        yield f"The end of the log is lost, from damage or a power cut: {MAY_BE_STALE}"
     elif result.is_in_doubt:
         yield (
             "The node was waiting for others to bring it up to date, as it does after damage: "
             + MAY_BE_STALE
         )
-    elif not result.has_note:
+    elif not result.is_end_confirmed:
         yield (
             f"The log ends with entry {result.last}, but no note of the node confirms that this "
             f"was its last: {MAY_BE_STALE}"
         )
     elif not (result.is_snapshot_damaged or result.gaps):
         yield (
-            f"Nothing is lost up to log entry {result.last}, and the node's note names no later "
-            "one. After a power cut, that note may lack the writes of the last half minute."
+            f"Nothing is lost up to log entry {result.last}, where the node's note ends too. "
+            "After a power cut, a note can lack the latest writes."
         )
     if result.lost:
         yield f"Lost (a name may be damaged too): {_names(result.lost)}."

@@ -267,20 +267,23 @@ def test_a_damaged_last_entry_and_only_header_are_survived(follower):
 
     result = salvage(spoiled(image_of(flash), b"uncommitted", b"RAFT"), note=store.note())
 
-    assert values(result) == {b"a": b"old"} and not result.has_note
+    assert values(result) == {b"a": b"old"} and result.is_end_lost
 
 
-def test_only_the_note_tells_a_lost_last_write_from_a_torn_one(follower):
+def test_only_a_note_that_ends_with_the_log_confirms_that_nothing_is_lost(follower):
     flash, store = follower
-    before = store.note()
+    old_image, old_note = bytes(image_of(flash)), store.note()
     store.append(False, 1, 0, 11, [put(1, 10, b"c", b"the last")])
-    image = spoiled(image_of(flash), b"the last")
-
-    torn, lost = salvage(image, note=before), salvage(image, note=store.note())
-
-    assert (torn.has_note, torn.is_end_lost, lost.is_end_lost) == (True, False, True)
+    image, note = bytes(image_of(flash)), store.note()
     store.identity += 1
-    assert not salvage(image, note=store.note()).has_note
+
+    def end_of(image, note):
+        result = salvage(image, note=note)
+        return "lost" if result.is_end_lost else "confirmed" if result.is_end_confirmed else "open"
+
+    assert end_of(image, note) == "confirmed"
+    assert end_of(image, old_note) == end_of(image, b"") == end_of(image, store.note()) == "open"
+    assert end_of(old_image, note) == end_of(spoiled(image, b"the last"), old_note) == "lost"
 
 
 def test_a_lost_entry_before_a_vote_is_a_lost_end(follower):
