@@ -61,6 +61,7 @@ def test_a_folder_that_is_copied_while_its_node_runs_is_whole_or_says_that_it_is
         nodes.run(1)
         flash, note = (state_folder(nodes.cluster, 1) / name for name in (FLASH_FILE, NOTE_FILE))
         nodes.client.put("first", "1")
+        assert min(note.parent.iterdir()) == note and NOTE_FILE < "0"  # as a sorted copy has it
         early = {file: file.read_bytes() for file in (flash, note)}
         nodes.client.put("second", "2")
         nodes.kill(1)

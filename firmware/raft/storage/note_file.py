@@ -10,7 +10,8 @@ if TYPE_CHECKING:
 
     from raft.storage.store import Store
 
-NOTE_FILE = "raft.note"
+# This name sorts before the log's, so a backup in name order never has a note ahead of its log.
+NOTE_FILE = "+note"
 
 
 class NoteFile:

@@ -158,10 +158,10 @@ def test_a_board_saves_its_note_file_only_with_a_vote_a_sector_or_a_stop():
 
 def test_a_note_that_cannot_be_written_stops_no_write():
     def test(folder, notes, store):
-        os.mkdir(folder + "/raft.note")
+        os.mkdir(folder + "/+note")
         notes.update(store)
         assert notes.load_note() == b""
-        os.rmdir(folder + "/raft.note")
+        os.rmdir(folder + "/+note")
         notes.update(store)
         notes.close()
         assert index_in_file(folder) == 3
