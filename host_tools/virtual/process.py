@@ -104,8 +104,12 @@ class ProcessChip(Chip):
             return b""
 
     def save_rtc(self) -> None:
-        if self._is_watched:
-            overwrite(config.path(RTC_FILE), len(self.rtc).to_bytes(2, "little") + self.rtc)
+        """A real one never fails. Without the file, only a watchdog's bite is miscounted."""
+        try:
+            if self._is_watched:
+                overwrite(config.path(RTC_FILE), len(self.rtc).to_bytes(2, "little") + self.rtc)
+        except OSError:
+            pass
 
     def nvs_get(self, namespace: str, key: str) -> int | bytes | None:
         return self.nvs.get(namespace, key)

@@ -15,6 +15,7 @@ import os
 import sys
 
 GARBAGE_BYTES = 100000  # between two collections, until the firmware sets its own threshold
+LAST_ERROR = "RAFT_DESK_ERROR"  # in the environment, which outlives a reset even if the disk fails
 
 
 def main():
@@ -58,6 +59,7 @@ def main():
 
     raft.node.Node = tracing.kind(DeskNode)  # type: ignore[misc] # for main.py and programs
     find_apps(desk.get("apps"))
+    remember_errors()
     path = firmware + "/main.py"
     with open(path) as f:
         code = compile(f.read(), path, "exec")
@@ -65,18 +67,25 @@ def main():
     explain_end()
 
 
+def remember_errors() -> None:
+    """The firmware prints the error of a crash just before it resets."""
+    from raft import interpreter
+
+    print_exception = interpreter.print_exception
+
+    def remember(error: BaseException) -> None:
+        print_exception(error)
+        os.putenv(LAST_ERROR, repr(error)[:1000])
+
+    interpreter.print_exception = remember
+
+
 def explain_end() -> None:
     """A board in safe mode announces a retry. This process ends instead, so it says that last."""
-    from board.record import FAILURE_FILE
     from board.supervision.safe_mode import END, RETRY, RTC
-    from host_tools.virtual.config import path
 
     if RTC().memory()[END : END + 1] == bytes((RETRY,)):
-        try:
-            with open(path(FAILURE_FILE), encoding="utf-8") as file:
-                cause = file.read().strip().split("\n")[-1]
-        except OSError:
-            cause = "see the last traceback"
+        cause = os.getenv(LAST_ERROR) or "see the last traceback"
         print("A computer doesn't retry: start the node again once this is mended: " + cause)
 
 

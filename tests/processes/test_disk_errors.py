@@ -1,6 +1,7 @@
 """An error of a computer's disk stops a local node, and costs its ring nothing."""
 
 import os
+import sys
 
 import pytest
 
@@ -52,3 +53,21 @@ def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch, versi
 
         assert values_of(nodes.client) == {b"before": b"kept", b"after": b"written"}
         nodes.lines.clear()  # `cluster_of` allows no traceback.
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it needs prlimit")
+def test_a_node_that_can_write_no_file_ends_with_the_cause(tmp_path):
+    import resource
+
+    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+        nodes.run(1)
+        nodes.client.put("before", "kept")
+        resource.prlimit(nodes._running[1].pid, resource.RLIMIT_FSIZE, (0, 0))
+        with Client(nodes.cluster.path, 1) as client, pytest.raises(ClusterError):
+            client.put("before", "kept")
+
+        until(lambda: nodes.printed("start the node again"))
+
+        assert "File too large" in nodes.printed("start the node again")[0]
+        nodes.kill(1)
+        nodes.lines.clear()
