@@ -68,7 +68,8 @@ def salvage(image: bytes, with_unverified: bool = False, note: bytes = b"") -> S
         gaps=[gap for gap in gaps if gap.start > covered],
         is_snapshot_damaged=any(gap.start <= covered for gap in gaps),
         is_end_lost=entries.is_end_lost or reached < noted_end,
-        is_end_confirmed=reached == noted_end,
+        # A note has no index while the node catches up on entries of earlier terms.
+        is_end_confirmed=reached == noted_end and 0 < reached[1] == last,
         is_in_doubt=entries.doubt > last,
         stale=unknown & saved,
         lost=unknown - saved - state.unverified.keys(),

@@ -286,6 +286,13 @@ def test_only_a_note_that_ends_with_the_log_confirms_that_nothing_is_lost(follow
     assert end_of(old_image, note) == end_of(spoiled(image, b"the last"), old_note) == "lost"
 
 
+def test_a_note_without_an_entry_of_its_term_confirms_no_end(follower):
+    flash, store = follower
+    store.append(True, 2, 0, 11, [put(1, 10, b"c", b"of an earlier term")])
+
+    assert not salvage(bytes(image_of(flash)), note=store.note()).is_end_confirmed
+
+
 def test_a_lost_entry_before_a_vote_is_a_lost_end(follower):
     flash, store = follower
     store.append(True, 2, 3, 0, ())
