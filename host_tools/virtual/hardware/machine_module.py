@@ -31,13 +31,16 @@ class WDT(Peripheral):
 
 
 class _Registers:
-    """Any of them is the one with the reason of the reset."""
+    """Any of them is the one with the reason of the reset, and a write has no effect."""
 
     def __init__(self, chip: Chip) -> None:
         self._chip = chip
 
     def __getitem__(self, address: int) -> int:
         return self._chip.reset_register
+
+    def __setitem__(self, address: int, value: int) -> None:
+        self._chip.check()
 
 
 def attributes(chip: Chip) -> dict:
@@ -67,7 +70,8 @@ def attributes(chip: Chip) -> dict:
     chip.Pin = found["Pin"]
     found.update(
         missing("machine", MISSING), freq=freq, time_pulse_us=time_pulse_us, lightsleep=lightsleep,
-        idle=lambda: chip.sleep(1), mem32=_Registers(chip), unique_id=lambda: chip.unique_id,
+        idle=lambda: chip.sleep(1), unique_id=lambda: chip.unique_id,
+        mem8=_Registers(chip), mem16=_Registers(chip), mem32=_Registers(chip),
         # Callbacks never interrupt other code here, so there is nothing to switch off.
         disable_irq=lambda: 0, enable_irq=lambda state: None,
         reset=lambda: chip.reset(HARD_RESET), soft_reset=lambda: chip.reset(SOFT_RESET),
