@@ -2,14 +2,16 @@
 
 import asyncio
 import math
+import sys
 from collections import Counter
 from dataclasses import dataclass
-from typing import Any
+from functools import wraps
+from typing import Any, NamedTuple
 
-from host_tools.dry_run.app_code import Place, callers
+from host_tools.dry_run.app_code import Place, callers, path_of
 from host_tools.dry_run.findings import Findings
 from host_tools.simulation.boot import Boot
-from host_tools.testing.takeovers import OVERLAP, Takeovers
+from host_tools.testing.takeovers import watch_steps
 
 MAX_ROUNDS = 130  # of a loop in a run, which may be waiting for an input that never changes here
 OUTSIDE = "a takeover cuts a run that waits here with an output on: wait with run.sleep()"
@@ -21,6 +23,12 @@ REPEATED = (
     "pin {pin} stays on for {on_s:g} s, which a takeover repeats, and max_on_s={limit:g} counts "
     "both: raise it above {twice_s:g}, or use a schedule with resume=True"
 )
+
+
+class _Output(NamedTuple):
+    job: Any  # the firmware's, whose lock guards it
+    safe_level: int
+    max_on_s: float
 
 
 @dataclass
@@ -38,13 +46,14 @@ class Loads:
     def __init__(self, boot: Boot, findings: Findings) -> None:
         self.switched: dict[int, bool] = {}  # see `Recording`
         self.rounds = Counter[object]()  # how often the app has slept, by the calls that led there
-        self._clock, self._findings = boot.app_clock, findings
-        self._limits_s: dict[int, float] = {}
+        self._boot, self._clock, self._findings = boot, boot.app_clock, findings
+        self._outputs: dict[int, _Output] = {}
         self._periods: dict[int, _Period] = {}
         self._usual: set[Place] = set()  # the lines whose periods were timed with middling inputs
         self._runs: dict[object, Any] = {}  # by task
         self._outside_ms = Counter[object]()  # by task: its sleeps since its run's last step
         self._clock.on_sleep = self._note_sleep
+        boot.board.pins.on_drive = self._note_level
 
     def note_new_inputs(self) -> None:
         self.rounds.clear()
@@ -53,64 +62,48 @@ class Loads:
 
     def watch_output(self, output: Any) -> None:
         """Its limits are lifted, since they count the node's time and not the app's."""
-        pin, activate, rest = output.number, output.activate, output.rest
-        self._limits_s[pin] = output.max_on_ms / 1000 or math.inf
+        level, max_on_s = self._boot.board.pins[output.number], output.max_on_ms / 1000
+        self._outputs[output.number] = _Output(output.job, level, max_on_s or math.inf)
         output.max_on_ms = output.rest_ms = 0
 
-        def switch_on() -> Any:
-            if place := next(callers(), None):
-                is_in_run = bool(output.job.schedule or output.job.sharers)
-                self._periods.setdefault(pin, _Period(place, asyncio.current_task(), is_in_run))
-            return activate()
-
-        def switch_off() -> None:
-            period = self._periods.pop(pin, None)
-            if period and period.is_timed and period.task is asyncio.current_task():
-                self._check(pin, period)
-            rest()
-
-        def watch_method(name: str) -> None:
-            def call(*arguments: object, **named: object) -> Any:
-                if arguments or name != "value":
-                    self.switched[pin] = self.switched.get(pin) or name != "value"
-                return getattr(type(output), name)(output, *arguments, **named)
-
-            setattr(output, name, call)
-
-        output.activate, output.rest = switch_on, switch_off
-        for name in ("on", "off", "value") if output._safe and not output._off else ():
-            watch_method(name)
-
     def watch_run(self, run: Any) -> None:
-        """Its sleeps take the app's time, which the rehearsal can skip."""
-        takeovers, rounds = Takeovers(run.taking.ttl_s), Counter[object]()
-        sleepers: list[object] = []
+        """The firmware takes each step in no time. Its length passes on the app's clock."""
+        firmware, sleep = self._boot.importer.module("raft.schedules.run"), run.sleep
         self._runs[asyncio.current_task()] = run
+        rounds = Counter[object]()
 
-        async def step(seconds: float, repeat: bool | None = None) -> None:
-            length_ms, stack = run._plan(seconds), tuple(callers())
+        @wraps(sleep)
+        async def skippable(seconds: float, repeat: bool | None = None) -> None:
+            seconds, stack = firmware.milliseconds(seconds) / 1000, tuple(callers())
             rounds[stack] += 1
             if rounds[stack] > MAX_ROUNDS:
                 self.note_new_inputs()
                 run.skip("a dry run doesn't wait for an input")
-            if run.IS_RESUMABLE and stack:
-                self._outside_ms.clear()
-                if not sleepers:
-                    takeovers.add_step(run.mask(), repeat, length_ms)
-                for text in [OVERLAP] if sleepers else takeovers.warnings:
-                    self._findings.add_warning(stack[0], text)
-            self._count(length_ms / 1000)
-            sleepers.append(stack)
-            try:
-                await self._clock.wait(length_ms / 1000, run)
-            finally:
-                sleepers.pop()
+            await sleep(0, repeat)
+            self._outside_ms.clear()
+            self._count(seconds)
+            await self._clock.wait(seconds, run)
 
-        def sleep(*arguments: Any, **named: Any) -> object:
-            type(run).sleep(run, *arguments, **named).close()  # This refuses unknown arguments.
-            return step(*arguments, **named)
+        def warn(text: str) -> None:
+            if place := next(callers(), None):
+                self._findings.add_warning(place, text)
 
-        run.sleep = sleep
+        run.sleep = skippable
+        if run.IS_RESUMABLE:
+            watch_steps(run, run.taking.ttl_s, warn)
+
+    def _note_level(self, pin: int, level: int | None) -> None:
+        if not (output := self._outputs.get(pin)):
+            return
+        if method := _called_by_app():
+            self.switched[pin] = self.switched.get(pin) or method in ("on", "off")
+        if level == output.safe_level:
+            period = self._periods.pop(pin, None)
+            if period and period.is_timed and period.task is asyncio.current_task():
+                self._check(pin, period)
+        elif place := next(callers(), None):
+            is_in_run = bool(output.job.schedule or output.job.sharers)
+            self._periods.setdefault(pin, _Period(place, asyncio.current_task(), is_in_run))
 
     def _note_sleep(self, seconds: float) -> object:
         task, stack = asyncio.current_task(), tuple(callers())
@@ -127,7 +120,7 @@ class Loads:
             period.on_s += seconds * (period.task is asyncio.current_task())
 
     def _check(self, pin: int, period: _Period) -> None:
-        on_s, limit = round(period.on_s, 1), self._limits_s[pin]
+        on_s, limit = round(period.on_s, 1), self._outputs[pin].max_on_s
         is_repeated = not period.is_in_run and 2 * on_s > limit
         if self._findings.reports_doubts:
             self._usual.add(period.place)
@@ -137,3 +130,11 @@ class Loads:
             text = TOO_LONG if on_s >= limit else REPEATED
             text = text.format(pin=pin, on_s=on_s, limit=limit, twice_s=2 * on_s)
             self._findings.add_warning(period.place, text, ("max_on_s", period.place))
+
+
+def _called_by_app() -> str:
+    """The name of the function through which the app's innermost line has led here, if any."""
+    frame = sys._getframe(1)
+    while frame.f_back and not path_of(frame.f_back):
+        frame = frame.f_back
+    return frame.f_code.co_name if frame.f_back else ""

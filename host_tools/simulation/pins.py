@@ -1,7 +1,7 @@
 """The levels that a board drives, and their history."""
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -18,13 +18,17 @@ class Pins(dict[int, int]):
     """The level of each pin that is driven. As on an ESP32, a reset changes none.
 
     changes: (time, pin, level) in order; the level is None where the pin floats from then on.
+    on_drive: gets each pin and level that the board drives, even if that changes nothing.
     """
 
     def __init__(self) -> None:
         super().__init__()
         self.changes: list[tuple[int, int, int | None]] = []
+        self.on_drive: Callable[[int, int | None], None] | None = None
 
     def drive(self, pin: int, level: int | None, time: int) -> None:
+        if self.on_drive:
+            self.on_drive(pin, level)
         if self.get(pin) != level:
             if level is None:
                 del self[pin]

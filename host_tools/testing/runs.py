@@ -9,7 +9,7 @@ from typing import Any
 from host_tools.raftlib import hold_format, ledger
 from host_tools.simulation import Simulation
 from host_tools.simulation.boot import Boot
-from host_tools.testing.takeovers import OVERLAP, Takeovers
+from host_tools.testing.takeovers import watch_steps
 
 RUNNING, DONE, CUT, FAILED, MISSED = "running", "done", "cut", "failed", "missed"
 SKIPPED, STOPPED = "skipped", "stopped"
@@ -104,20 +104,6 @@ class Scheduled:
             self.passed_over[number] = STOPPED if record.result == STOPPED else SKIPPED
         if record.result == RUNNING:
             self.passed_over.pop(record.number, None)
-
-    def watch_steps(self, run: Any) -> None:
-        """run: the firmware's ResumableRun."""
-        sleep, takeovers = run.sleep, Takeovers(self.ttl_s)
-
-        async def watched(seconds: float, repeat: bool | None = None) -> None:
-            if run.sleepers:
-                self.warnings.add(OVERLAP)
-            elif isinstance(seconds, int | float) and 0 <= seconds < ledger.ALL_DONE_S:
-                takeovers.add_step(run.mask(), repeat, int(1000 * seconds))
-                self.warnings |= takeovers.warnings
-            await sleep(seconds, repeat)
-
-        run.sleep = watched
 
     def instances(self) -> dict[Boot, Any]:
         """The firmware's Schedule on each board that is up."""
@@ -226,7 +212,7 @@ class Runs:
             run.result = RUNNING
         run.boards.append(board)
         if argument.IS_RESUMABLE:
-            schedule.watch_steps(argument)
+            watch_steps(argument, schedule.ttl_s, schedule.warnings.add)
         now_s, is_requested = schedule.now_s(), schedule.is_requested
         schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))
         return schedule.calls[-1]

@@ -2,7 +2,11 @@
 
 # mypy: allow-untyped-calls
 
-from host_tools.raftlib import leads
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+from host_tools.raftlib import leads, ledger
 from host_tools.text import listed
 
 OVERLAP = "a takeover cuts a run whose sleeps overlap: await one run.sleep() after the other"
@@ -14,6 +18,26 @@ CHANGED = (
     "a takeover cuts the run once it has switched {pins} off, since a step with repeat=True can't "
     "be repeated as it was: keep that on, switch it off before that step, or write repeat=False"
 )
+
+
+def watch_steps(run: Any, ttl_s: int, warn: Callable[[str], None]) -> None:
+    """Warn within each step of the firmware's ResumableRun at which a takeover would cut it."""
+    sleep, takeovers, sleepers = run.sleep, Takeovers(ttl_s), 0
+
+    @wraps(sleep)
+    async def watched(seconds: float, repeat: bool | None = None) -> None:
+        nonlocal sleepers
+        if not sleepers and isinstance(seconds, int | float) and 0 <= seconds < ledger.ALL_DONE_S:
+            takeovers.add_step(run.mask(), repeat, int(1000 * seconds))
+        for text in [OVERLAP] if sleepers else takeovers.warnings:
+            warn(text)
+        sleepers += 1
+        try:
+            await sleep(seconds, repeat)
+        finally:
+            sleepers -= 1
+
+    run.sleep = watched
 
 
 class Takeovers:
