@@ -8,6 +8,8 @@ defence against code that was written to escape.
 import errno
 import os
 import sys
+import threading
+import time
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +18,7 @@ from host_tools.folders import FIRMWARE, PACKAGE
 
 MEMORY_BYTES = 1 << 30
 PROCESSOR_S, PROCESSOR_S_PER_BOARD = 8, 4
+IDLE_S, IDLE_PROCESSOR_S = 20, 0.05  # A process that computes less in that time is blocked.
 # These are the names of audit events (https://docs.python.org/3/library/audit_events.html).
 FORBIDDEN = (
     "socket.", "subprocess.", "ctypes.", "sqlite3.", "webbrowser.", "winreg.", "_winapi.", "fcntl.",
@@ -53,5 +56,16 @@ def confine(boards: int) -> None:
             raise OSError(errno.EACCES, f"a dry run can't reach the computer ({event})")
 
     compat.limit_resources(MEMORY_BYTES, PROCESSOR_S + PROCESSOR_S_PER_BOARD * boards)
+    threading.Thread(target=_exit_if_blocked, daemon=True).start()
     sys.dont_write_bytecode = True
     sys.addaudithook(audit)
+
+
+def _exit_if_blocked() -> None:
+    """Processor time doesn't limit a wait, and a limit by the clock would hit a busy computer."""
+    before_s = -IDLE_PROCESSOR_S
+    while time.process_time() - before_s >= IDLE_PROCESSOR_S:
+        before_s = time.process_time()
+        for _ in range(IDLE_S):  # A suspended process loses only one of these seconds.
+            time.sleep(1)
+    os._exit(errno.ETIMEDOUT)

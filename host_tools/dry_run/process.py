@@ -15,8 +15,6 @@ from host_tools.toolchain import building
 from host_tools.toolchain.analysis.description import Recording
 from host_tools.toolchain.errors import BuildError
 
-# The worker limits its processor time. This ends one that is blocked, and allows for a busy host.
-TIMEOUT_S = 60
 IDENTIFYING = (
     "id",
     "config",
@@ -62,17 +60,14 @@ def _call_worker(request: object) -> tuple[BytesIO, str]:
     """Return its output, and why that may be incomplete."""
     command = [sys.executable, "-P", "-m", "host_tools.dry_run.worker"]
     path = os.pathsep.join(map(os.path.abspath, sys.path))
-    exhausted = "took too much time or memory"
     with tempfile.TemporaryDirectory(prefix="raft-dry-run-", ignore_cleanup_errors=True) as folder:
         # A fixed seed gives sets the same order in every run.
         own = {"PYTHONHASHSEED": "0", "PYTHONPATH": path, "TMPDIR": folder}
-        try:
-            done = subprocess.run(
-                command, input=pickle.dumps(request), capture_output=True, cwd=folder,
-                env=os.environ | own, timeout=TIMEOUT_S,
-            )  # fmt: skip
-        except subprocess.TimeoutExpired as e:
-            return BytesIO(e.stdout or b""), exhausted
+        done = subprocess.run(  # The worker limits its own time (confinement.py).
+            command, input=pickle.dumps(request), capture_output=True, cwd=folder,
+            env=os.environ | own,
+        )  # fmt: skip
     error = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
     has_raised = done.returncode == 1 and error
-    return BytesIO(done.stdout), f"failed ({error[:200]!r})" if has_raised else exhausted
+    problem = f"failed ({error[:200]!r})" if has_raised else "took too much time or memory"
+    return BytesIO(done.stdout), problem

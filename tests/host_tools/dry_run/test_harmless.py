@@ -71,6 +71,14 @@ def test_an_app_that_stops_after_the_time_limit_gets_one_warning(tmp_path):
     assert ["on_the_board" in one for one in outcome.warnings] == [True]
 
 
+def test_a_dry_run_that_is_blocked_ends(tmp_path):
+    wait = "import timeit\ntimeit.timeit('sleep(9999)', 'from time import sleep', number=1)"
+
+    outcome = outcomes(tmp_path, ["import wait"], desk__wait=wait)["import wait"]
+
+    assert ["too much time" in one for one in outcome.warnings] == [True]
+
+
 def test_no_app_of_the_manual_is_refused(tmp_path):
     pages = [*MANUAL_FOLDER.glob("*.md"), FIRMWARE.parent / "README.md"]
     texts = [
