@@ -1,7 +1,8 @@
 """Runs an app on a simulated board before any real one gets it (manual/updates.md).
 
 process.py starts worker.py, which confines itself and makes a `Rehearsal` of each board. That
-records the app's declarations, runs its jobs, and sorts what fails into mistakes and doubts.
+records the app's declarations, runs its jobs, and sorts what fails into mistakes and doubts
+(certainty.py). Afterwards slips.py reads the sources, with the objects that the run has made.
 """
 
 from host_tools.dry_run.process import Outcome, run

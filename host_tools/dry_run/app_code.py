@@ -2,15 +2,16 @@
 
 import ast
 import sys
+from collections import Counter
 from collections.abc import Iterator
-from itertools import islice
-from types import FrameType, TracebackType
+from pathlib import Path
+from types import FrameType
 from typing import NamedTuple
 
 from host_tools.testing.findings import APP_FOLDER
 from host_tools.toolchain.analysis.description import Description
-from host_tools.toolchain.analysis.expressions import last_name
-from host_tools.toolchain.apps.app_folder import APPS, LIB
+from host_tools.toolchain.analysis.expressions import Evaluator, last_name
+from host_tools.toolchain.apps.app_folder import APPS, FIXED, LIB
 
 # With these, code can define names that its source doesn't show.
 DYNAMIC = {"builtins", "exec", "execfile", "globals", "locals", "setattr", "__dict__"}
@@ -47,13 +48,20 @@ def definition_of(function: object) -> Place | None:
     return None
 
 
+def is_library(path: str) -> bool:
+    return path.startswith(f"{LIB}/")
+
+
 class AppCode:
-    def __init__(self, description: Description) -> None:
-        self.trees, self.settings = description.trees, description.settings
+    def __init__(self, description: Description, folder: Path) -> None:
+        self.trees = description.trees
         self.main = next(iter(self.trees))
+        self.evaluator = Evaluator(self.trees, {"settings": description.settings})
         self.nodes = {path: [*ast.walk(tree)] for path, tree in self.trees.items()}
-        everything = [node for nodes in self.nodes.values() for node in nodes]
+        self.everything = everything = [node for nodes in self.nodes.values() for node in nodes]
+        self.parents = {child: node for node in everything for child in ast.iter_child_nodes(node)}
         self.mentioned = {*map(last_name, everything)}
+        self.bound = {path: Counter(map(_bound_name, nodes)) for path, nodes in self.nodes.items()}
         self.stored = {
             node.attr
             for node in everything
@@ -61,25 +69,43 @@ class AppCode:
         } | {name for node in everything if isinstance(node, ast.Global) for name in node.names}
         self.is_dynamic = bool(DYNAMIC & self.mentioned)
         # Other files may be public drivers, whose flaws the owner has lived with.
-        self.own = {self.main} | {
-            call.path for call in description.calls if not call.path.startswith(f"{LIB}/")
+        self.own = {self.main} | {one.path for one in description.calls if not is_library(one.path)}
+        # In MicroPython a coroutine is a generator, and an app may use one as the other.
+        written = (node for path in self.own for node in self.nodes.get(path, ()))
+        self.has_generators = any(isinstance(node, ast.Yield | ast.YieldFrom) for node in written)
+        # By a module's name, the package in which the app brings a file for it
+        self.brought = {
+            file.stem: package
+            for package, place in ((f"{APPS}.{LIB}", folder / LIB), (APPS, folder))
+            for file in place.glob("*")
+            if file.stem not in FIXED and (file.is_dir() or _is_module(file))
         }
-        # In MicroPython a coroutine is a generator, and an app may tell one by that type.
-        written = [node for path in self.own for node in self.nodes.get(path, ())]
-        has_generator = any(isinstance(node, ast.Yield | ast.YieldFrom) for node in written)
-        self.tests_generators = has_generator and "type" in map(last_name, written)
-
-    def expression_at(self, entry: TracebackType) -> ast.AST | None:
-        """The expression that has raised in that entry of a traceback."""
-        positions = entry.tb_frame.f_code.co_positions()
-        position = next(islice(positions, entry.tb_lasti // 2, None), None)
-        for node in self.nodes.get(path_of(entry.tb_frame), ()):
-            if isinstance(node, ast.expr):
-                if (node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) == position:
-                    return node
-        return None
 
     def around(self, place: Place) -> list[ast.stmt]:
         """The statements that contain that line, from the outermost."""
         statements = (one for one in self.nodes.get(place.path, ()) if isinstance(one, ast.stmt))
         return [one for one in statements if one.lineno <= place.line <= (one.end_lineno or 0)]
+
+    def following(self, statement: ast.AST) -> list[ast.stmt]:
+        """The rest of its block."""
+        for _, block in ast.iter_fields(self.parents[statement]):
+            if isinstance(block, list) and statement in block:
+                return block[block.index(statement) + 1 :]
+        return []
+
+    def defines(self, name: str) -> bool:
+        """Whether any file may bind that name."""
+        return self.is_dynamic or any(names[name] or names["*"] for names in self.bound.values())
+
+
+def _is_module(file: Path) -> bool:
+    """Another app may be called like the module that it shows, and isn't deployed."""
+    return file.suffix in (".py", ".mpy") and b"from_config" not in file.read_bytes()
+
+
+def _bound_name(node: ast.AST) -> str | None:
+    if isinstance(node, ast.Name):
+        return None if isinstance(node.ctx, ast.Load) else node.id
+    if isinstance(node, ast.arg):
+        return node.arg
+    return getattr(node, "asname", None) or getattr(node, "name", None)

@@ -1,43 +1,35 @@
-"""Decides whether an exception of a dry run would certainly occur on a board too.
+"""Decides whether an exception of a dry run proves a mistake, by the rule in manual/updates.md.
 
-A wrong refusal costs more than a missed mistake, since a deployment has its own checks. So only
-the types of mistakes that are listed here count. MicroPython accepts much that CPython doesn't,
-such as a text in place of bytes, and the values that the app has read here are made up.
+It goes by where the exception was raised and by the operands of the app's line, and never by the
+text of the error. A wrong refusal costs more than a missed mistake, since a deployment has its own
+checks, so whatever is unknown counts as a doubt.
 """
 
 import ast
-import re
-from collections.abc import Iterator
+import dis
+import inspect
+from collections.abc import Container, Iterator
+from itertools import islice
 from pathlib import Path
 from types import TracebackType
 
-from host_tools.dry_run.app_code import AppCode, Place, path_of
-from host_tools.dry_run.names import Names, is_of_firmware
-from host_tools.dry_run.surroundings import Reliance
+from host_tools.dry_run import stock
+from host_tools.dry_run.app_code import AppCode, Place, definition_of, is_library, path_of
+from host_tools.dry_run.names import Names
+from host_tools.dry_run.surroundings import Reliance, Surroundings
+from host_tools.dry_run.values import A_COROUTINE, UNKNOWN, Operation, Values, is_of_firmware
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.simulation.boot import Boot
-from host_tools.virtual.library import views
+from host_tools.testing.findings import APP_FOLDER
+from host_tools.virtual.hardware.chip import Chip
 
-SIGNATURE = re.compile(
-    r"([\w.<>]+)\(\) (got an unexpected keyword|got multiple values|missing \d+ required|takes )"
-)
-# MicroPython raises a TypeError for these too, unless LENIENT matches.
-WRONG_TYPE = re.compile(
-    "unsupported operand|not supported between|can only concatenate|can't multiply sequence|"
-    "is not (callable|subscriptable|iterable)|cannot unpack non|can't be used in 'await'|"
-    "a real number is required|not enough arguments for format|not all arguments converted|"
-    "indices must be integers|cannot be interpreted as an integer|has no len|doesn't define __round"
-    "|argument must be a string|context manager protocol|item assignment|can't convert \\w+ to int|"
-    "a coroutine was expected"
-)
-LENIENT = re.compile(
-    r"\b(bytes(?!-)|bytearray|memoryview|array|generator|list_iterator|\w+Error)\b"
-)
-# No sensor, device or stored value can turn a variable into one of these.
-NO_DATA = re.compile(r"\b(Setting|Reading|Output|Counter|Dict|Lock|Pin|ADC|method|coroutine)\b")
-# What these modules of the firmware refuse doesn't depend on the state of the cluster.
-CHECKING = "program", "outputs", "run", "resume"
-PLAIN_TYPES = int, float, bool, list, tuple, dict
+# These only wrap the firmware's functions and the app's.
+WRAPPERS = [
+    PACKAGE / f"{one}.py" for one in ("dry_run/recorder", "dry_run/loads", "testing/takeovers")
+]
+# This one refuses by what other boards have stored, and not by its arguments.
+JOB_CONTROL = FIRMWARE / "raft/schedules/controller.py"
+MAX_ITEMS = 1000  # of an operand, at any depth
 
 
 def entries(error: BaseException) -> Iterator[TracebackType]:
@@ -48,133 +40,174 @@ def entries(error: BaseException) -> Iterator[TracebackType]:
 
 
 class Certainty:
-    def __init__(self, code: AppCode, names: Names, boot: Boot) -> None:
-        self._code, self._names, self._boot = code, names, boot
+    """`ran` has the lines that the dry run has reached."""
 
-    def is_mistake(self, error: BaseException, reliance: Reliance) -> bool:
-        stack = [*entries(error)]
+    def __init__(
+        self, code: AppCode, names: Names, values: Values, around: Surroundings, boot: Boot,
+        ran: Container[tuple[str, int]],
+    ) -> None:  # fmt: skip
+        self._code, self._names, self._values = code, names, values
+        self._around, self._boot, self._ran = around, boot, ran
+
+    @property
+    def _is_silent(self) -> bool:
+        return self._around.reliance == Reliance.SILENCE
+
+    def is_mistake(self, error: BaseException) -> bool:
+        stack = [one for one in entries(error) if _file(one) not in WRAPPERS]
         inner = max((i for i, one in enumerate(stack) if path_of(one.tb_frame)), default=-1)
-        path = path_of(stack[inner].tb_frame) if inner >= 0 else ""
-        below = [Path(one.tb_frame.f_code.co_filename) for one in stack[inner + 1 :]]
-        if any(file.is_relative_to(str(self._boot.board.fakes)) for file in below):
-            return False
-        if path and path not in self._code.own and reliance >= Reliance.DEVICES:
-            return False  # A driver may take a branch here that it never takes with its device.
-        if self._code.tests_generators and "coroutine" in str(error):
+        below = stack[inner + 1 :]
+        if inner < 0:
+            return self._has_failed_to_call(error, below)
+        place = Place(path_of(stack[inner].tb_frame), stack[inner].tb_lineno)
+        if is_library(place.path) or place.path not in self._code.own and self._is_silent:
             return False
         if isinstance(error, NameError):
-            is_listed = (path, stack[inner].tb_lineno) in self._names.undefined(path)
-            return is_listed and not (self._code.is_dynamic and reliance)
+            is_listed = not below and place in self._names.undefined(place.path)
+            return is_listed and not (self._code.is_dynamic and self._around.reliance)
         if isinstance(error, ImportError):
-            return self._is_bad_import(error)
-        if isinstance(error, AttributeError):
-            return bool(path) and self._is_bad_attribute(error, reliance)
-        if isinstance(error, TypeError) and self._is_bad_type(str(error), reliance):
-            # MicroPython extends a bytearray by a text, and CPython's error doesn't name either.
-            called = getattr(self._code.expression_at(stack[inner]), "func", None) if path else None
-            return not (getattr(called, "attr", "") == "extend" and "'str'" in str(error))
-        if isinstance(error, ValueError | OverflowError) and below[:1] == [Path(views.__file__)]:
-            return (
-                reliance <= Reliance.INPUTS and stack[inner + 1].tb_frame.f_code.co_name == "sleep"
-            )
-        if isinstance(error, LookupError) and path and not below:
-            return self._is_bad_key(stack[inner], reliance)
-        if isinstance(error, ValueError | TypeError | RuntimeError) and below:
-            is_literal = bool(path) and _has_only_literals(self._code.expression_at(stack[inner]))
-            is_made_up = reliance == Reliance.BOARD or reliance and "None" in str(error)
-            return (is_literal or not is_made_up) and self._is_refusal(error, below, bool(path))
-        return isinstance(error, ZeroDivisionError) and not reliance
+            return self._is_bad_import(error, place)
+        operation = self._values.operation_at(place, stack[inner].tb_frame)
+        if isinstance(error, AttributeError) and operation.name == "Attribute":
+            return self._is_bad_attribute(error, place.path, *operation.operands[0])
+        if self._is_refusal(error, below):
+            return self._is_real(place.path, operation, by_value=isinstance(error, ValueError))
+        if isinstance(error, TypeError) and not below and _has_own_signature(operation.callee):
+            return all(value is not UNKNOWN for _, value in operation.operands)
+        is_imitated = stock.module_of(operation.name) not in ("", *self._code.brought)
+        return (is_imitated or not below) and self._fails_too(error, place.path, operation)
 
-    def _is_bad_import(self, error: ImportError) -> bool:
-        if not (match := re.match(r"cannot import name '(\w+)' from '([\w.]+)'", str(error))):
+    # Facts of ours
+
+    def _is_refusal(self, error: BaseException, below: list[TracebackType]) -> bool:
+        """Whether the firmware has refused something, or the chip's data sheet a pin."""
+        if not (below and isinstance(error, ValueError | TypeError | RuntimeError)):
+            return False
+        frame = below[-1].tb_frame
+        if frame.f_code is Chip.pin.__code__:  # Other pins depend on the module around the chip.
+            spec, pin = self._boot.board.spec, frame.f_locals["number"]
+            is_of_chip = isinstance(pin, int) and pin not in spec.psram + spec.flash
+            return is_of_chip and bool(self._boot.board.member.mac)
+        is_raised = dis.opname[frame.f_code.co_code[below[-1].tb_lasti]] == "RAISE_VARARGS"
+        is_ours = _file(below[-1]).is_relative_to(FIRMWARE) and JOB_CONTROL not in map(_file, below)
+        return is_ours and (is_raised or isinstance(error, TypeError))
+
+    def _has_failed_to_call(self, error: BaseException, stack: list[TracebackType]) -> bool:
+        """No line of the app has raised it: the firmware couldn't use what the app has left it."""
+        if not self._boot.node:  # Is there no start of the node, even in another branch?
+            calls = (one for one in self._code.everything if isinstance(one, ast.Call))
+            has_start = any(getattr(call.func, "attr", "") in ("run", "serve") for call in calls)
+            return self._is_refusal(error, stack) and not has_start
+        if isinstance(error, TypeError) and self._code.has_generators:
+            return False
+        if not stack:
+            return isinstance(error, TypeError)
+        return self._is_refusal(error, stack) and not self._is_silent
+
+    def _is_bad_import(self, error: ImportError, place: Place) -> bool:
+        if isinstance(error, ModuleNotFoundError):
             return str(error.name).startswith("raft.")
-        return self._names.lacks(self._boot.importer.modules.get(match[2]), match[1])
+        module = self._boot.importer.modules.get(str(error.name))
+        aliases = (one for each in self._code.around(place) for one in getattr(each, "names", ()))
+        return bool(module) and any(self._names.lacks(module, one.name) for one in aliases)
 
-    def _is_bad_attribute(self, error: AttributeError, reliance: Reliance) -> bool:
-        if not error.name:
-            return "has no setter" in str(error)
-        if error.obj is None:
-            return not reliance
-        if type(error.obj) in PLAIN_TYPES:
-            return reliance <= Reliance.INPUTS and not error.name.startswith("_")
-        return self._names.lacks(error.obj, error.name)
+    def _is_bad_attribute(
+        self, error: AttributeError, path: str, node: ast.AST, owner: object
+    ) -> bool:
+        attribute = self._code.parents[node]
+        assert isinstance(attribute, ast.Attribute)
+        if type(owner) in stock.PLAIN:
+            is_made_up = self._is_silent or self.is_made_up(path, node, owner, False)
+            return not (is_made_up or attribute.attr.startswith("_"))
+        if owner is A_COROUTINE:
+            return not self._code.has_generators and attribute.attr != "pend_throw"
+        if isinstance(attribute.ctx, ast.Store):
+            return is_of_firmware(owner)
+        return error.obj is owner and self._names.lacks(owner, attribute.attr)
 
-    def _is_bad_type(self, text: str, reliance: Reliance) -> bool:
-        if match := SIGNATURE.match(text):
-            return self._has_same_signature(match[1].split("."))
-        if LENIENT.search(text) or not WRONG_TYPE.search(text):
+    # Plain values
+
+    def _fails_too(self, error: BaseException, path: str, operation: Operation) -> bool:
+        items = [item for _, value in operation.operands for item in _flattened(value)]
+        types = {*map(self._type_of, items)}
+        if "" in types or not stock.fails_too(operation.name, types, error):
             return False
-        if "'await'" in text:  # MicroPython can await any iterable.
-            return bool(re.search(r"\b(NoneType|int|float|bool|function|method)\b", text))
-        allowed = Reliance.NONE if "None" in text else Reliance.INPUTS
-        return reliance <= allowed or bool(NO_DATA.search(text))
-
-    def _has_same_signature(self, qualified: list[str]) -> bool:
-        """The app's and the firmware's functions have. Imitations and built-in ones may not."""
-        own = {
-            node.name
-            for nodes in self._code.nodes.values()
-            for node in nodes
-            if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)
-            and not node.col_offset
-        }
-        api = "Node Dict Counter Setting Reading Output Run ResumableRun Control <lambda>"
-        return qualified[0] in {*own, *api.split()}
-
-    def _is_bad_key(self, entry: TracebackType, reliance: Reliance) -> bool:
-        """Later on, only the options and a collection of outputs are known to be as on a board."""
-        expression = self._code.expression_at(entry)
-        statements = self._code.around(Place(path_of(entry.tb_frame), entry.tb_lineno))
-        if isinstance(expression, ast.Subscript) and _is_past_the_end(expression, statements):
+        if operation.name == "Await":  # No input is awaitable, so its value doesn't matter.
             return True
-        match expression:
-            case ast.Subscript(ast.Attribute(_, "settings"), ast.Constant()):
-                return reliance < Reliance.BOARD and "settings" not in self._code.stored
-            case ast.Subscript(ast.Name(name), ast.Constant()) if reliance == Reliance.INPUTS:
-                table = (entry.tb_frame.f_globals | entry.tb_frame.f_locals).get(name)
-                items = [*table.values()] if isinstance(table, dict) else table
-                is_declared = isinstance(items, list | tuple) and any(map(is_of_firmware, items))
-                return is_declared or table is getattr(self._boot.node, "settings", ...)
-            case ast.Subscript(container):
-                return not reliance and "sys." not in ast.unparse(container)
-        return False
+        is_plain = any(type(item) in stock.PLAIN for item in items)
+        by_value = not isinstance(error, TypeError)
+        return not (is_plain and self._is_silent) and self._is_real(path, operation, by_value)
 
-    def _is_refusal(self, error: Exception, below: list[Path], is_called: bool) -> bool:
-        """Whether the firmware or the chip has refused what the app has given it."""
-        if str(error).startswith("invalid pin"):  # Other pins depend on the module around the chip.
-            is_of_chip = re.search("has no pin|only be an input|doesn't support", str(error))
-            return bool(is_of_chip and self._boot.board.member.mac)
-        if "node.run()" in str(error) and not is_called:
-            return not self._has_start()
-        firmware = [file for file in below if file.is_relative_to(FIRMWARE)]
-        own = [file for file in below if not file.is_relative_to(PACKAGE / "dry_run")]
-        if not firmware or own[-1] not in firmware or getattr(error, "is_outage", False):
+    def _type_of(self, value: object) -> str:
+        """As the sweep names it; empty for any other."""
+        if type(value) in stock.PLAIN:
+            return type(value).__name__
+        if value is A_COROUTINE:
+            return stock.COROUTINE * (not self._code.has_generators)
+        if inspect.isroutine(value):
+            return stock.FUNCTION
+        return stock.OBJECT * (is_of_firmware(value) and not isinstance(value, type))
+
+    def _is_real(self, path: str, operation: Operation, by_value: bool) -> bool:
+        return not any(self.is_made_up(path, *one, by_value) for one in operation.operands)
+
+    def is_made_up(self, path: str, node: ast.AST | None, value: object, by_value: bool) -> bool:
+        """Whether a real board may have another type there, or, if `by_value`, another value."""
+        if value is UNKNOWN:
+            return True
+        if not self._around.reliance or type(value) not in stock.PLAIN or self.is_fixed(path, node):
             return False
-        if not is_called:
-            return "ttl_s" in str(error) or firmware[0].parent.name == "schedules"
-        is_timeless = "node.run()" in str(error) or "use await" in str(error)
-        return is_timeless or firmware[0].stem in CHECKING or self._boot.node is None
+        if by_value or self._is_silent:
+            return True
+        # Code that has got no input says so by None, or by a literal that it returns.
+        signs = [None] + [
+            one.value
+            for file, nodes in self._code.nodes.items()
+            for one in nodes
+            if isinstance(one, ast.Return) and (APP_FOLDER + file, one.lineno) in self._ran
+        ]
+        literals = [one and self._code.evaluator.value(path, one, {}, UNKNOWN) for one in signs]
+        plain = (item for item in _flattened(value) if type(item) in stock.PLAIN)
+        return any(repr(item) in map(repr, literals) for item in plain)
 
-    def _has_start(self) -> bool:
-        """Whether some line may start the node, which only this run hasn't reached."""
-        calls = (n for nodes in self._code.nodes.values() for n in nodes if isinstance(n, ast.Call))
-        return any(getattr(call.func, "attr", "") in ("run", "serve") for call in calls)
+    def is_fixed(self, path: str, node: ast.AST | None, with_defaults: bool = False) -> bool:
+        """Whether the sources and options settle its value, or, of a collection, its keys.
+
+        with_defaults: the defaults of settings count too.
+        """
+        if self._code.evaluator.value(path, node, {}, UNKNOWN) is not UNKNOWN:
+            return True
+        match node:
+            case ast.Name(name) if len(bound := self._code.evaluator.bindings(path, name)) == 1:
+                is_circular = name in map(ast.unparse, ast.walk(bound[0][1] or node))
+                return not is_circular and self.is_fixed(*bound[0], with_defaults)
+            case ast.BinOp(left, _, right):
+                return all(self.is_fixed(path, one, with_defaults) for one in (left, right))
+            case ast.Attribute(owner, "value") if with_defaults:
+                return hasattr(type(self._values.latest.get(owner)), "declaration")
+        return isinstance(node, ast.List | ast.Tuple | ast.Dict) and all(
+            is_of_firmware(item) or isinstance(item, str | list | tuple | dict)
+            for item in _flattened(self._values.latest.get(node))
+        )
 
 
-def _is_past_the_end(item: ast.Subscript, statements: list[ast.stmt]) -> bool:
-    """Whether it is `items[i + 1]` in a loop that counts through `items`, whatever they are."""
-    items, loop = ast.unparse(item.value), statements[-2:][0]
-    if not isinstance(loop, ast.For) or len(statements) < 2:
-        return False  # A condition in between may avoid the last round on a real board.
-    counter = ast.unparse(getattr(loop.target, "elts", [loop.target])[0])
-    is_counted = ast.unparse(loop.iter) in (f"enumerate({items})", f"range(len({items}))")
-    exits = ast.Break, ast.Continue, ast.Return, ast.IfExp, ast.BoolOp
-    is_straight = not any(isinstance(node, exits) for node in ast.walk(loop))
-    return is_counted and is_straight and ast.unparse(item.slice) == f"{counter} + 1"
+def _file(entry: TracebackType) -> Path:
+    return Path(entry.tb_frame.f_code.co_filename)
 
 
-def _has_only_literals(call: ast.AST | None) -> bool:
-    if not isinstance(call, ast.Call):
-        return False
-    arguments = [*call.args, *(word.value for word in call.keywords)]
-    return all(isinstance(one, ast.Constant | ast.Lambda) for one in arguments)
+def _has_own_signature(callee: object) -> bool:
+    """The app's and the firmware's functions have. Imitations and built-in ones may not."""
+    function = inspect.unwrap(callee.__init__ if isinstance(callee, type) else callee)  # type: ignore
+    code = getattr(function, "__code__", None)
+    return bool(definition_of(function) or code and Path(code.co_filename).is_relative_to(FIRMWARE))
+
+
+def _flattened(value: object) -> list[object]:
+    """The value and its items. Beyond MAX_ITEMS they are unknown."""
+    found = [value]
+    for one in found:
+        if len(found) > MAX_ITEMS:
+            return [UNKNOWN]
+        if isinstance(one, list | tuple | dict) and type(one) in stock.PLAIN:
+            found += islice([*one, *one.values()] if isinstance(one, dict) else one, MAX_ITEMS)
+    return found

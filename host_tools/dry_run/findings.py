@@ -6,11 +6,14 @@ import difflib
 import sys
 from typing import Any
 
-from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, path_of
+from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, is_library, path_of
 from host_tools.dry_run.certainty import Certainty, entries
 from host_tools.dry_run.names import Names
+from host_tools.dry_run.objects import Objects
 from host_tools.dry_run.process import UNCHECKED
+from host_tools.dry_run.slips import Slips
 from host_tools.dry_run.surroundings import Reliance, Surroundings
+from host_tools.dry_run.values import Values
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.instrument import CAUGHT, LINE
 from host_tools.simulation.loop import Halt
@@ -18,13 +21,15 @@ from host_tools.testing.findings import APP_FOLDER, UNAWAITED
 from host_tools.testing.journal import printable
 from host_tools.testing.probe import Probe
 from host_tools.testing.sources import Sources
+from host_tools.toolchain.analysis.expressions import last_name
 from host_tools.virtual.hardware.circuit import NotImitated
 
 MAX_STATEMENTS = 50_000  # without an `await`; a board would take about a second for them
 MAX_LINES = 10  # of mistakes, and of warnings
 SHOWN_CHARACTERS = 200  # of an error
 ORDINARY = "GiveWay", "LockLost", "CancelledError", "GeneratorExit", "Halt"  # These end sound jobs.
-ZEROS = "; a device replies with zeros there unless desk/wiring.py imitates it"
+UNWIRED = "; a device is silent or replies with zeros there unless desk/wiring.py imitates it"
+RESETS = {"deepsleep", "reset", "soft_reset"}
 BLOCKS = "stops the node, and the watchdog resets the board: wait with `await asyncio.sleep()`"
 
 
@@ -38,11 +43,11 @@ class Findings:
         self.reports_doubts = True  # False while the inputs are at the ends of their ranges
         self.has_stopped = False  # whether nothing more can be seen of the app
         self._boot, self._code, self._around = boot, code, around
-        self._names = Names(code)
-        self._certainty = Certainty(code, self._names, boot)
+        self._names, self._values = Names(code), Values(code, boot.importer)
+        self.certainty = Certainty(code, self._names, self._values, around, boot, sources.ran)
+        self._warned: set[Place] = set()
         self._statements = 0
         self._latest = code.main, 1
-        self._variables: dict[str, dict[str, object]] = {}  # the globals of each file
         self._handled: BaseException | None = None
         Probe(boot, self)
         self._probe_line, self._sleep = boot.importer.builtins[LINE], boot.sleep
@@ -62,10 +67,23 @@ class Findings:
 
     def add_warning(self, place: Place, text: str, subject: object = None) -> None:
         if len(self.warnings) < MAX_LINES:
+            self._warned.add(place)
             self.warnings.setdefault(subject or text, printable(f"{place}: {text}"))
 
-    def add_error(self, error: BaseException, place: Place | None = None) -> bool:
-        """Return whether it is a failure. `place` serves if the traceback names no line."""
+    def add(self, place: Place, text: str, is_certain: bool) -> None:
+        """Files other than the app's own may be public drivers, and get at most a warning."""
+        if is_certain and place.path in self._code.own:
+            self.add_mistake(place, text)
+        elif not (is_library(place.path) or place in self._warned or place in self.mistakes):
+            self.add_warning(place, text, place)
+
+    def add_error(
+        self, error: BaseException, place: Place | None = None, is_made_up: bool = False
+    ) -> bool:
+        """Return whether it is a failure.
+
+        place: serves if the traceback names no line. is_made_up: inputs may have caused it then.
+        """
         if _is_ordinary(error):
             return False
         stack = [one for one in entries(error) if path_of(one.tb_frame)]
@@ -73,31 +91,33 @@ class Findings:
         places = places or [place or self._place_of(error)]
         is_start = not hasattr(self._boot.node, "local") and not self._boot.is_in_thread
         self.has_stopped |= is_start and not self._boot.chip.is_in_callback
-        if self._certainty.is_mistake(error, self._around.reliance):
+        if (stack or not is_made_up) and self.certainty.is_mistake(error):
             self.add_mistake(places[-1], _summary(error))
-        elif self.reports_doubts:
+            return True
+        if isinstance(error, ImportError | NotImitated | OSError):
+            self._around.rely_on(Reliance.SILENCE)
+        if self.reports_doubts or self._is_new(places[-1], error):
             name = stack[0].tb_frame.f_code.co_name if stack else "<function>"
             subject = "this function" if name[0] == "<" else f"{name}()"
             rest = UNCHECKED if is_start else "so the rest of it may be unchecked"
             text = f"{'the app' if is_start else subject} raised {_summary(error)}"
             own = [one for one in places if one.path in self._code.own] or places
-            cause = ZEROS * (self._around.has_read_zeros and places[-1] not in own)
+            cause = UNWIRED * self._around.has_read_unwired
             self.add_warning(own[-1], f"in the dry run, {text}, {rest}{cause}", subject)
         return True
 
-    def check_names(self, runs: dict[str, object]) -> None:
+    def _is_new(self, place: Place, error: BaseException) -> bool:
+        """Whether extreme inputs have only led to that line, and haven't made it fail."""
+        return place.path in self._code.own and isinstance(error, AttributeError | TypeError)
+
+    def check_sources(self, runs: dict[str, object]) -> None:
         """Call at the end. `runs` has the arguments of scheduled functions, by their names."""
         for path in self._code.trees:
-            if path in self._variables or path == self._code.main:
-                variables = runs | self._variables.get(path, {})
-                for place, text in self._names.misspelt(path, variables, self.sources.ran):
-                    self._add_by_author(place, text)
-
-    def _add_by_author(self, place: Place, text: str) -> None:
-        if place.path in self._code.own:
-            self.add_mistake(place, text)
-        elif not place.path.startswith("lib/"):
-            self.add_warning(place, text)
+            if self._values.globals_of(path) or path == self._code.main:
+                objects = Objects(self._code, self._values, path, runs)
+                for place, slip in Slips(self._code, self._names, objects, path):
+                    if slip.is_certain or path in self._code.own:
+                        self.add(place, *slip)
 
     def _place_of(self, error: BaseException) -> Place:
         """The firmware has raised it, mostly while it called one of the app's functions."""
@@ -112,8 +132,6 @@ class Findings:
 
     def _note_line(self, place: tuple[str, int]) -> None:
         self._boot.check()
-        if place not in self.sources.ran:
-            self._variables[place[0].removeprefix(APP_FOLDER)] = sys._getframe(1).f_globals
         self._latest = place
         self._probe_line(place)
         if (error := sys.exception()) and error is not self._handled:
@@ -126,15 +144,15 @@ class Findings:
     def _note_handler(self, error: BaseException, path: str) -> None:
         """A `finally` block comes here too, while a mistake is on its way out."""
         is_portable = isinstance(error, ImportError) and path not in self._code.own
-        if not (is_portable or _is_ordinary(error) or self._around.reliance == Reliance.BOARD):
-            if not self._certainty.is_mistake(error, self._around.reliance):
-                self._around.rely_on(Reliance.BOARD)
+        if not (is_portable or _is_ordinary(error) or self._around.reliance == Reliance.SILENCE):
+            if not self.certainty.is_mistake(error):
+                self._around.rely_on(Reliance.SILENCE)
 
     def _note_caught(self, place: tuple[str, int]) -> None:
         self._boot.check()
         error, where = sys.exception(), next(callers())
         if error and where.path in self._code.own and where not in self.warnings:
-            if self._certainty.is_mistake(error, self._around.reliance):
+            if self.certainty.is_mistake(error):
                 self.add_warning(where, f"this handler hides {_summary(error)}", where)
 
     # Code that blocks
@@ -145,7 +163,7 @@ class Findings:
     def _end_loop(self, place: Place) -> None:
         self._statements = 0
         if self._boot.is_in_thread:
-            self._around.rely_on(Reliance.BOARD)
+            self._around.rely_on(Reliance.SILENCE)
             raise NotImitated("_thread", "start_new_thread() of a function that never ends")
         self._stop(place)
 
@@ -154,41 +172,53 @@ class Findings:
         boot, place = self._boot, next(callers(), None)
         if place and boot.watchdog_at and not boot.is_in_thread and boot.loop.is_running_code:
             if ms > boot.chip.watchdog_ms and ms > 8000 and place.path in self._code.own:
-                # Extreme inputs may give a length that the real sensor never does.
-                is_fixed = _has_constant_arguments(self._code.around(place)[-1])
-                add = self.add_mistake if self.reports_doubts or is_fixed else self.add_warning
-                add(place, f"a blocking sleep of {ms / 1000:g} s {BLOCKS}")
+                operands = self._values.operation_at(place).operands
+                is_fixed = all(
+                    self.certainty.is_fixed(place.path, one, True) for one, _ in operands
+                )
+                is_certain = bool(operands) and is_fixed and self._is_unintended(place)
+                self.add(place, f"a blocking sleep of {ms / 1000:g} s {BLOCKS}", is_certain)
             if boot.loop.now() + ms > boot.watchdog_at:
                 self._stop(place)
         self._sleep(ms)
 
     def _stop(self, place: Place) -> None:
-        if self._boot.node and (loop := _endless_loop(self._code.around(place))):
-            self.add_mistake(Place(place.path, loop.lineno), f"a loop without `await` {BLOCKS}")
-        elif self.reports_doubts and place not in self.mistakes:
+        if (
+            self._boot.node
+            and not is_library(place.path)
+            and (loop := _endless_loop(self._code.around(place)))
+        ):
+            start = Place(place.path, loop.lineno)
+            self.add(start, f"a loop without `await` {BLOCKS}", self._is_unintended(start))
+        elif self.reports_doubts and place not in {*self.mistakes, *self._warned}:
             rest = "so its jobs may be unchecked" if self._boot.node else UNCHECKED
             self.add_warning(place, f"in the dry run, the app blocked here for too long, {rest}")
         self.has_stopped = True
         self._boot.end()
         raise Halt
 
+    def _is_unintended(self, place: Place) -> bool:
+        """An app may block on purpose when a device is silent, or on its way to a reset."""
+        statement = self._code.around(place)[-1]
+        rest = [
+            node for one in (statement, *self._code.following(statement)) for node in ast.walk(one)
+        ]
+        return self._around.reliance < Reliance.SILENCE and not RESETS & {*map(last_name, rest)}
+
     # What the probe calls
 
     def report_line(self, type: str, place: tuple[str, int], message: str) -> None:
         where = Place(place[0].removeprefix(APP_FOLDER), place[1])
         if type != UNAWAITED:
-            if self._around.reliance < Reliance.DEVICES and where.path in self._code.own:
+            if self._around.reliance < Reliance.SILENCE and where.path in self._code.own:
                 if not any(isinstance(one, ast.Try) for one in self._code.around(where)):
                     self.add_mistake(where, message)
-        elif any(map(_is_yield, self._code.around(where))):
-            return  # That is how a generator awaits in MicroPython.
-        elif self._code.tests_generators:
-            self.add_warning(where, message)
-        # A library may drop a coroutine on purpose, to learn its type.
-        elif any(isinstance(one, ast.Expr) for one in self._code.around(where)):
-            self._add_by_author(where, message)
-        elif where.path in self._code.own:
-            self.add_warning(where, message)
+        # A generator awaits by `yield` in MicroPython.
+        elif not any(map(_is_yield, statements := self._code.around(where))):
+            # A library may drop a coroutine on purpose, to learn its type.
+            is_dropped = isinstance(statements[-1], ast.Expr) if statements else False
+            if is_dropped or where.path in self._code.own:
+                self.add(where, message, is_dropped and not self._code.has_generators)
 
     def check_task(self, board: object, task: asyncio.Task[Any]) -> None:
         if task._log_traceback and task._exception:  # Nothing has awaited it.
@@ -216,13 +246,6 @@ def _summary(error: BaseException) -> str:
 
 def _is_yield(statement: ast.stmt) -> bool:
     return isinstance(getattr(statement, "value", None), ast.Yield | ast.YieldFrom)
-
-
-def _has_constant_arguments(statement: ast.stmt) -> bool:
-    """Whether its calls get only literals, and names in capitals."""
-    calls = [node for node in ast.walk(statement) if isinstance(node, ast.Call)]
-    nodes = [node for call in calls for argument in call.args for node in ast.walk(argument)]
-    return all(node.id.isupper() for node in nodes if isinstance(node, ast.Name))
 
 
 def _endless_loop(statements: list[ast.stmt]) -> ast.While | None:

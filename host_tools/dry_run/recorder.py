@@ -1,5 +1,6 @@
 """Records the calls of an app's node, and follows the functions that it is given."""
 
+import ast
 import asyncio
 import copy
 import inspect
@@ -9,12 +10,15 @@ from collections.abc import Awaitable, Callable, Mapping
 from functools import partial, wraps
 from typing import Any
 
-from host_tools.dry_run.app_code import Place, callers, definition_of, path_of
+from host_tools.dry_run import stock
+from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, path_of
 from host_tools.dry_run.findings import Findings
 from host_tools.dry_run.loads import Loads
-from host_tools.dry_run.surroundings import Reliance, Surroundings
+from host_tools.dry_run.surroundings import Surroundings
+from host_tools.dry_run.values import is_of_firmware
 from host_tools.simulation.boot import Boot
 from host_tools.toolchain.analysis.description import COMPUTED, Call, Recording
+from host_tools.toolchain.analysis.expressions import last_name
 
 Function = Callable[..., Awaitable[object]]
 
@@ -25,24 +29,26 @@ RECORDED = (
 LASTING = "exclusive", "schedule"  # After the start, other calls may make short-lived objects.
 MAX_CALLS = 1000  # No board has the heap for that many.
 RETRY_S = 1
+NO_RESULT = "a reading gets no value from a `measure` without `return`"
 
 
 class Recorder:
     """`nodes` is the real cluster's value for `node.nodes`."""
 
     def __init__(
-        self, boot: Boot, nodes: Mapping[str, object], around: Surroundings, findings: Findings,
-        loads: Loads,
+        self, boot: Boot, code: AppCode, nodes: Mapping[str, object], around: Surroundings,
+        findings: Findings, loads: Loads,
     ) -> None:  # fmt: skip
         self.schedules: dict[str, Place] = {}
         self.ended = Counter[str]()  # the runs of each schedule
         self.runs: dict[str, object] = {}  # by the name that a scheduled function has for its run
-        self._boot, self._nodes = boot, nodes
+        self._boot, self._code, self._nodes = boot, code, nodes
         self._around, self._findings, self._loads = around, findings, loads
         self._calls: list[Call] = []
         self._certain = 0
         self._is_whole = self._has_started = False
         self._tried: set[str] = set()
+        self._computed: set[str] = set()  # the schedules whose times come from the app's functions
         boot.board.on_import["raft.program"] = self._watch_node
         boot.board.on_import["raft.report.events"] = self._watch_events
 
@@ -58,6 +64,7 @@ class Recorder:
             setattr(program.Node, name, self._watched(name, getattr(program.Node, name)))
 
     def _watched(self, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(method)
         def call(node: Any, /, *arguments: Any, **named: Any) -> Any:
             if name in ("run", "serve") and not self._has_started:
                 self._has_started, self._is_whole = True, not self._around.reliance
@@ -74,6 +81,7 @@ class Recorder:
                 result = given["function"]
             else:
                 if name == "reading" and callable(named.get("measure")):
+                    self._check_measure(named["measure"])
                     named["measure"] = partial(self._measure, named["measure"], place)
                 result = self._followed(name, given, place, method(node, *arguments, **named))
             self._record(Call(name, *place, {key: _plain(given[key]) for key in given}))
@@ -95,6 +103,8 @@ class Recorder:
         elif method == "reading" and "report" not in vars(result):
             result.report = partial(self._report, result.report, place)
         elif method in LASTING:
+            if any(map(definition_of, given.values())):
+                self._computed.add(given["name"])
             wrap = self._lasting if method == "exclusive" else partial(self._scheduled, place)
 
             def decorate(function: Function) -> Function:
@@ -110,7 +120,11 @@ class Recorder:
 
         def watched(events: object, what: str, /, **fields: Any) -> None:
             if what == "schedule_stopped" and isinstance(fields.get("reason"), Exception):
-                self._findings.add_error(fields["reason"], self.schedules.get(fields["name"]))
+                place, is_computed = (
+                    self.schedules.get(fields["name"]),
+                    fields["name"] in self._computed,
+                )
+                self._findings.add_error(fields["reason"], place, is_computed)
             emit(events, what, **fields)
 
         firmware.Events.__call__ = watched
@@ -153,6 +167,16 @@ class Recorder:
 
         return perform
 
+    def _check_measure(self, measure: object) -> None:
+        place = definition_of(measure)
+        for function in self._code.nodes.get(place.path, ()) if place else ():
+            if place and getattr(function, "name", "") == getattr(measure, "__name__", None):
+                nodes = [*ast.walk(function)]
+                has_result = any(isinstance(one, ast.Return) and one.value for one in nodes)
+                if getattr(function, "lineno", 0) == place.line and not has_result:
+                    if "report" not in map(last_name, nodes):
+                        self._findings.add(place, NO_RESULT, True)
+
     async def _measure(self, measure: Callable[[], Any], place: Place) -> object:
         try:
             sample = measure()
@@ -164,9 +188,9 @@ class Recorder:
     def _report(self, report: Callable[[object], None], place: Place, value: object) -> None:
         if not isinstance(value, int | float | None):
             text = f"a reading takes one number, and gets a {type(value).__name__} here"
-            is_certain = self._around.reliance <= Reliance.INPUTS or callable(value)
-            add = self._findings.add_mistake if is_certain else self._findings.add_warning
-            add(next(callers(), place), text)
+            is_made_up = self._findings.certainty.is_made_up(place.path, None, value, False)
+            is_plain = type(value) in stock.PLAIN or callable(value) or is_of_firmware(value)
+            self._findings.add(next(callers(), place), text, is_plain and not is_made_up)
         report(value)
 
 

@@ -47,7 +47,7 @@ class Rehearsal:
     def __init__(self, cluster: Cluster, member: Member) -> None:
         app = cluster.app_of(member)
         main = building.main_file(app["name"], cluster.folder)
-        self._code = AppCode(building.declared(app, member.id, cluster.folder))
+        self._code = AppCode(building.declared(app, member.id, cluster.folder), main.parent)
         self._sources = Sources([main])
         self._nodes = cluster.config(next(iter(cluster.nodes)), ())["nodes"]
         self._simulation = simulation = Simulation(_alone(cluster, member), seed=1)
@@ -76,7 +76,7 @@ class Rehearsal:
         if self._boot.node:
             self._run_jobs()
         findings = self._findings
-        findings.check_names(self._recorder.runs)
+        findings.check_sources(self._recorder.runs)
         is_late = time.process_time() > self._deadline_s
         if not (self._boot.node or findings.has_stopped):
             text = f"in the dry run, the app got no further than this line, {UNCHECKED}"
@@ -91,10 +91,12 @@ class Rehearsal:
     def _watch(self, boot: Boot) -> None:
         self._board.on_boot, self._boot = None, boot
         self._board.boot_ms = 1 << 40  # After a reset or a deep sleep, the app doesn't start again.
-        self._around = Surroundings(boot)
+        self._around = Surroundings(boot, self._code)
         self._findings = Findings(boot, self._code, self._sources, self._around)
         self._loads = Loads(boot, self._findings)
-        self._recorder = Recorder(boot, self._nodes, self._around, self._findings, self._loads)
+        self._recorder = Recorder(
+            boot, self._code, self._nodes, self._around, self._findings, self._loads
+        )
 
     def _run_jobs(self) -> None:
         self._run(FIRST_S)

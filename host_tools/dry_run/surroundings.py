@@ -1,19 +1,24 @@
 """Stands in for what is around a board, and notes how far the app has relied on that."""
 
+import asyncio
+import importlib
 import sys
 import threading
+from collections.abc import Callable, Generator, Iterator
 from enum import IntEnum
+from functools import partial
 from pathlib import Path
-from types import FrameType, SimpleNamespace
-from typing import Any
+from types import FrameType, ModuleType, SimpleNamespace
+from typing import Any, Self
 
-from host_tools.dry_run.app_code import path_of
+from host_tools.dry_run import stock
+from host_tools.dry_run.app_code import AppCode, callers, path_of
 from host_tools.folders import PACKAGE
 from host_tools.simulation.boot import Boot
 from host_tools.simulation.system import module
 from host_tools.testing.findings import APP_FOLDER
 from host_tools.testing.inputs import RANGES
-from host_tools.virtual.hardware.circuit import NotImitated, Registers
+from host_tools.virtual.hardware.circuit import NotImitated, Registers, SerialLine
 
 # CPython's modules of these names are like MicroPython's, and reach nothing outside.
 HOST_MODULES = {
@@ -29,23 +34,29 @@ class Reliance(IntEnum):
 
     NONE = 0
     INPUTS = 1  # Pins, sensors, the time and the store have given other values of the right type.
-    DEVICES = 2  # A device that isn't wired has replied with zeros.
-    BOARD = 3  # It has asked for a board's own files or identity, or has handled an exception.
+    # A device or a network hasn't replied, or the app has read what only its own board has.
+    SILENCE = 2
 
 
 # By the stem of the file that has imitated a call at the app's start
 RELIANCE_BY_FILE = dict.fromkeys(("pins", "drivers", "time_module", "system"), Reliance.INPUTS)
-RELIANCE_BY_FILE |= {"buses": Reliance.DEVICES, "clocks": Reliance.DEVICES}
 RELIANCE_BY_FILE |= dict.fromkeys(
-    ("esp32_module", "machine_module", "network_module", "os_module"), Reliance.BOARD
+    ("buses", "clocks", "esp32_module", "machine_module", "network_module", "os_module"),
+    Reliance.SILENCE,
 )
 
 
 class Surroundings:
-    def __init__(self, boot: Boot) -> None:
+    def __init__(self, boot: Boot, code: AppCode) -> None:
         self.reliance = Reliance.NONE
-        self.has_read_zeros = False  # from a device that isn't wired
-        self._boot = boot
+        self.has_read_unwired = False  # whether the app has read a device that isn't wired
+        self._boot, self._code = boot, code
+        self._brought = {  # The user's fakes go first.
+            name: package
+            for name, package in code.brought.items()
+            if stock.module_of(name) == name
+            and not Path(str(boot.board.fakes), f"{name}.py").exists()
+        }
         self._share: float | None = None  # of their ranges, at which the readings are
         importer, board = boot.importer, boot.board
         self._import, self._open = importer.builtins["__import__"], importer.builtins["open"]
@@ -58,6 +69,10 @@ class Surroundings:
 
     def rely_on(self, reliance: Reliance) -> None:
         self.reliance = max(self.reliance, reliance)
+
+    def note_unwired(self) -> None:
+        self.rely_on(Reliance.SILENCE)
+        self.has_read_unwired = True
 
     def note_start(self) -> None:
         """The node starts. From now on, any value may stem from the store or from another task."""
@@ -85,15 +100,25 @@ class Surroundings:
             circuit.i2c.setdefault(address, _BlankDevice(self))
         for bus in ("soft", -1, *self._boot.board.spec.buses["SPI"]):
             circuit.spi.setdefault(bus, _BlankDevice(self))
+        for bus in self._boot.board.spec.buses["UART"]:
+            circuit.uart.setdefault(bus, _SilentLine(self))
+        chip = self._boot.chip
+        chip.input = partial(self._read_pin, chip.input)  # type: ignore[method-assign]
         self._boot.importer.module("_thread").allocate_lock = _Lock
         sys.setprofile(self._note_call)
+
+    def _read_pin(self, read: Callable[[int], int], pin: int) -> int:
+        """A driver that reads a pin is listening to its device."""
+        if (place := next(callers(), None)) and place.path not in self._code.own:
+            self.note_unwired()
+        return read(pin)
 
     def _note_call(self, frame: FrameType, event: str, result: object) -> None:
         """The app relies on each value that an imitation or a fake returns to it."""
         if event == "return" and frame.f_back and path_of(frame.f_back) and result is not None:
             file = Path(frame.f_code.co_filename)
             if any(map(file.is_relative_to, self._boot.importer.fakes)):
-                self.rely_on(Reliance.BOARD)
+                self.rely_on(Reliance.SILENCE)
             elif file.is_relative_to(PACKAGE) and frame.f_locals.get("same") is not result:
                 self.rely_on(RELIANCE_BY_FILE.get(file.stem, Reliance.NONE))  # `const` is exempt.
 
@@ -129,10 +154,20 @@ class Surroundings:
         importer = self._boot.importer
         if level or not path_of(sys._getframe(1)):
             return self._import(name, globals, locals, fromlist, level)
-        top = name.partition(".")[0]
-        if top.removeprefix("u") not in {*HOST_MODULES, "json"} and importer.is_of_host(top):
-            raise ModuleNotFoundError(f"no module named {name!r}", name=name)
-        found = self._import(name, globals, locals, fromlist, level)
+        top, built_in = name.partition(".")[0], stock.module_of(name)
+        if package := self._brought.get(top):
+            found = self._import(f"{package}.{name}", globals, locals, fromlist, level)
+            return found if fromlist else importer.module(f"{package}.{top}")
+        if (built_in or top) in HOST_MODULES and (built_in or importer.is_of_host(top)):
+            return importlib.__import__(name.replace(top, built_in or top, 1), fromlist=fromlist)
+        try:
+            if built_in != "json" and importer.is_of_host(top):
+                raise ModuleNotFoundError(f"no module named {name!r}", name=name)
+            found = self._import(name, globals, locals, fromlist, level)
+        except ImportError as e:
+            if not built_in or e.name not in (name, top):
+                raise
+            return _blank_module(built_in, self)
         if name in ("sys", "usys"):
             own = SimpleNamespace(name="micropython", version=(1, 28, 0, ""))
             return module("sys", found, implementation=own, maxsize=2**31 - 1, byteorder="little")
@@ -141,12 +176,12 @@ class Surroundings:
         is_fake = str(vars(found).get("__file__", APP_FOLDER)).startswith(
             str(self._boot.board.fakes)
         )
-        self.rely_on(Reliance.BOARD if is_fake else Reliance.NONE)
+        self.rely_on(Reliance.SILENCE if is_fake else Reliance.NONE)
         return found
 
     def _open_on_board(self, path: str, mode: str = "r", **named: object) -> object:
         if path_of(sys._getframe(1)) and "r" in mode:
-            self.rely_on(Reliance.BOARD)  # The app may have changed that file on its board.
+            self.rely_on(Reliance.SILENCE)  # The app may have changed that file on its board.
         return self._open(path, mode, **named)
 
 
@@ -158,9 +193,57 @@ class _BlankDevice(Registers):
         self._surroundings = surroundings
 
     def read(self, size: int) -> bytes:
-        self._surroundings.rely_on(Reliance.DEVICES)
-        self._surroundings.has_read_zeros = True
+        self._surroundings.note_unwired()
         return super().read(size)
+
+
+class _SilentLine(SerialLine):
+    def __init__(self, surroundings: Surroundings) -> None:
+        super().__init__()
+        self._surroundings = surroundings
+
+    def read(self, size: int) -> bytes:
+        self._surroundings.note_unwired()
+        return b""
+
+
+class _Blank(int):
+    """Anything of a stock module that isn't imitated. It takes every call, and never replies."""
+
+    def __new__(cls, *arguments: object, **named: object) -> Self:
+        return super().__new__(cls)
+
+    def __init__(self, *arguments: object, **named: object) -> None:
+        """The app may derive a class from it."""
+
+    def __mro_entries__(self, bases: object) -> tuple[type]:
+        return (_Blank,)
+
+    def __getattr__(self, name: str) -> "_Blank":
+        if name.startswith("__"):
+            raise AttributeError(name)
+        return _Blank()
+
+    def __call__(self, *arguments: object, **named: object) -> "_Blank":
+        return _Blank()
+
+    __getitem__ = __setitem__ = __enter__ = __exit__ = __call__
+
+    def __iter__(self) -> Iterator[object]:
+        return iter(())
+
+    def __await__(self) -> Generator[Any, None, object]:
+        return asyncio.get_running_loop().create_future().__await__()
+
+
+def _blank_module(name: str, surroundings: Surroundings) -> ModuleType:
+    def get(attribute: str) -> _Blank:
+        if attribute.startswith("__"):
+            raise AttributeError(attribute)
+        surroundings.rely_on(Reliance.SILENCE)
+        return _Blank()
+
+    return module(name, __getattr__=get, __all__=sorted(stock.names_of(name)))
 
 
 class _Lock(threading.Semaphore):

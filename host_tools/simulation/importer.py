@@ -7,7 +7,7 @@ import builtins
 import importlib
 import importlib.util
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from types import CodeType, ModuleType
@@ -45,7 +45,8 @@ class Importer:
         self.main = ""  # the module that runs as `__main__`
         self.on_main: Callable[[], None] | None = None  # called before it does
         self.fakes: list[Path] = []  # folders of the host, which go before the board's own
-        self.has_probes = False  # whether the app calls all functions of instrument.py
+        self.has_probes = False  # whether the app calls the functions of instrument.py
+        self.files_with_values: Container[str] = ()  # Only these call its VALUE.
         self.ignores_annotations = False  # in the app, as MicroPython does
         self._stand_ins = stand_ins
         self._locate = locate
@@ -87,7 +88,8 @@ class Importer:
         is_app = not is_firmware and shown.startswith("/apps/")
         flags = __future__.annotations.compiler_flag * (is_app and self.ignores_annotations)
         text = self._edit(name, text)
-        exec(_compiled(text, shown, not is_firmware, self.has_probes and is_app, flags), variables)
+        probes = self.has_probes and is_app, shown in self.files_with_values
+        exec(_compiled(text, shown, not is_firmware, *probes, flags), variables)
 
     def is_of_host(self, name: str) -> bool:
         """Whether only the host can have the top-level module of that name."""
@@ -182,12 +184,14 @@ def _firmware_text(file: Path) -> str:
 
 
 @cache
-def _compiled(text: str, file: str, counts_turns: bool, has_probes: bool, flags: int) -> CodeType:
+def _compiled(
+    text: str, file: str, counts_turns: bool, has_probes: bool, has_values: bool, flags: int
+) -> CodeType:
     if not counts_turns:
         return compile(text, file, "exec")
     tree = syntax.parse(text, file)
     if has_probes:
-        instrument.add_probes(tree, file)
+        instrument.add_probes(tree, file, has_values)
     instrument.add_turns(tree)
     code: CodeType = compile(ast.fix_missing_locations(tree), file, "exec", flags)
     return code

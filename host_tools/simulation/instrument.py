@@ -8,6 +8,7 @@ TURN = "__turn__"  # (): at each turn of a `while` loop
 LINE = "__line__"  # (place): before each statement
 RESULT = "__result__"  # (value, place) -> value: around each call that isn't awaited
 CAUGHT = "__caught__"  # (place): first in each handler that catches all and doesn't raise
+VALUE = "__value__"  # (value, (file, number)) -> value: around each of the `operands`
 
 
 def add_turns(tree: ast.Module) -> None:
@@ -15,8 +16,26 @@ def add_turns(tree: ast.Module) -> None:
         loop.body.insert(0, _statement(TURN, loop))
 
 
-def add_probes(tree: ast.Module, file: str) -> None:
-    _Probes(file).visit(tree)
+def add_probes(tree: ast.Module, file: str, with_values: bool = False) -> None:
+    _Probes(file, operands(tree) if with_values else []).visit(tree)
+
+
+def operands(tree: ast.Module) -> list[ast.expr]:
+    """The expressions that give a value, and in whose place a call may stand."""
+    fixed: set[ast.AST] = set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.JoinedStr):
+            fixed |= {*node.values}
+        elif isinstance(node, ast.FormattedValue) and node.format_spec:
+            fixed.add(node.format_spec)
+        elif isinstance(node, ast.pattern) or isinstance(node, ast.stmt) and not _counts(node):
+            fixed |= {*ast.walk(node)}
+    return [
+        node
+        for node in ast.walk(tree)
+        if isinstance(node, ast.expr) and not isinstance(node, ast.Starred | ast.Slice)
+        if node not in fixed and not isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
+    ]
 
 
 def lines(tree: ast.Module) -> set[int]:
@@ -39,24 +58,30 @@ def _statement(name: str, at: ast.AST, *arguments: ast.expr) -> ast.stmt:
 
 
 class _Probes(ast.NodeTransformer):
-    def __init__(self, file: str) -> None:
+    def __init__(self, file: str, operands: list[ast.expr]) -> None:
         self._file = file
+        self._numbers: dict[ast.AST, int] = {node: number for number, node in enumerate(operands)}
+        self._awaited: set[ast.AST] = set()
 
     def visit(self, node: ast.AST) -> Any:
         if isinstance(node, ast.Await):
-            self.generic_visit(node.value)
-            return node
+            self._awaited.add(node.value)
         self.generic_visit(node)
-        if isinstance(node, ast.Call):
-            return _call(RESULT, node, node, self._place(node.lineno))
+        if isinstance(node, ast.expr):
+            probed = node
+            if isinstance(node, ast.Call) and node not in self._awaited:
+                probed = _call(RESULT, node, node, self._place(node.lineno))
+            if node in self._numbers:
+                probed = _call(VALUE, node, probed, self._place(self._numbers[node]))
+            return probed
         if isinstance(node, ast.stmt) and _counts(node):
             return [_statement(LINE, node, self._place(node.lineno)), node]
         if isinstance(node, ast.ExceptHandler) and _swallows_all(node):
             node.body.insert(0, _statement(CAUGHT, node, self._place(node.lineno)))
         return node
 
-    def _place(self, line: int) -> ast.expr:
-        return ast.Tuple([ast.Constant(self._file), ast.Constant(line)], ast.Load())
+    def _place(self, number: int) -> ast.expr:
+        return ast.Tuple([ast.Constant(self._file), ast.Constant(number)], ast.Load())
 
 
 def _swallows_all(handler: ast.ExceptHandler) -> bool:

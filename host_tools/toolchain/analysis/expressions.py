@@ -43,6 +43,16 @@ class Evaluator:
             return self._value(path, expression, scope)
         return unknown
 
+    def bindings(self, path: str, name: str) -> list[tuple[str, ast.AST | None]]:
+        """What a name is bound to, each with its path. An import leads to the file that binds it.
+
+        None stands for a parameter, a loop's variable, or a change of a collection's items.
+        """
+        match self._bindings[path].get(name, []):
+            case [ast.Attribute(ast.Name(module), inner)] if self._paths.get(module, path) != path:
+                path, name = self._paths[module], inner
+        return [(path, bound) for bound in self._bindings[path].get(name, [])]
+
     def is_node(self, path: str, expression: ast.AST) -> bool:
         name = last_name(expression)
         match self._bindings[path].get(name):

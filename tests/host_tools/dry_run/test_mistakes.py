@@ -2,11 +2,14 @@
 
 import pytest
 
+from host_tools.toolchain.apps.libraries import BUILT_IN
 from tests.support.dry_runs import FIRST_LINE, daily, outcomes
 
 pytestmark = pytest.mark.slow
 
 AIR = 'air = node.reading("air", min=0, max=40)'
+BUTTON, UART = "button = machine.Pin(4)", "uart = machine.UART(2)"
+RARE = "if run.number == 99: "
 TIMED = """relay = node.output(26, "a", max_on_s=%d)
 @node.exclusive("a")
 async def water(number):
@@ -45,16 +48,34 @@ MISTAKES = {
     daily("if run.number == 99: print(secnds)  # here"): "`secnds` isn't defined",
     daily("if run.number == 99: relay.of()  # here"): "no attribute `of`",
     daily("if run.number == 99:\n    d['a'] = 1  # here", "d = node.dict('a')"): "can't be changed",
-    daily("for i, one in enumerate(z):\n    z[i + 1].off()  # here", "z = [relay]"): "IndexError",
+    daily("zones[1].off()  # here", "zones = [relay]"): "IndexError",
     daily("count += 1  # here", "count = 0"): "count",
     daily('if air.value > 35: print("hot: " + air.value)  # here', AIR): "concatenate",
     daily('try: print("a" + 1)  # here\nfinally: relay.off()'): "concatenate",
+    daily("relay.value = True  # here"): "replaces the method",
+    daily(RARE + "relay.value = air.value < 3  # here", AIR): "replaces the method",
+    daily(RARE + "run_s.value = 5  # here"): "can only be read",
+    daily("for valve in [relay]:\n    valve.off  # here"): "nothing without `()`",
+    daily("if button.value: relay.on()  # here", BUTTON): "no value without `()`",
+    daily(RARE + "print(button.value == 0)  # here", BUTTON): "no value without `()`",
+    daily(RARE + "print(3 < run_s)  # here"): "write `run_s.value`",
+    daily(RARE + "await run.sleep(run_s)  # here"): "write `run_s.value`",
+    daily(RARE + "run.sleep(5)  # here"): "without `await`",
+    daily(RARE + "time.sleep_s(5)  # here"): "no attribute `sleep_s`",
+    daily("await relay.on()  # here"): "TypeError",
+    daily("asyncio.create_task(beep)  # here", "async def beep(): pass"): "TypeError",
+    daily("time.sleep(60 * run_s.value)  # here"): "blocking sleep",
+    daily("uart.read()\nrelay.of()  # here", UART): "did you mean `off`",
+    'node.schedule("a", at="6:00")  # here\nasync def a(run): pass': "without `@`",
+    "node.task  # here\nasync def a(): pass": "without `@`",
+    'def measure():  # here\n    1 + 1\nnode.reading("air", measure=measure)': "without `return`",
+    "import ssl\nssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)\nnode.dictt  # here": "`dict`",
 }
 WARNINGS = {
     TIMED % 40: "raise it above 60",
     daily("relay.on()  # here\nawait run.sleep(1000)"): "max_on_s=900 cuts",
     daily("if air.value < 30: run.skip('')\nrelay.on()  # here\nawait run.sleep(9e5)", AIR): "cuts",
-    daily("try: print(run_s + 1)\nexcept Exception: pass  # here"): "hides TypeError",
+    daily("try: print('a' + 1)\nexcept Exception: pass  # here"): "hides TypeError",
     daily("time.sleep(max(0, air.value - 20))  # here", AIR): "blocking sleep",
     'bytearray(b"AT").extend("+CSQ")  # here': "only its sources",
     "import on_the_board  # here": "only its sources",
@@ -67,10 +88,24 @@ WARNINGS = {
     "while machine.Pin(4).value(): pass  # here": "only its sources",
     "@micropython.viper\ndef first(b) -> uint: return ptr8(b)[0]  # here\nfirst(b'a')": "ptr8",
     "class A:\n _X = const(1)\n def x(self): return _X  # here\nA().x()": "only its sources",
-    "print(machine.mem8[0])  # here": "only its sources",
+    daily("for i, one in enumerate(z):\n    z[i + 1].off()  # here", "z = [relay]"): "IndexError",
+    daily("a, b = uart.read() or -1  # here", UART): "desk/wiring.py",
+    daily("a, b = gas()  # here", f"{AIR}\ndef gas():\n if air.value: return False"): "TypeError",
+    daily("print(1 / (air.value - 20))  # here", AIR): "ZeroDivisionError",
+    daily("await run_s.set(air.value / 7)  # here", AIR): "ValueError",
+    daily("if not uart.read(): time.sleep(60)  # here", UART): "blocking sleep",
+    daily("time.sleep(10)  # here\nmachine.reset()"): "blocking sleep",
+    daily("if button == 0: relay.on()  # here", BUTTON): "write `button.value()`",
+    daily("if air is None: relay.off()  # here", AIR): "write `air.value`",
+    daily(RARE + "(lambda: relay.of())()  # here", "for relay in [relay]: pass"): "`of`",
+    daily("print(f'{run_s} s')  # here"): "write `run_s.value`",
+    "machine.PWM(machine.Pin(5)).freq(50)\nled = machine.Pin(2)\nled.state = 1  # here": "be set",
+    "async def blink(): pass  # here": "nothing starts blink()",
+    "import driver\ndriver.divide()  # here": "ZeroDivisionError",
     daily('print(node.dict("a")["stored"])  # here'): "water() raised KeyError",
     daily('await run.sleep(node.dict("a").local("stored"))  # here'): "water() raised",
 }
+TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 99 else ds18x20.DS18X20(None)"
 SOUND = [
     TIMED % 90,
     daily("relay.on()\nawait run.sleep(run_s.value)"),
@@ -82,12 +117,20 @@ SOUND = [
     daily("if DEBUG: trace()", "DEBUG = False\ndef unused(): gone()"),
     daily("try: unicode\nexcept NameError: pass"),
     daily("machine.I2C(0).writeto(0x3C, b'ab')"),
+    daily("machine.mem32[0x3FF480D4] = 0\nprint(machine.mem8[0])"),
+    daily("if enabled and enabled == True: relay.on()", "enabled = node.setting('on', True)"),
+    daily("if done: done()", "done = relay.off if node.id else None"),
+    daily("if node.id == 99: probe.convert_temp()", f"import dht, ds18x20\n{TWO_KINDS}"),
+    daily("pass", f"import {', '.join(sorted(BUILT_IN))}, umqtt.robust, ussl, urequests"),
+    daily("pass", "import espnow\nclass Link(espnow.ESPNow): pass\nLink().active(True)"),
 ]
 DRIVER = """
     import machine
     def start():
         if machine.I2C(0).readfrom(0x76, 1) != b"`":
             raise RunTimeError("not found")
+    def divide():
+        return 1 / 0
 """
 
 
@@ -135,3 +178,25 @@ def test_a_generator_may_serve_as_a_coroutine(tmp_path):
     apps = [daily("asyncio.create_task(blink())", blink), daily("launch(beep()).done()", launch)]
 
     assert not any(one.mistakes for one in outcomes(tmp_path, apps).values())
+
+
+def test_a_file_of_the_app_takes_the_place_of_a_stock_module(tmp_path):
+    app = daily("print(dht.OFFSET, time.strftime(), time.ticks_ms())", "import dht")
+    files = {"apps__dht": "OFFSET = -2", "apps__lib__time": "from utime import *\nstrftime = str"}
+
+    outcome = outcomes(tmp_path, [app], **files)[app]
+
+    assert not outcome.mistakes + outcome.warnings and outcome.recording.tried == {"a"}
+
+
+def test_a_reset_after_a_failed_connection_is_no_mistake(tmp_path):
+    app = """
+        from umqtt.simple import MQTTClient
+        try:
+            MQTTClient("board", "broker").connect()
+        except OSError:
+            time.sleep(10)
+            machine.reset()
+    """
+
+    assert not outcomes(tmp_path, [app])[app].mistakes
