@@ -151,9 +151,13 @@ class Surroundings:
     def _import_as_on_board(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
     ) -> Any:
-        importer = self._boot.importer
-        if level or not path_of(sys._getframe(1)):
-            return self._import(name, globals, locals, fromlist, level)
+        importer, caller = self._boot.importer, sys._getframe(1)
+        # MicroPython takes a relative import's package from the caller, and any true `fromlist`.
+        fromlist = ("*",) if fromlist is True else fromlist
+        if level or not path_of(caller):
+            return self._import(
+                name, caller.f_globals if level else globals, locals, fromlist, level
+            )
         top, built_in = name.partition(".")[0], stock.module_of(name)
         if package := self._brought.get(top):
             found = self._import(f"{package}.{name}", globals, locals, fromlist, level)

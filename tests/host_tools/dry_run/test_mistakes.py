@@ -200,3 +200,13 @@ def test_a_reset_after_a_failed_connection_is_no_mistake(tmp_path):
     """
 
     assert not outcomes(tmp_path, [app])[app].mistakes
+
+
+def test_a_package_may_import_its_parts_lazily(tmp_path):
+    app = daily("print(Queue())", "from parts import Queue")
+    (package := tmp_path / "apps" / "lib" / "parts").mkdir(parents=True)
+    lazy = "def __getattr__(name): return getattr(__import__('queue', None, None, True, 1), name)"
+    (package / "__init__.py").write_text(lazy)
+    (package / "queue.py").write_text("class Queue: pass")
+
+    assert outcomes(tmp_path, [app])[app].recording.tried == {"a"}
