@@ -12,7 +12,7 @@ import builtins
 import threading
 import traceback
 from collections.abc import Callable, Coroutine
-from types import ModuleType
+from types import FrameType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from host_tools.simulation import app_library, hardware, system
@@ -32,6 +32,11 @@ IMPORT_MS = 8  # for a module that a running board loads from its archive
 # What a small heap reports as free: enough to open a session, and too little to outgrow its store.
 FREE_BYTES = 8000
 FREE_TURNS, TURNS_MS = 10_000, 30  # of a loop, and what they take an ESP32
+
+
+def waits_for_its_turn(frame: FrameType) -> bool:
+    """Whether the thread whose innermost frame this is has handed over to another."""
+    return frame.f_code in (Boot.start.__code__, Boot._wait.__code__, Boot._resume.__code__)
 
 
 class Boot:

@@ -13,6 +13,7 @@ import traceback
 import warnings
 from typing import BinaryIO
 
+from host_tools.simulation.boot import waits_for_its_turn
 from host_tools.testing import findings
 from host_tools.testing.findings import HANG
 from host_tools.testing.schedule import Options, Run
@@ -86,9 +87,7 @@ class Worker:
         sys.setswitchinterval(1)  # keeps the simulation's threads off its data
         frames = sys._current_frames()
         del frames[threading.get_ident()]
-        stacks = [traceback.extract_stack(frame) for frame in frames.values()]
-        # All threads but one wait for their turn (simulation/boot.py).
-        stack = min(stacks, key=lambda one: one[-1].filename == threading.__file__)
+        stack = traceback.extract_stack(min(frames.values(), key=waits_for_its_turn))
         places = [(frame.filename, frame.lineno or 0, frame.name) for frame in stack]
         observer = run.project._observer
         where, lines = findings.stack(places, observer.app_of(places))
