@@ -27,8 +27,9 @@ from host_tools.virtual.hardware.chip import Chip
 WRAPPERS = [
     PACKAGE / f"{one}.py" for one in ("dry_run/recorder", "dry_run/loads", "testing/takeovers")
 ]
-# This one refuses by what other boards have stored, and not by its arguments.
+# These raise for what any board has stored, and not for their arguments.
 JOB_CONTROL = FIRMWARE / "raft/schedules/controller.py"
+SETTING = FIRMWARE / "raft/settings/setting.py"
 MAX_ITEMS = 1000  # of an operand, at any depth
 
 
@@ -89,7 +90,9 @@ class Certainty:
             is_of_chip = isinstance(pin, int) and pin not in spec.psram + spec.flash
             return is_of_chip and bool(self._boot.board.member.mac)
         is_raised = dis.opname[frame.f_code.co_code[below[-1].tb_lasti]] == "RAISE_VARARGS"
-        is_ours = _file(below[-1]).is_relative_to(FIRMWARE) and JOB_CONTROL not in map(_file, below)
+        if JOB_CONTROL in map(_file, below) or is_raised and _file(below[-1]) == SETTING:
+            return False
+        is_ours = _file(below[-1]).is_relative_to(FIRMWARE)
         return is_ours and (is_raised or isinstance(error, TypeError))
 
     def _has_failed_to_call(self, error: BaseException, stack: list[TracebackType]) -> bool:

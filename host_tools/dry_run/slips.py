@@ -83,10 +83,10 @@ class Slips:
                 if is_sleep or inspect.iscoroutinefunction(objects.at(function)):
                     return Slip("a call does nothing without `await`", objects.is_settled(function))
             case ast.AsyncFunctionDef(name) if self._is_unused(node) and not node.col_offset:
-                if self._path == self._code.main and not self._code.is_dynamic:
-                    return Slip(
-                        f"nothing starts {name}(): it needs a decorator such as `@node.task`"
-                    )
+                is_helper = len(node.args.args) > 1  # No decorator passes that many arguments.
+                if self._path == self._code.main and not (self._code.is_dynamic or is_helper):
+                    text = f"nothing starts {name}(): it needs a decorator such as `@node.task`"
+                    return Slip(text)
         return None
 
     def _is_decorator(self, node: ast.expr) -> bool:
