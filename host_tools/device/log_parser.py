@@ -44,7 +44,10 @@ ROUTINE_EVENTS = (
     "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed", "reclaimed",
     "voted", "vote_refused", "no_winner",
 )  # fmt: skip
-COLOURS = re.compile(r"\x1b\[[0-9;]*m")
+# Colours, moves of the cursor, the bell and the backspace
+TERMINAL_CODES = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|[\a\b]")
+# An app that rewrites one line, as in a countdown, ends it with a carriage return alone.
+LINE_END = re.compile(rb"\r*\n|\r+")
 UNPRINTABLE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")
 MOST_UNPRINTABLE = 0.3  # of a line that says something
 
@@ -66,6 +69,7 @@ class Item:
     ms: int | None = None  # board time of an event
     raw: bytes = b""
     words: str = ""  # an event's sentence, if that depends on other events
+    is_aside: bool = False  # It adds nothing for a person, so a terminal leaves it out.
 
     @property
     def what(self) -> str:
@@ -80,6 +84,7 @@ class LogParser:
         self.port = port
         self.node: int | None = None
         self._half = b""
+        self._is_after_return = False  # More of that line's end may follow.
         self._changed = 0.0
         self._kept: list[bytes] = []  # lines of a traceback that goes on
         self._going_on = TRACEBACK[1]
@@ -87,9 +92,11 @@ class LogParser:
     def feed(self, data: bytes, at: float) -> Iterator[Item]:
         """What those bytes complete."""
         self._changed = at
-        *lines, self._half = (self._half + data).split(b"\n")
+        rest_of_end = LINE_END.match(data) if self._is_after_return else None
+        self._is_after_return = data.endswith(b"\r") if data else self._is_after_return
+        *lines, self._half = LINE_END.split(self._half + data[rest_of_end and rest_of_end.end() :])
         for line in lines:
-            for part in split_line(line.rstrip(b"\r").decode(errors="surrogateescape")):
+            for part in split_line(line.decode(errors="surrogateescape")):
                 yield from self._take(part.encode(errors="surrogateescape"), at)
         while len(self._half) > MAX_LINE:
             line, self._half = self._half[:MAX_LINE], self._half[MAX_LINE:]
@@ -149,7 +156,7 @@ class LogParser:
 
 
 def _readable(raw: bytes) -> str:
-    return COLOURS.sub("", raw.decode(errors="replace"))
+    return TERMINAL_CODES.sub("", raw.decode(errors="replace"))
 
 
 def _number(value: str) -> int | str:

@@ -33,6 +33,8 @@ REOPEN_S = 0.2  # between two attempts to open a port that has gone
 REFRESH_S = 0.1  # of a terminal, however much comes
 SILENT_S = 5.0  # A board reports every 2 s, so by then it has missed two reports.
 REPORTS = (*ROLES, "stat")  # the events that state a board's role
+KEYS = "Ctrl-] quits"
+WITHOUT_VOTE = "client", "learner"  # roles
 OWN = "--"  # in the place of a board's time: said by the monitor itself
 NUMBERS = "term", "heap", "restarts", "blocked_ms"  # fields that the table computes with
 # The `cause` of the first isn't that of a blamed task, and the others name an election's term.
@@ -89,9 +91,9 @@ class Watcher:
         return taken
 
     def _watch(self, name: str, port: serial.Serial | None) -> None:
-        board = LogParser(name)
+        board, has_gone = LogParser(name), False
         while not self._stopping.is_set():
-            port = port or self._reopened(board)
+            port = port or self._reopened(board, has_gone)
             if port is None:
                 return
             self._items.put(board.told(time.time(), "open", "opened"))
@@ -103,9 +105,9 @@ class Watcher:
                 self._items.put(board.told(time.time(), "gone", "gone: waiting for it"))
             finally:
                 ports.close(port)
-            port = None
+            port, has_gone = None, True
 
-    def _reopened(self, board: LogParser) -> serial.Serial | None:
+    def _reopened(self, board: LogParser, has_gone: bool) -> serial.Serial | None:
         """The port when it is there (again); None if the monitor ends before."""
         said = ""
         while not self._stopping.is_set():
@@ -114,7 +116,9 @@ class Watcher:
             except ports.PortError as e:
                 if str(e) != said:
                     said = str(e)
-                    self._items.put(board.told(time.time(), "absent", f"waiting: {said}"))
+                    item = board.told(time.time(), "absent", f"waiting: {said}")
+                    is_aside = has_gone and isinstance(e, ports.PortAbsent)
+                    self._items.put(replace(item, is_aside=is_aside))
                 self._stopping.wait(REOPEN_S)
         return None
 
@@ -140,6 +144,7 @@ class Glance:
         self._rows: dict[str, tables.Row] = {}
         self._reported: dict[str, float] = {}  # each port's last report, or else its first item
         self._starting: set[str] = set()  # ports whose reset was seen, and no `boot` since
+        self._roles: dict[str, str] = {}  # that each port has reported last, however long ago
 
     def take(self, item: Item) -> None:
         row = self._rows.setdefault(item.port, tables.Row(item.port))
@@ -154,6 +159,7 @@ class Glance:
             self._starting.add(item.port)
         elif item.kind == "event":
             self._take_event(row, item)
+            self._roles[row.port] = row.role or self._roles.get(row.port, "")
 
     def rows(self) -> list[tables.Row]:
         """By node; what has not said which it is comes last."""
@@ -176,9 +182,17 @@ class Glance:
         return leader_of({n: status for n, status in self.statuses().items() if n not in unled})
 
     def troubles(self) -> list[str]:
-        """A sentence for each app that resets or blocks its board, and for each self-restart."""
+        """Sentences on a lost majority, on apps that reset or block a board, and on restarts."""
         facts = {row.node: row.facts for row in self.rows() if row.node}
-        return app_failures.sentences(facts) + healing.sentences(facts)
+        return self._lost_majority() + app_failures.sentences(facts) + healing.sentences(facts)
+
+    def _lost_majority(self) -> list[str]:
+        voters = [row for row in self.rows() if self._roles.get(row.port) not in WITHOUT_VOTE]
+        missing, needed = sum(row.silent_s is not None for row in voters), len(voters) // 2 + 1
+        if self.leader() or len(voters) < 2 or len(voters) - missing >= needed:
+            return []
+        boards = f"{missing} of {len(voters)} boards {'is' if missing == 1 else 'are'} missing"
+        return [f"{boards}, and a leader needs {needed} votes."]
 
     def _expire(self, row: tables.Row) -> None:
         """Drop the state of a board that is gone or silent. Only a new report brings it back."""
@@ -285,7 +299,7 @@ class JsonLines:
 
 
 class Terminal(Screenful):
-    """The cluster at a glance, and below it the stream."""
+    """The stream, and below it the cluster at a glance."""
 
     def __init__(
         self, names: Iterable[str], glance: Glance, console: Console, in_words: bool
@@ -302,10 +316,12 @@ class Terminal(Screenful):
             style = PORT_STYLES.get(item.facts.get("state", ""), style)
             style = "dim" if item.facts.get("noise") else style
             colour = "" if item.node is None else NODE_STYLES[item.node % len(NODE_STYLES)]
+            clock, rest = prefix(item, self._width).split(" ", 1)
+            name, at = rest[: self._width], rest[self._width :]
+            if self._in_words:  # A sentence needs the room.
+                name, at = OWN if item.kind == "port" and item.node is None else label(item), ""
+            start = Text.assemble((clock, "dim"), " ", (name, colour), (at, "dim"), " ")
             for line in shown(item, self._in_words):
-                clock, rest = prefix(item, self._width).split(" ", 1)
-                name, at = rest[: self._width], rest[self._width :]
-                start = Text.assemble((clock, "dim"), " ", (name, colour), (at, "dim"), " ")
                 self.add(start, Text(line, style))
         now = time.monotonic()
         if now - self._refreshed >= REFRESH_S:
@@ -318,11 +334,10 @@ class Terminal(Screenful):
         title = f"{len(rows)} board{'s' * (len(rows) != 1)}, leader: {leader or 'none'}"
         table = tables.glance([replace(row, port=tables.short(row.port)) for row in rows])
         return Group(
-            Text(title, "bold", end=""),
-            Text("   Ctrl-] quits\n"),
+            Text(""),
+            Text.assemble((title, "bold"), f"   {KEYS}"),
             tables.narrowed(table, self._console, ("commit", "heap", "RSSI", "restarts")),
             *[Text(sentence, "yellow") for sentence in self._glance.troubles()],
-            Text(""),
         )
 
 

@@ -3,7 +3,6 @@
 import threading
 import time
 from abc import ABC, abstractmethod
-from collections import deque
 from collections.abc import Iterator
 from typing import Any, Self
 
@@ -20,7 +19,6 @@ from host_tools.ui import tables
 
 QUIT_KEYS = b"qQ"
 DOWN = "down"
-MIN_LINES = 5  # below the head, however small the terminal
 MIN_WIDTH = 20  # of a wrapped line's text
 STYLES = {
     **dict.fromkeys(("leader", "trusted"), "green"),
@@ -68,39 +66,43 @@ class Keyboard(compat.Keyboard):
 
 
 class Screenful(ABC):
-    """What changes above the latest lines, as much as fits; a context manager."""
+    """Prints each line once, into the terminal's history, above a part that changes.
+
+    It is a context manager, and may be called from several threads.
+    """
 
     def __init__(self, console: Console) -> None:
         self._console = console
-        self._latest: deque[tuple[Text, Text]] = deque(maxlen=200)
+        self._new: list[Text] = []
+        self._lock = threading.Lock()
 
     def __enter__(self) -> Self:
         # Only here, for it asks for the head
-        self._live = Live(console=self._console, auto_refresh=False, get_renderable=self._render)
+        self._live = Live(console=self._console, auto_refresh=False, get_renderable=self.head)
         self._live.__enter__()
         return self
 
     def __exit__(self, *exc_info: Any) -> None:
-        self._live.__exit__(*exc_info)
+        try:
+            self.refresh()
+        finally:
+            self._live.__exit__(*exc_info)
 
     def add(self, prefix: Text, text: Text) -> None:
         """A text that is too long continues on further lines, indented as far as its prefix."""
-        self._latest.append((prefix, text))
+        with self._lock:
+            self._new += self._wrapped(prefix, text)
 
     def refresh(self) -> None:
-        self._live.refresh()
+        with self._lock, self._console:  # The console collects both parts into one write.
+            rows, self._new = self._new, []
+            if rows:
+                self._console.print(Group(*rows))
+            self._live.refresh()
 
     @abstractmethod
     def head(self) -> Group:
-        """What stands above the lines."""
-
-    def _render(self) -> Group:
-        head = self.head()
-        height = self._console.height - len(self._console.render_lines(head)) - 1
-        lines = max(MIN_LINES, height)
-        entries = list(self._latest)[-lines:]
-        latest = [row for entry in entries for row in self._wrapped(*entry)][-lines:]
-        return Group(head, *latest, *[Text("")] * (lines - len(latest)))
+        """What stays below the lines."""
 
     def _wrapped(self, prefix: Text, text: Text) -> Iterator[Text]:
         if self._console.width - prefix.cell_len < MIN_WIDTH:
@@ -111,7 +113,7 @@ class Screenful(ABC):
 
 
 class Terminal(Screenful):
-    """A live table above the latest events, until `q` is pressed."""
+    """A live table below the events, until `q` is pressed."""
 
     def __init__(self, cluster: Cluster, title: str, console: Console) -> None:
         super().__init__(console)
@@ -152,11 +154,10 @@ class Terminal(Screenful):
         statuses, result = self._shown
         hint = "ending with this round ..." if self._quit else "q quits"
         return Group(
-            Text(self._title, "bold", end=""),
-            Text(f"   {hint}"),
-            Text(f"{result.writes} writes, failover {result.fail_overs()}\n"),
-            tables.narrowed(tables.table(self._cluster, statuses, DOWN), self._console),
             Text(""),
+            Text.assemble((self._title, "bold"), f"   {hint}"),
+            Text(f"{result.writes} writes, failover {result.fail_overs()}"),
+            tables.narrowed(tables.table(self._cluster, statuses, DOWN), self._console),
         )
 
 

@@ -45,7 +45,13 @@ Imitated: USB, the chips with their ROM loaders and flash, and Wi-Fi (loopback).
           firmware.bin stands in for the image that `make firmware` downloads;
           a board that has it runs MicroPython's Unix port.
 No real port is opened. The project is in a temporary folder."""
-KEYS_HINT = "Press 1, 2 or 3 to pull that node's plug, and again to restore it. q quits."
+KEYS_HINT = "1, 2 or 3 pulls or restores that plug; q quits"
+# This process reads the keys, so the monitor names these in the place of its own.
+WITH_HINT = (
+    sys.executable, "-c",
+    f"from host_tools.ui import monitor; monitor.KEYS = {KEYS_HINT!r}\n"
+    "from host_tools.cli.group import main; main()",
+)  # fmt: skip
 
 
 class DemoError(Exception):
@@ -65,8 +71,8 @@ def run(*words: str) -> None:
 
 
 @contextmanager
-def monitoring(*words: str, **options: Any) -> Iterator["subprocess.Popen[bytes]"]:
-    with subprocess.Popen([*RAFTCTL, "monitor", *words], **options) as monitor:
+def monitoring(**options: Any) -> Iterator["subprocess.Popen[bytes]"]:
+    with subprocess.Popen([*WITH_HINT, "monitor"], **options) as monitor:
         try:
             yield monitor
         finally:
@@ -76,9 +82,7 @@ def monitoring(*words: str, **options: Any) -> Iterator["subprocess.Popen[bytes]
 def watch_with_keys(nodes: dict[int, Board]) -> None:
     """The monitor draws on the user's terminal, while this process reads the keys."""
     size = shutil.get_terminal_size()
-    # The monitor leaves two lines of the screen for its command and the hint.
-    environment = announce("monitor") | {"LINES": str(size.lines - 2), "COLUMNS": str(size.columns)}
-    print(KEYS_HINT)
+    environment = announce("monitor") | {"LINES": str(size.lines), "COLUMNS": str(size.columns)}
     plugs = {ord(str(node)): board for node, board in nodes.items()}
     with ExitStack() as stack:
         idle_terminal = os.openpty()  # Without a keyboard, the monitor would show no table.

@@ -29,6 +29,7 @@ from host_tools.ui.monitor import (
     Watcher,
 )
 from host_tools.ui.screens import Keyboard
+from host_tools.ui.story import Story
 
 QUIT_KEYS = b"\x1d"  # Ctrl-], as with miniterm, idf.py and mpremote
 LOOK_S = 0.1  # between two looks at the keyboard, and of the screen
@@ -71,7 +72,7 @@ def monitor(
     were deployed from here.
 
     On a terminal, each board's status stays in a table, and elections and the app's lines scroll
-    below it. Ctrl-] quits. --raw also prints the status, which boards send every two seconds.
+    above it. Ctrl-] quits. --raw also prints the status, which boards send every two seconds.
     After five seconds without one, a row shows only how long its board has been silent.
 
     \b
@@ -129,10 +130,14 @@ def watch(
             screen = stack.enter_context(Terminal(names, glance, console, in_words))
         else:
             screen = Lines(names, sys.stdout, in_words)
+        story = Story(len(names)) if in_words and isinstance(screen, Terminal) else None
+        if story:  # What is still held back at the end
+            stack.callback(lambda: screen.show([*filter(chosen.passes, story.told([], hold_s=0))]))
         while not (keyboard and keyboard.pressed(QUIT_KEYS)):
-            items = [tallies.worded(item) for item in watcher.items(LOOK_S)]
+            items = watcher.items(LOOK_S)
             if logs:
                 logs.write(items)
             for item in items:
                 glance.take(item)
-            screen.show([item for item in items if chosen.passes(item)])
+            told = story.told(items) if story else map(tallies.worded, items)
+            screen.show([*filter(chosen.passes, told)])

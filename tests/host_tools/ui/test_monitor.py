@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from io import StringIO
 from pathlib import Path
 from typing import Any
 
+import pyte
 import pytest
 from click.testing import CliRunner
 from rich.console import Console
@@ -127,11 +129,27 @@ def test_a_line_without_an_end_is_cut() -> None:
 
 
 def test_broken_utf_8_and_control_characters_do_no_harm() -> None:
-    (item,) = fed(b"caf\xc3 \x1b[2J\x07 \xffok and much more that can be read\r\n")
+    (item,) = fed(b"caf\xc3 \x1b]2;\x0e \xffok and much more that can be read\r\n")
 
-    assert item.text == "caf\ufffd \ufffd[2J\ufffd \ufffdok and much more that can be read"
+    assert item.text == "caf\ufffd \ufffd]2;\ufffd \ufffdok and much more that can be read"
     assert item.facts == {}
-    assert item.raw == b"caf\xc3 \x1b[2J\x07 \xffok and much more that can be read"
+    assert item.raw == b"caf\xc3 \x1b]2;\x0e \xffok and much more that can be read"
+
+
+@pytest.mark.parametrize(
+    ("printed", "texts"),
+    [
+        (b"3\r2\r1\r\r\n", ["3", "2", "1"]),
+        (b"\x1b[2K\x1b[1G\x1b[1;31m9\x1b[0m\a\r\n", ["9"]),
+        (b"1\t2\r\n|\b/\b\r\n", ["1\t2", "|/"]),
+        (text_of(*TRACEBACK), ["\n".join(TRACEBACK)]),
+    ],
+)
+def test_what_an_app_prints_for_a_terminal_is_no_noise(printed, texts):
+    for cut in range(len(printed)):
+        items = fed(printed[:cut], printed[cut:])
+
+        assert [(item.text, item.facts) for item in items] == [(text, {}) for text in texts]
 
 
 def test_what_comes_at_another_speed_is_noise() -> None:
@@ -357,16 +375,20 @@ def test_in_words_the_periodic_status_is_left_out_unless_it_is_asked_for(
 
 
 @pytest.mark.parametrize("width", [40, 80])
-def test_a_long_line_is_wrapped_and_the_table_stays_on_the_screen(width: int) -> None:
-    console = Console(file=StringIO(), width=width, height=14)
-    blocked = "[raft] n2 0001532 blocked ms=900 task=read_the_slow_sensor"
+def test_each_line_is_once_in_the_history_and_the_table_stays_below(width: int) -> None:
+    console = Console(file=StringIO(), width=width, height=14, force_terminal=True)
+    screen = pyte.HistoryScreen(width, 14, history=1000)
 
     with Terminal(["/dev/ttyUSB0"], Glance(), console, True) as terminal:
-        terminal.show(fed(text_of(*[blocked] * 20)))
+        for ms in range(900, 920):
+            terminal.show(fed(text_of(f"[raft] n2 0001532 blocked ms={ms} task=read_the_sensor")))
+            terminal.refresh()
 
-    lines = console.file.getvalue().splitlines()
-    assert "".join(lines).replace(" ", "").endswith("for900ms:usenode.in_thread")
-    assert len(lines) <= 14 and "Ctrl-] quits" in lines[0]
+    pyte.Stream(screen).feed(console.file.getvalue().replace("\n", "\r\n"))
+    above = ["".join(row[x].data for x in range(width)) for row in screen.history.top]
+    text = "".join(above + screen.display).replace(" ", "")
+    assert re.findall(r"for(\d+)ms:usenode.in_thread", text) == [*map(str, range(900, 920))]
+    assert text.count("Ctrl-]quits") == 1 and text.index("Ctrl-]") > text.index("919ms")
 
 
 def test_logs_hold_what_came_with_the_time_a_file_per_node(tmp_path: Path) -> None:
@@ -606,7 +628,7 @@ def test_logs_are_written_while_it_runs_and_sigterm_ends_it(
     )
 
 
-def test_on_a_terminal_the_cluster_stands_above_the_lines_and_a_key_leaves(
+def test_on_a_terminal_the_cluster_stands_below_the_lines_and_a_key_leaves(
     boards: list[PtyBoard],
 ) -> None:
     terminal, device = open_terminal()

@@ -38,7 +38,7 @@ def test_an_election_in_words(watched, vote):
 
     assert [shown(tallies.worded(item), True)[0] for item in items(*ELECTION[1:])] == [
         "it hears no leader for 312 ms, and asks who would vote for it",
-        "it won't make node 2 the leader of term 5: it still counts on a leader",
+        "it refuses node 2 a vote in term 5: a leader may still be alive",
         "it stands for election in term 5",
         "it waits for a leader in term 5",
         vote,
