@@ -36,6 +36,8 @@ ROUND_S = 4.0  # what one round of the demonstration takes, about
 # For a node to come up, and a leader to be elected. Windows scans each file at its first import.
 UP_S = 60.0 if IS_WINDOWS else 20.0
 FAIL_OVER_S = 10.0
+LONGEST_WAIT_S = 300.0  # Each event of a node restarts the two limits above, up to this one.
+BUSY = "This computer may be too busy: close other programs, and try again"
 STALLED_S = 10.0  # a node that applies nothing for so long won't catch up
 
 
@@ -157,6 +159,7 @@ class Demo:
         self._elections = Elections(len(cluster.nodes))
         self._elections_lock = threading.Lock()  # each node has a thread that reads its lines
         self._said_at = 0.0
+        self._progress_at = 0.0  # of the latest event that isn't a periodic report
         self._recovered: dict[int, int] = {}  # the last entry in each node's log at its start
         self._contents: dict[bytes, bytes] | None = None  # of a node's flash, in the end
 
@@ -265,7 +268,7 @@ class Demo:
             if applied > best:
                 best, deadline = applied, time.monotonic() + STALLED_S
             if time.monotonic() > deadline:
-                raise DemoError(f"stuck at entry {applied} of {commit}: {nodes}")
+                raise DemoError(f"stuck at entry {applied} of {commit}: {nodes}. {BUSY}")
             self._look()
             self._until(self._is_complete, UP_S, "not all nodes stayed up")
         return commit
@@ -306,11 +309,13 @@ class Demo:
             self._look()
 
     def _until(self, condition: Callable[[], object], seconds: float, problem: str) -> None:
-        end = time.monotonic() + seconds
+        """Wait for the condition, until the nodes have made no progress for that many seconds."""
+        start = time.monotonic()
         while not condition():
-            if time.monotonic() > end:
+            now = time.monotonic()
+            if now > min(max(start, self._progress_at) + seconds, start + LONGEST_WAIT_S):
                 reason = f" ({self._writer.errors[-1]})" if self._writer.errors else ""
-                raise DemoError(f"{problem} within {seconds:g} s{reason}")
+                raise DemoError(f"{problem} within {now - start:.0f} s{reason}. {BUSY}")
             self._look()
 
     def _look(self) -> None:
@@ -354,6 +359,8 @@ class Demo:
             return
         with self._elections_lock:
             self._elections.take(event.node, event.what, event.facts, now)
+        if event.what != "stat":
+            self._progress_at = now
         if event.what == "recovered":
             self._recovered[node] = int(event.facts["last"])
         if self._is_raw and event.what != "stat":
