@@ -42,9 +42,23 @@ HALF_SOAK = $$($(BIN)/python -c "print($(or $(MINUTES),10) / 2)")
 .PHONY: lint bench sizes screenshots clean init boards firmware up deploy flash monitor doctor repl erase
 .PHONY: selftest status raftctl test-core test-app demo-boards virtual-boards
 
+# `make help` lists these first. Every other target with `##` is for contributors.
+FIRST := demo demo-boards test init firmware up flash status monitor test-core view
+MORE  := deploy boards doctor selftest repl erase test-app raftctl
+MARK  := \#\#
+listed = awk -F ':.*$(MARK) ' -v names='$1' '/^[a-z-]+:.*$(MARK) / {said[$$1] = $$2} END \
+    {for (i = 1; i <= split(names, n, " "); i++) printf "  make %-12s %s\n", n[i], said[n[i]]}' \
+    $(MAKEFILE_LIST)
+TARGETS = $(shell awk -F : '/^[a-z-]+:.*$(MARK) / {print $$1}' $(MAKEFILE_LIST))
+
 help:  ## list these commands
-	@awk -F ':.*## ' '/^## / {print substr($$0, 4)} \
-	    /^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "To begin with:"
+	@$(call listed,$(FIRST))
+	@echo "For your boards and your app:"
+	@$(call listed,$(MORE))
+	@echo 'PORT="/dev/ttyUSB0 ..." or NODE="1 ..." chooses boards, else all on USB; repl and erase take one.'
+	@echo "For contributors:"
+	@$(call listed,$(filter-out $(FIRST) $(MORE),$(TARGETS)))
 
 setup: $(VENV)/dev micropython webassembly  ## install everything: raftctl, test tools, MicroPython
 
@@ -150,8 +164,6 @@ IMAGES  = $(FIRMWARE:~/%=$(HOME)/%)
 FILES   = $(if $(shell test -f '$(IMAGES)' && echo y),--firmware '$(IMAGES)',$(IMAGES:%=--firmware '%'))
 ignores = $(foreach name,$1,$(if $(filter command,$(origin $(name))),$(warning $@ ignores $(name)=)))
 
-## For boards: PORT="/dev/ttyUSB0 ..." (else all on USB), NODE="1 ..." (else all)
-
 init: $(VENV)/runtime  ## write cluster.toml for the boards that are plugged in (BOARD=, ARGS=--starter)
 	$(RAFTCTL)$(call ignores,NODE) init $(PORTS) $(BOARD:%=--board %) $(ARGS)
 
@@ -164,7 +176,7 @@ firmware: $(VENV)/firmware  ## get MicroPython (BOARD="esp32_generic ...", else 
 up: $(VENV)/runtime  ## make boards nodes of cluster.toml: flash, deploy, start (FIRMWARE=file.bin)
 	$(RAFTCTL) up $(NODE) $(PORTS) $(FILES) $(ARGS)
 
-flash: $(VENV)/runtime  ## put MicroPython onto them: the first stage of up (FIRMWARE=file.bin BOARD=)
+flash: $(VENV)/runtime  ## put MicroPython onto boards: the first stage of up (FIRMWARE=file.bin BOARD=)
 	$(RAFTCTL) flash $(NODE) $(PORTS) $(BOARD:%=--board %) $(FILES) $(ARGS)
 
 deploy: $(VENV)/runtime  ## the same as up, for boards that have MicroPython
@@ -173,24 +185,22 @@ deploy: $(VENV)/runtime  ## the same as up, for boards that have MicroPython
 status: $(VENV)/runtime  ## say whether the cluster is healthy
 	$(RAFTCTL)$(call ignores,NODE PORT) status $(ARGS)
 
-monitor: $(VENV)/runtime  ## watch boards
+monitor: $(VENV)/runtime  ## watch the boards' elections and what their apps print
 	$(RAFTCTL) monitor $(NODE) $(PORT:%='%') $(ARGS)
 
-doctor: $(VENV)/runtime  ## find what is wrong with them, and what to do
+doctor: $(VENV)/runtime  ## find what is wrong with boards, and what to do
 	$(RAFTCTL) doctor $(NODE) $(PORTS) $(ARGS)
 
-selftest: $(VENV)/runtime  ## reset them under writes, and check that none is lost
+selftest: $(VENV)/runtime  ## reset boards under writes, and check that none is lost
 	$(RAFTCTL)$(call ignores,NODE) selftest $(PORTS) $(ARGS)
 
 raftctl: $(VENV)/runtime  ## run any other command (ARGS="put settings/run_s 5")
 	$(RAFTCTL)$(call ignores,NODE PORT) $(ARGS)
 
-## For one board: PORT=/dev/ttyUSB0 or NODE=2 (else the only one there is)
-
-repl: $(VENV)/runtime  ## talk to it
+repl: $(VENV)/runtime  ## open the REPL of one board
 	$(RAFTCTL) repl $(or $(NODE),$(PORTS)) $(ARGS)
 
-erase: $(VENV)/runtime  ## erase all of its flash
+erase: $(VENV)/runtime  ## erase all of one board's flash
 	$(RAFTCTL) erase $(NODE) $(PORTS) $(ARGS)
 
 $(BIN)/python:

@@ -154,3 +154,13 @@ def test_an_image_may_have_spaces_in_its_name(tmp_path):
     image.touch()
 
     assert f"--firmware '{image}'" in made("-n", "up", f"FIRMWARE={image}")
+
+
+def test_help_begins_with_the_commands_of_the_readme_and_lists_each_target_once():
+    readme = (FIRMWARE.parent / "README.md").read_text("utf-8")
+    first = [*dict.fromkeys(re.findall(r"[$`] ?make ([a-z-]+)", readme))]
+    targets = re.findall(r"(?m)^([a-z-]+):.*## ", (FIRMWARE.parent / "Makefile").read_text("utf-8"))
+
+    listed = re.findall(r"(?m)^  make ([a-z-]+) +\w", made("help"))
+
+    assert listed[: len(first)] == first and sorted(listed) == sorted(targets)
