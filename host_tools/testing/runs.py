@@ -164,7 +164,8 @@ class Runs:
             result = CUT
             try:
                 await function(argument)
-                is_whole = argument.state == run.RUNNING and not argument.shortfall
+                is_whole = argument.state == run.RUNNING or _is_complete(argument, run.REPLAYING)
+                is_whole = is_whole and not argument.shortfall
                 if argument.taking.state == lock.HELD and is_whole:
                     result = DONE
             except Exception as e:
@@ -216,3 +217,9 @@ class Runs:
         now_s, is_requested = schedule.now_s(), schedule.is_requested
         schedule.calls.append(Call(run, board, argument, schedule.record, now_s, is_requested))
         return schedule.calls[-1]
+
+
+def _is_complete(run: Any, replaying: int) -> bool:
+    """Whether a takeover has skipped the end of a step that had begun. Up to 0.7.0, that cuts."""
+    is_complete = getattr(getattr(run, "replay", None), "is_complete", bool)
+    return run.state == replaying and bool(is_complete())

@@ -35,6 +35,7 @@ class Replay:
     _last_mask = _stuck_polls = 0
     _unserved = 0  # the outputs that no board is known to have switched on for their present step
     _is_marked = False  # whether the present step has repeat=True
+    _has_new_output = False  # whether one was switched on after the latest step
 
     def __init__(self, run, place) -> None:
         self._run = run
@@ -45,6 +46,7 @@ class Replay:
     def start_step(self, length_ms: int, repeat) -> tuple:
         """Returns the step's length, and what is left of it."""
         run, self._stuck_polls, self._is_marked = self._run, 0, bool(repeat)
+        self._has_new_output = False
         if run.step == self._step:
             length_ms = min(length_ms, self._length_ms)
         left_ms = length_ms - self._skip(length_ms) if run.state == REPLAYING else length_ms
@@ -94,6 +96,21 @@ class Replay:
             if run.step > self._step:
                 self._unserved |= mask & ~self._last_mask
             self._last_mask = mask
+
+    def is_complete(self) -> bool:
+        """For a function that has returned: whether all that was skipped is known to have begun."""
+        return 0 < self._step <= self._run.step and not (self._unserved or self._has_new_output)
+
+    def finish(self) -> bool:
+        """Returns `is_complete`. The booking beyond the function's end is no part of the run."""
+        if self.is_complete():
+            self._run.done_s -= max(0, self._skip_ms) // 1000
+        return self.is_complete()
+
+    def defers(self, output) -> bool:
+        """The function switches that output on."""
+        self._has_new_output = True
+        return self.holds_back(output)
 
     def holds_back(self, output) -> bool:
         lead = self._leads.first(self._run.mask())

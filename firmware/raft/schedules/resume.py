@@ -16,10 +16,6 @@ from raft.schedules.ledger import ALL_DONE_S, PLACE_PREFIX, PLACE_SIZE
 from raft.schedules.run import POLL_MS, REPLAYING, RUNNING, Run
 from raft.values.padded import padded
 
-TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
-if TYPE_CHECKING:
-    from typing import Any
-
 BOOKINGS = 5  # in `ttl_s`
 TRAIL_PRIME = 16777213
 
@@ -35,7 +31,6 @@ class ResumableRun(Run):
     step = trail = sleepers = 0
     has_proof = False  # see board/app/proof.py
     _place = _stored = None
-    replay: "Any" = None  # its replay.Replay, while a resumed function runs
 
     def __init__(self, schedule, record, taking) -> None:
         super().__init__(schedule, record, taking)
@@ -67,7 +62,7 @@ class ResumableRun(Run):
             self.state = RUNNING
 
     def defers(self, output) -> bool:
-        return bool(self.replay) and self.replay.holds_back(output)
+        return bool(self.replay) and self.replay.defers(output)
 
     def mask(self) -> int:
         """A bit for each pin that it wants on."""

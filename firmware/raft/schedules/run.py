@@ -6,6 +6,8 @@
                                                 it is too late by then         ENDED    cut
     REPLAYING  its sleeps return at once, and   it is at the recorded place    RUNNING
                its outputs stay off (replay.py) it comes to another place      ENDED    cut
+                                                it returns; each step began    ENDED    done
+                                                it returns otherwise           ENDED    cut
     RUNNING    its outputs may be on            the function returns           ENDED    done
                                                 the same, after a `shortfall`  ENDED    cut
                                                 the function raises            ENDED    failed
@@ -23,6 +25,10 @@ import asyncio
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms, uncancel
 from raft.locks.locking import LockLost
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
 
 STARTING, REPLAYING, RUNNING, ENDED = 0, 1, 2, 3
 
@@ -54,6 +60,7 @@ class Run:
     short_result = "cut"  # if it has a shortfall
     _stops = _ended_ms = 0
     error: "Exception | None" = None  # that made it fail
+    replay: "Any" = None  # its replay.Replay, while a resumed function runs
 
     def __init__(self, schedule, record, taking) -> None:
         self.job = job = schedule.job
@@ -75,7 +82,7 @@ class Run:
                 job.node.events("run_started", name=name, number=self.number, done_s=self.done_s)
                 job.begin_work(self)
                 await function(self)
-                if self.state == REPLAYING:  # its end may never have run
+                if self.state == REPLAYING and not (self.replay and self.replay.finish()):
                     self.cut("nothing was left to resume")
         except asyncio.CancelledError:
             if not self._stops or not self.has_locks():

@@ -28,7 +28,7 @@ async def start_run(schedule: "Schedule", value: "bytes | None", record: "Record
     if run.done_s:
         from raft.schedules.replay import replay_of
 
-        run.replay = await replay_of(run)  # type: ignore[attr-defined]
+        run.replay = await replay_of(run)
     is_stored = await schedule.store_record(value, record)
     keep(__name__, False)
     if not is_stored:

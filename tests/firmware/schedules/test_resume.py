@@ -23,6 +23,11 @@ async def two_steps(run):
     await run.sleep(8)
 
 
+async def pulse_at_the_end(run):
+    await run.sleep(12)
+    run.defers(run.job.owned()[0])  # as `on()` does
+
+
 async def overlapping(run):
     await asyncio.gather(run.sleep(3), run.sleep(3), return_exceptions=True)
 
@@ -77,6 +82,12 @@ def resumed(node, schedule, done_s, place):
         (two_steps, 15, [1, 1, 2, 33, 20000, 8000], 0, 0, "another place"),
         (two_steps, 15, [1, 9, 2, 32, 20000, 8000], 0, 0, "wasn't recorded"),
         (two_steps, 10, [1, 1, 2, 33, 20000, 8000], 0, 10, ""),
+        (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 0, 0, ""),
+        (two_steps, 21, [1, 1, 1, 1, 12000, 12000], 0, 0, ""),
+        (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 19, 0, "max_on_s"),
+        (two_steps, 24, [1, 1, 3, 32, 23000, 3000], 0, 0, "nothing was left"),
+        (lambda run: run.sleep(8), 10, None, 0, 0, "nothing was left"),
+        (pulse_at_the_end, 15, [1, 1, 1, 1, 12000, 12000], 0, 0, "nothing was left"),
         (two_steps, ALL_DONE_S, None, 0, 0, "overlap"),
         (overlapping, 1, None, 0, 0, "overlap"),
     ],
@@ -87,6 +98,7 @@ def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, 
 
     assert node.seconds_for(run.perform(function)) == seconds
     assert shortfall in run.shortfall and run.result == ("cut" if shortfall else "done")
+    assert shortfall or run.seconds() in (18, 20)
 
 
 @pytest.mark.parametrize("outputs, result", [(1, "cut"), (0, "")])
