@@ -16,8 +16,8 @@ from struct import unpack_from
 
 from raft.consensus.state import LEADER
 from raft.fsm.machines import EXPIRING
+from raft.fsm.sessions import BY_LEADER, NO_EFFECT, STAMP_BYTES
 from raft.fsm.sessions import HEADER_BYTES as SESSION_BYTES
-from raft.fsm.sessions import STAMP_BYTES
 from raft.kv import ADD, CAS, DELETE, LOCK, PUT, UNLOCK
 from raft.members import Members
 from raft.storage.ring import Compacted
@@ -73,13 +73,16 @@ def text_of(entry):
         members = Members(data)
         return "members %s" % " ".join([str(node) for node in members.ids]), 0
     if kind != COMMAND:
-        return "no-op", 0
+        return "the table of capacities" if data else "no-op", 0
     session = unpack_from("<I", data, STAMP_BYTES)[0]
     part = data[_PAYLOAD:]
     if not session:
         return "a client begins", 0
     if not part:  # firmware/raft/capacity/table.py
-        return "room of node %d" % data[8], 0
+        return "the capacity of node %d" % data[8], 0
+    if part == NO_EFFECT:
+        is_own = data[STAMP_BYTES:_PAYLOAD] == BY_LEADER
+        return "the time, for locks" if is_own else "a client withdraws a write", 0
     life = []
     if part.startswith(EXPIRING):  # firmware/raft/fsm/expiry.py
         seconds = unpack_from("<I", part, len(EXPIRING))[0]

@@ -115,6 +115,24 @@ def test_a_scene_says_what_to_look_at(browser: Browser) -> None:
     browser.wait(lambda: "The links are whole" in browser.text("#events"))
 
 
+def test_housekeeping_is_narrow_and_all_logs_fit_a_laptop(browser: Browser) -> None:
+    cells = """return [...document.querySelectorAll("#logs [data-node='1'] .cell:has(b)")]
+        .map((cell) => [cell.innerText.split("\\n")[0], cell.title, cell.offsetWidth])"""
+    size = {"width": 1366, "height": 650, "deviceScaleFactor": 1, "mobile": False}
+    browser.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
+    try:
+        browser.one("#logs [data-node='1'] .cell.narrow")
+        found = browser.wait(lambda: browser.driver.execute_script(cells))
+        last, footer = browser.all("#logs .row")[-1].rect, browser.one("footer").rect
+    finally:
+        browser.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+
+    terms = [title.split(", ")[1].partition(":")[0] for text, title, _ in found if text == "no-op"]
+    assert len(terms) == len({*terms})
+    assert all(width < 20 for _, title, width in found if "capacit" in title and "table" in title)
+    assert last["y"] + last["height"] <= footer["y"]
+
+
 def test_a_page_that_is_left_open_forgets_the_oldest(browser: Browser) -> None:
     script = """
         const [done] = arguments;

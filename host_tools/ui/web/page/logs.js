@@ -2,12 +2,14 @@
 // Each node's log as a row of entries, one index below the other.
 
 import { leaderOf, shownNodes } from "view/model.js";
+import { isHousekeeping } from "view/words.js";
 
 /** @typedef {import("view/model.js").State} State */
 /** @typedef {import("view/model.js").Node} Node */
 
-const CELL = 76; // px
+const CELL = 76, NARROW = 14; // px, each with its gap
 const NAME = 80;
+const REPEATED = "a check of the leader's majority";
 
 /** @param {string} name @param {string} style @param {string} [text] */
 export function made(name, style, text = "") {
@@ -18,8 +20,7 @@ export function made(name, style, text = "") {
 }
 
 /** @param {string} text without the word that most begin with */
-const short = (text) => text.replace(/^put (\S+) /, "$1=").replace(/^a client begins$/, "client")
-  .replace(/^members .*/, "config");
+const short = (text) => text.replace(/^put (\S+) /, "$1=").replace(/^members .*/, "config");
 
 export class Logs {
   /** @param {HTMLElement} root @param {Map<string, [string, number]>} texts */
@@ -34,14 +35,12 @@ export class Logs {
   /** @param {State} state */
   draw(state) {
     const nodes = shownNodes(state);
-    const columns = Math.max(3, Math.floor((this._root.clientWidth - NAME - 4) / CELL));
-    const last = Math.max(columns, ...nodes.map((node) => node.last ?? 0));
-    const first = last - columns + 1;
-    const head = `${first} ${last} ${nodes.map((node) => node.id)}`;
+    const columns = this._columnsOf(nodes);
+    const head = `${[...columns]} ${nodes.map((node) => node.id)}`;
     if (head !== this._head) {
       this._head = head;
       this._rows.clear();
-      this._root.replaceChildren(this._headOf(first, last));
+      this._root.replaceChildren(this._headOf(columns));
     }
     const leader = leaderOf(state);
     for (const node of nodes) {
@@ -50,28 +49,60 @@ export class Logs {
         node.role, match, this._texts.size]);
       const known = this._rows.get(node.id);
       if (known?.[0] === key) continue;
-      const row = this._rowOf(node, first, last, match);
+      const row = this._rowOf(node, columns, match);
       if (known) known[1].replaceWith(row);
       else this._root.append(row);
       this._rows.set(node.id, [key, row]);
     }
   }
 
-  /** @param {number} first @param {number} last */
-  _headOf(first, last) {
+  /**
+   * The last indexes that fit, each with whether it is narrow: no node has more than housekeeping there.
+   * @param {Node[]} nodes @returns {Map<number, boolean>}
+   */
+  _columnsOf(nodes) {
+    /** @type {[number, boolean][]} */
+    const columns = [];
+    let room = Math.max(3 * CELL, this._root.clientWidth - NAME - 4);
+    const last = Math.max(0, ...nodes.map((node) => node.last ?? 0));
+    for (let index = last; index > 0; index--) {
+      const texts = nodes.flatMap((node) => this._textOf(node, index) ?? []);
+      const isNarrow = texts.length > 0 && texts.every(isHousekeeping);
+      if (room < (isNarrow ? NARROW : CELL)) return new Map(columns);
+      room -= isNarrow ? NARROW : CELL;
+      columns.unshift([index, isNarrow]);
+    }
+    for (let index = last + 1; room >= CELL; index++, room -= CELL) columns.push([index, false]);
+    return new Map(columns);
+  }
+
+  /** Undefined if it has no such entry, or doesn't tell. @param {Node} node @param {number} index */
+  _textOf(node, index) {
+    const termAt = (/** @type {number} */ at) => node.log?.terms[at - node.log.first];
+    if (index > (node.last ?? 0) || termAt(index) === undefined) return undefined;
+    const text = this._texts.get(`${index}.${termAt(index)}`)?.[0] ?? "…";
+    return text === "no-op" && termAt(index - 1) === termAt(index) ? REPEATED : text;
+  }
+
+  /** @param {Map<number, boolean>} columns */
+  _headOf(columns) {
     const row = made("div", "row head");
     row.append(made("span", "name", "Logs"));
-    for (let index = first; index <= last; index++) row.append(made("span", "index", `${index}`));
+    for (const [index, isNarrow] of columns) {
+      row.append(isNarrow ? made("span", "index narrow") : made("span", "index", `${index}`));
+    }
     return row;
   }
 
-  /** @param {Node} node @param {number} first @param {number} last @param {number|undefined} match */
-  _rowOf(node, first, last, match) {
+  /** @param {Node} node @param {Map<number, boolean>} columns @param {number|undefined} match */
+  _rowOf(node, columns, match) {
     const row = made("div", `row ${node.life} ${node.role}`);
     row.dataset.node = `${node.id}`;
     row.append(made("span", "name", `Node ${node.id}`));
-    for (let index = first; index <= last; index++) {
-      row.append(this._cellOf(node, index, index === match));
+    for (const [index, isNarrow] of columns) {
+      const cell = this._cellOf(node, index, index === match);
+      cell.classList.toggle("narrow", isNarrow);
+      row.append(cell);
     }
     return row;
   }
@@ -87,7 +118,7 @@ export class Logs {
       cell.classList.add(isPacked ? "packed" : "untold");
       cell.title = isPacked ? `entry ${index} is in the snapshot` : `entry ${index}: it doesn't tell`;
     } else {
-      const text = this._texts.get(`${index}.${term}`)?.[0] ?? "…";
+      const text = this._textOf(node, index) ?? "…";
       cell.classList.add(`t${term % 7}`, isCommitted ? "committed" : "open");
       cell.append(made("b", "", short(text)), made("i", "", `term ${term}`));
       cell.title = `entry ${index}, term ${term}: ${text}; ${isCommitted ? "" : "not "}known to be committed`;

@@ -126,7 +126,7 @@ function ofState(state, id, changed, texts, say) {
   }
   if (changed.commit > (before?.commit ?? 0) && before?.role === "leader" && state.world.slow >= 5) {
     const [text] = texts.get(`${changed.commit}.${term}`) ?? [""];
-    if (text && text !== "no-op") {
+    if (text && text !== "no-op" && !isHousekeeping(text)) {
       found.push(...say("commit", id, `A majority has entry ${changed.commit} (${text}): it is committed.`));
     }
   }
@@ -163,3 +163,9 @@ function ofRole(state, id, changed, term, before, say) {
   if (before === "candidate") return say("lose", id, `Node ${id} was not elected.`);
   return [];
 }
+
+// What the nodes log for themselves (virtual/trace_records.py)
+const HOUSEKEEPING = /^(the table of|the capacity of|the time,|a client |a check of|expire )/;
+
+/** @param {string} text what is in an entry */
+export const isHousekeeping = (text) => HOUSEKEEPING.test(text);
