@@ -189,7 +189,8 @@ class JobControl:
     async def history(self) -> list[dict[str, Any]]:
         """Return its last runs, the newest first. Raises ClusterError.
 
-        Each has "number", "result", "board", "utc", "age_s", "seconds", "reason" and "count".
+        Each has "number", "result", "board", "utc", "age_s", "min_age_s", "seconds", "reason" and
+        "count". After an outage or a restart, only "min_age_s" is known of earlier runs.
         """
     async def run(self, on: int = 0) -> None:
         """Request a run on the board with that id, or on any. Raises ClusterError or ValueError."""

@@ -73,7 +73,7 @@ class Run:
     result: str  # one of RESULTS, or "unknown" if its end wasn't recorded
     board: int | None
     utc: int | None  # of its start
-    age_s: int | None
+    age_s: int | None  # at least, since the cluster counts no time while it has no leader
     seconds: int | None
     reason: str  # why it isn't done. It comes from a board: escape it for a terminal
     count: int  # of missed runs; otherwise 1

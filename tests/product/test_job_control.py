@@ -290,3 +290,29 @@ def test_a_run_in_a_pause_is_not_made_up_if_the_time_was_unknown(tmp_path):
         pump.simulation.run(15)
 
         assert not periods(pump) and judged(pump).healthy
+
+
+@pytest.mark.parametrize("off", [0, 2, 3])
+def test_an_age_is_only_a_lower_bound_after_an_outage(tmp_path, off):
+    head = """
+    @node.task
+    async def owner():
+        while True:
+            await asyncio.sleep(30)
+            if node.local_age_s() < 5:
+                run = (await node.job_control("pump").history())[0]
+                print("ages", node.id, run["age_s"], run["min_age_s"])
+    """
+    with running(tmp_path, watering("every_s=86400", head=head), 3) as pump:
+        ended(pump, 1)
+        pump.simulation.run(20)
+        for board in pump.boards[:off]:
+            board.cut_power()
+        pump.simulation.run(120)
+        for board in pump.boards[:off]:
+            board.restore_power()
+        pump.simulation.run(65)
+
+        _, age_s, min_age_s = said(pump, f"ages {pump.boards[-1].id} ")[-1].split()[-3:]
+        assert age_s == ("None" if off else min_age_s)
+        assert (45 < int(min_age_s) < 100) if off else (170 < int(min_age_s) < 215)

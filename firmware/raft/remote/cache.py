@@ -10,6 +10,7 @@ from raft import requests
 from raft.fsm.changes import Changes
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import KeyValue
+from raft.limits import OUTAGE_MS
 from raft.remote.connection import FIRST_WAIT_MS
 from raft.requests import ANY_EPOCH, ClusterError, NotCommitted, Unknown
 from raft.values.listing import keys_answer, keys_query
@@ -31,6 +32,7 @@ class Cache:
     changes: the latest ones, for the app's watches. turn: which of the nodes is watched.
     logs: rises whenever `index` is one of another log, because the cluster was wiped or recovered.
     current_at: by `uptime()`, when the keys were last known to be current; None: never.
+    outage_at: the same, when they became current after more than OUTAGE_MS.
     """
 
     def __init__(self, connection, max_bytes: int, turn: int, uptime) -> None:
@@ -38,7 +40,8 @@ class Cache:
         self.changes = Changes(HISTORY_BYTES)
         self.index = self.logs = 0
         self.is_current = False  # whether it has all prefixes, and has missed no change
-        self.current_at = None
+        self.current_at: "int | None" = None
+        self.outage_at = 0
         self._uptime = uptime
         self._connection = connection
         self._prefixes: list = []
@@ -100,7 +103,10 @@ class Cache:
         try:
             await self._load()
             while self.is_current:
-                self.current_at = self._uptime() - NODE_LAG_MS
+                now = self._uptime() - NODE_LAG_MS
+                if self.current_at is None or now - self.current_at > OUTAGE_MS:
+                    self.outage_at = now
+                self.current_at = now
                 self.index = await self._watch(self.store, self.index)
         except ClusterError:
             self.is_current = False

@@ -3,6 +3,7 @@
 from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
+from raft.limits import OUTAGE_MS
 from raft.loader import unload_idle
 from raft.runtime.pacing import Pacing
 from raft.wire import messages
@@ -105,6 +106,8 @@ class Housekeeping(Pacing):
         self._greeted = self.now
         # In this order, so that the sum stays a small integer
         self._stale_ms = min(self._stale_ms, self.age_ms() - passed_ms) + passed_ms
+        if self._stale_ms > OUTAGE_MS:
+            self.outage_at = self.events.uptime()
 
     def stale_ms(self) -> int:
         """Since its copy was last known to be current. MAX_NUMBER or more: never, or 12 days ago.

@@ -7,10 +7,15 @@ versions obey it. raftctl and the Python clients share the functions; apps get c
 
 import struct
 
+from raft.interpreter import IS_CLIENT
 from raft.locks.hold_format import APP_S, APP_SERIAL, FOR_EVER_S, OWNER_S, OWNER_SERIAL, STOP
 from raft.locks.locking import holder_in
 from raft.schedules.history import ENTRY, ENTRY_BYTES, HEAD_BYTES, RESULTS, SIZE, is_history
 from raft.schedules.ledger import ALL_DONE_S
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from typing import Any
 
 MAX_PAUSE_S = 366 * 24 * 3600
 MAX_BOARD = 255
@@ -84,6 +89,21 @@ def runs(value, lock_value) -> list:
             "seconds": seconds if has_length else None,
             "reason": reason or USUAL_REASONS.get(result, ""), "count": number if is_missed else 1,
         })  # fmt: skip
+    return found
+
+
+def with_true_ages(found: list, node: "Any") -> list:
+    """Those runs, with `age_s` only where it is known, and `min_age_s` as its lower bound.
+
+    An age is counted in cluster time, which stands still while there is no leader. So it is true
+    only if this board has been in touch with the cluster ever since.
+    """
+    copy = node.cache if IS_CLIENT else node
+    known_s = (node.events.uptime() - copy.outage_at) // 1000 + 1 if copy else -1
+    for run in found:
+        age_s = run["min_age_s"] = run["age_s"]
+        if age_s is not None and age_s > known_s:
+            run["age_s"] = None
     return found
 
 

@@ -34,13 +34,13 @@ class Control:
         }  # fmt: skip
 
     async def history(self) -> list:
-        """See `runs` in control.py."""
+        """See `runs` and `with_true_ages` in control.py."""
         began = await self.node.client().opened()
         value = await self.read_key(HISTORY_PREFIX + self.key, began)
         lock_value = await self.read_key(self.key, began)
-        from raft.schedules.control import runs
+        from raft.schedules.control import runs, with_true_ages
 
-        return runs(value, lock_value)
+        return with_true_ages(runs(value, lock_value), self.node)
 
     async def run(self, on: int = 0) -> None:
         """Request a run, on that board or on any."""

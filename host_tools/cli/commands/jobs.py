@@ -192,7 +192,7 @@ def _print_runs(cluster: Cluster, runs: list[Run]) -> None:
 def _when(cluster: Cluster, utc: int | None, age_s: int | None) -> str:
     if utc:
         return time_of_day.shown(cluster, utc)
-    return "" if age_s is None else f"{duration(1000 * age_s)} ago"
+    return "" if age_s is None else f"at least {duration(1000 * age_s)} ago"
 
 
 def _print(cluster: Cluster, found: list[Job], is_any_busy: bool) -> None:

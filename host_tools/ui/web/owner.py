@@ -45,7 +45,7 @@ class Owner:
             if action == "state":
                 return self._state()
             if action == "history":
-                return [["run", dataclasses.asdict(run)] for run in self._reader.job_history(name)]
+                return [_run(run) for run in self._reader.job_history(name)]
             with Client(self._file) as client:  # a stop must not wait behind a read
                 _change(client, action, name, value)
             return [["committed"]]
@@ -110,6 +110,10 @@ def _job(job: schedules.Job) -> Row:
         "missed": job.missed, "cut": job.cut, "problem": job.problem, "paused_s": job.paused_s,
     }  # fmt: skip
     return ["job", job.name, state]
+
+
+def _run(run: schedules.Run) -> Row:
+    return ["run", dataclasses.asdict(run) | {"age_s": None, "min_age_s": run.age_s}]
 
 
 def _exclusive(name: str, holds: list[int] | None) -> Row:
