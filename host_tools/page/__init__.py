@@ -8,7 +8,7 @@ from pathlib import Path
 
 PARTS = Path(__file__).resolve().parent / "parts"
 # Each imports only earlier ones.
-MODULES = "dom", "words", "jobs", "readings", "settings", "boards", "app"
+MODULES = "dom", "words", "phrases", "jobs", "readings", "settings", "boards", "app"
 IMPORT = re.compile(r"^import .*;$|^export ", re.M)
 COMMENT = re.compile(r"^ *//.*|/\*\*(?s:.*?)\*/", re.M)  # a whole line, or JSDoc
 

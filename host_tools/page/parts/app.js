@@ -3,9 +3,10 @@
 import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";
 import { JobCard } from "./jobs.js";
+import { labelOf, refusalText, verdictText } from "./phrases.js";
 import { readingLine } from "./readings.js";
 import { SettingRow } from "./settings.js";
-import { capitalized, duration } from "./words.js";
+import { duration } from "./words.js";
 
 /**
  * @typedef {any[][]} Rows
@@ -25,6 +26,7 @@ const STALE_MS = 10000;
 const COMMITTED_MS = 15000; // for which that outcome is shown
 const HEALTHY_S = 30, UNHEALTHY_S = 10; // between two verdicts
 const NEVER_S = 1000000;
+const UNKNOWN = "No reply: the change may have taken effect, or may yet. Check before you repeat it";
 
 /** @param {Rows} rows @param {string} type @returns {Rows} without their first field */
 export const rowsOf = (rows, type) => rows.filter((row) => row[0] === type).map((row) => row.slice(1));
@@ -93,7 +95,7 @@ export class App {
     const age = this.ageS < NEVER_S ? `${duration(this.ageS + silentMs / 1000)} old` : "out of date";
     let text = "";
     if (this.refusal) {
-      text = `Refused: ${this.refusal.replace(/\.$/, "")}.`;
+      text = `Refused: ${refusalText(this.refusal).replace(/\.$/, "")}.`;
       if (this.readAt && this.hasFailed) text += ` What you see is ${age}.`;
     } else if (!this.readAt) text = this.hasFailed ? "Nothing answers. The page keeps trying." : "";
     else if (this.hasFailed || silentMs > STALE_MS) text = `No reply: what you see is ${age}.`;
@@ -125,7 +127,10 @@ export class App {
     const results = rowsOf(rows, "job").map(([, state]) => [state.cut, state.missed, state.problem]);
     const silent = boards.filter((board) => board.isSilent).map((board) => board.id);
     const misfits = [...settings, ...readings].filter(([, value]) => value === null).length;
-    this.drawVerdict(rowsOf(rows, "verdict")[0], JSON.stringify([results, silent, misfits, ageS < CURRENT_S]));
+    const declared = [...settings, ...readings].map(([one]) => one);
+    const labels = new Map([...this.jobs.keys()].map((job) => [job, labelOf(job)]));
+    for (const one of declared) labels.set(one.name, labelOf(one.name, one.unit));
+    this.drawVerdict(rowsOf(rows, "verdict")[0], JSON.stringify([results, silent, misfits, ageS < CURRENT_S]), labels);
   }
 
   /** An incomplete reply removes no card, so its buttons stay. @param {Rows} rows @param {Board[]} boards */
@@ -158,16 +163,16 @@ export class App {
 
   /**
    * A verdict from before the last change of the picture may be wrong by now.
-   * @param {any[]|undefined} row @param {string} picture
+   * @param {any[]|undefined} row @param {string} picture @param {Map<string, string>} labels
    */
-  drawVerdict(row, picture) {
+  drawVerdict(row, picture, labels) {
     if (this.picture && picture !== this.picture) this.changedAt = Date.now();
     this.picture = picture;
     const [verdict, ageS] = row ?? [];
     this.hasVerdict = !!verdict && Date.now() - 1000 * ageS >= this.changedAt;
     this.isHealthy = !!verdict?.healthy;
     const isKept = this.hasVerdict || verdict && !this.isHealthy;
-    setText(at("verdict"), isKept ? verdict.text : "Checking whether all is well…");
+    setText(at("verdict"), isKept ? verdictText(verdict.text, labels) : "Checking whether all is well…");
     at("verdict").className = !this.hasVerdict ? "old" : this.isHealthy ? "good" : "bad";
   }
 
@@ -184,13 +189,13 @@ export class App {
     /** @type {Record<string, string>} */
     const texts = {
       committed: done,
-      refused: `${reason}`.replace(/\.$/, ""),
-      unknown: "the change may have taken effect, or may yet. Check before you repeat it",
+      refused: `Refused: ${refusalText(`${reason}`).replace(/\.$/, "")}`,
+      unknown: UNKNOWN,
     };
     const sentAt = outcome.dataset.at = `${this.sentAt = Date.now()}`;
     this.polledAt = 0;
     outcome.className = `outcome ${type}`;
-    setText(outcome, `${capitalized(type)}: ${texts[type]}.`);
+    setText(outcome, `${texts[type]}.`);
     setTimeout(() => {
       if (outcome.dataset.at === sentAt && outcome.matches(".committed")) setText(outcome, "");
     }, COMMITTED_MS);

@@ -1,6 +1,7 @@
 // The card of a job: its state, its next run, its buttons and its history.
 
 import { button, element, setText } from "./dom.js";
+import { labelOf, reasonText } from "./phrases.js";
 import { ASKING, capitalized, duration, moment } from "./words.js";
 
 /** @typedef {import("./app.js").Board} Board */
@@ -16,8 +17,10 @@ const PROBLEMS = {
   setting: "It is stopped by a setting that isn't allowed.",
   overdue: "Its run takes longer than planned.",
   waiting: "A run waits for its output or a reading.",
-  paused: "Its runs are skipped, because the lock that it shares is paused.",
+  paused: "Its runs are skipped, because what it shares with other jobs is paused.",
 };
+/** @type {Record<string, string>} */
+const RESULTS = { cut: "cut short", unknown: "its end wasn't recorded" };
 
 export class JobCard {
   /** @param {string} name @param {import("./app.js").Actions} actions */
@@ -30,12 +33,12 @@ export class JobCard {
     this.badge = element("span", "pill");
     this.next = element("p", "next");
     this.problem = element("p", "bad");
-    this.run = button("Run now", () => change("run", "a run is requested"), "main");
-    this.stop = button("Stop", () => change("stop", "the run ends"), "main");
-    this.unpause = button("End the pause", () => change("unpause", "the pause is over"));
+    this.run = button("Run now", () => change("run", "A run is requested"), "main");
+    this.stop = button("Stop", () => change("stop", this.isRunning ? "The run is ending" : "It doesn't run now"), "main");
+    this.unpause = button("End the pause", () => change("unpause", "The pause is over"));
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
-    length.setAttribute("aria-label", `How long to pause ${name}`);
-    const pause = button("Pause", () => change("pause", "it is paused", length.value.replace("end", "")));
+    length.setAttribute("aria-label", `How long to pause ${labelOf(name)}`);
+    const pause = button("Pause", () => change("pause", "It is paused", length.value.replace("end", "")));
     this.buttons = element("div", "row buttons", this.run, this.stop, this.unpause,
       element("div", "row", pause, length));
     this.activity = element("p", "activity");
@@ -45,8 +48,9 @@ export class JobCard {
     }, "link");
     this.more.hidden = true;
     outcome.setAttribute("role", "status");
-    this.root = element("article", "card job", element("div", "row", element("h3", "", name), this.badge),
+    this.root = element("article", "card job", element("div", "row", element("h3", "", labelOf(name)), this.badge),
       this.activity, this.next, this.problem, this.buttons, outcome, this.timeline, this.more);
+    this.isRunning = false;
     this.seen = "";
     this.tries = 0;
     this.readAt = 0;
@@ -63,12 +67,12 @@ export class JobCard {
     const report = holder?.jobs.get(this.name);
     const [isOn, leftS] = holder?.active.get(this.name) ?? [];
     const isPaused = !!state && state.paused_s !== 0;
-    const isRunning = isSchedule ? state?.result === "running" : !!holder;
+    const isRunning = this.isRunning = isSchedule ? state?.result === "running" : !!holder;
     const reason = (report ? [report] : reports).find((one) => one[2])?.[2];
     const running = `running on board ${isSchedule ? state?.board : holder?.id}`;
     setText(this.badge, isRunning ? running : isPaused ? "paused" : state && isSchedule ? "idle" : "unknown");
     this.badge.classList.toggle("on", isRunning);
-    setText(this.problem, [PROBLEMS[state?.problem], reason].filter(Boolean).join(" "));
+    setText(this.problem, [PROBLEMS[state?.problem], reason && capitalized(reasonText(reason))].filter(Boolean).join(" "));
     const output = typeof isOn === "boolean" ? `Its output is ${isOn ? "on" : "off"}.` : "";
     const left = isRunning && leftS ? `${duration(leftS)} left, unless more steps follow.` : "";
     setText(this.activity, isSchedule ? left : output);
@@ -97,7 +101,7 @@ export class JobCard {
     const [last] = runs;
     const isCurrent = last?.result === state.result && (last.number ?? state.runs) === state.runs;
     // Without a time of day, runs have no age while the lock is free between two turns.
-    const isDated = last?.utc || last?.age_s !== null;
+    const isDated = last?.utc || (last?.min_age_s ?? last?.age_s) !== null;
     this.tries = isCurrent && isDated ? 0 : Math.max(0, this.tries - 1);
     this.readAt = Date.now();
     this.timeline.replaceChildren(...runs.map(runItem));
@@ -118,11 +122,12 @@ function nextRun(state, dueS) {
 /** @param {any} run */
 function runItem(run) {
   const ms = run.utc ? 1000 * run.utc : Date.now() - 1000 * (run.age_s ?? NaN);
-  const when = Number.isNaN(ms) ? "Time unknown" : capitalized(moment(ms));
+  const bound = typeof run.min_age_s === "number" ? `At least ${duration(run.min_age_s)} ago` : "";
+  const when = Number.isNaN(ms) ? bound || "Time unknown" : capitalized(moment(ms));
   const what = [
-    run.count > 1 ? `${run.count} runs missed` : run.result,
+    run.count > 1 ? `${run.count} runs missed` : RESULTS[run.result] ?? run.result,
     run.seconds === null ? "" : `after ${duration(run.seconds)}`,
     run.board ? `on board ${run.board}` : "",
   ].filter(Boolean).join(" ");
-  return element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", run.reason));
+  return element("li", run.result, element("b", "", when), `: ${what}`, element("p", "weak", reasonText(run.reason)));
 }

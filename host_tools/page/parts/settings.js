@@ -1,6 +1,7 @@
 // A declared setting, as the control that fits its type. The cluster checks what is entered.
 
 import { button, element, setText } from "./dom.js";
+import { labelOf, unitOf } from "./phrases.js";
 import { inLargerUnits } from "./words.js";
 
 let settingCount = 0;
@@ -8,10 +9,11 @@ let settingCount = 0;
 export class SettingRow {
   /** @param {any} declared @param {import("./app.js").Actions} actions */
   constructor(declared, actions) {
-    const { name, type, unit } = declared;
+    const { name, type } = declared;
+    const unit = type === "number" ? unitOf(name, declared.unit) : "", title = labelOf(name, unit);
     const outcome = element("p", "outcome");
     const control = this.control = controlFor(declared);
-    const label = element("label", "", name, element("p", "weak", rangeOf(declared)));
+    const label = element("label", "", title, element("p", "weak", rangeOf(declared)));
     const isTyped = type !== "switch"; // A list needs Save too, because an arrow key changes it.
     const sign = button("±", () => {
       control.value = `-${control.value}`.replace("--", "");
@@ -19,8 +21,9 @@ export class SettingRow {
     });
     sign.type = "button";
     sign.hidden = type !== "number" || (declared.min ?? -1) >= 0; // Some keypads have no minus.
-    sign.setAttribute("aria-label", `Change the sign of ${name}`);
-    this.unit = unit ?? name.match(/_(ms|s|h)$/)?.[1] ?? name;
+    sign.setAttribute("aria-label", `Change the sign of ${title}`);
+    this.unit = unit || name;
+    label.title = name; // as raftctl and the app know it
     this.length = element("p", "weak length");
     label.htmlFor = control.id = `setting-${++settingCount}`;
     outcome.setAttribute("role", "status");
@@ -28,14 +31,14 @@ export class SettingRow {
     this.save.hidden = !isTyped;
     this.misfit = element("p", "bad");
     this.root = element("form", "setting",
-      element("div", "row", label, sign, control, unit ?? "", this.save), this.length, this.misfit, outcome);
+      element("div", "row", label, sign, control, unit, this.save), this.length, this.misfit, outcome);
     this.root.noValidate = true;
     this.setEdited(false);
     const send = async () => {
       const value = type === "switch" ? `${control.checked}` : control.value;
       // Some keypads have only a decimal comma. Before three digits it could mean thousands.
       const text = type === "number" ? value.replace(/,(\d\d?)$/, ".$1") : value;
-      const isCommitted = await actions.change(outcome, "set", name, text, "it is saved");
+      const isCommitted = await actions.change(outcome, "set", name, text, "Saved");
       if (!isTyped || isCommitted && control.value === value) this.setEdited(false);
       if (!isTyped && !isCommitted) this.draw(this.stored);
     };

@@ -90,7 +90,7 @@ def test_an_owner_runs_the_pump_and_goes_on_when_the_serving_board_dies(site):
         owner.sign_in(PASSWORD)
         owner.sees("#boards", "leader")
 
-        assert owner.enter("seconds", "200") == "Committed: it is saved."
+        assert owner.enter("seconds", "200") == "Saved."
         assert "must be a whole number from 1 to 300 s" in owner.enter("seconds", "900")
         assert owner.enter("seconds", "1,5").startswith("Refused")
         assert desk.told("get", "settings/seconds") == "200\n"
@@ -110,8 +110,8 @@ def test_an_owner_runs_the_pump_and_goes_on_when_the_serving_board_dies(site):
         browser.driver.execute_script("window.isSameLoad = true")
         desk.boards[0].unplug()
         owner.sees("#notice", "Board 1 has stopped answering. This page goes on with board")
-        owner.sees("#verdict", "node 1 doesn't answer")
-        assert owner.choose("mode", "full").startswith("Committed")
+        owner.sees("#verdict", "board 1 doesn't answer")
+        assert owner.choose("mode", "full") == "Saved."
         assert desk.told("get", "settings/mode") == '"full"\n'
         assert browser.driver.execute_script("return window.isSameLoad")
 
@@ -120,4 +120,4 @@ def test_an_owner_runs_the_pump_and_goes_on_when_the_serving_board_dies(site):
         assert owner.enter("seconds", "9").startswith("Refused")
         desk.boards[2].unplug()
         owner.sees("#stale", "No reply: what you see is")
-        assert owner.enter("seconds", "8").startswith("Unknown")
+        assert owner.enter("seconds", "8").startswith("No reply")

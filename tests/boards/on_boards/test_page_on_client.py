@@ -35,12 +35,12 @@ def test_a_client_board_serves_the_page_and_the_view_shows_the_same(tmp_path):
         owner.sees("#verdict", "Healthy.")
         owner.sees(".board[data-board='1']", "leader")
         assert owner.pumping() == 11
-        assert owner.enter("seconds", "200").startswith("Committed")
+        assert owner.enter("seconds", "200") == "Saved."
 
         with viewed(tmp_path) as address:
             browser.driver.get(address)
-            owner.sees(".board[data-board='11']", "pump, pin 26: may be on")
+            owner.sees(".board[data-board='11']", "Pump, pin 26: may be on")
             assert owner.control("seconds").get_property("value") == "200"
             owner.stop_the_run()
-            owner.sees(".board[data-board='11']", "pump, pin 26: off")
+            owner.sees(".board[data-board='11']", "Pump, pin 26: off")
             assert not client.events("failure") and browser.errors() == []

@@ -78,7 +78,7 @@ def test_an_owner_sees_the_temperature_pauses_the_heater_and_loses_the_sensor(si
 
         browser.one(".job select").send_keys(Keys.ARROW_DOWN)
         assert "from -5 to 20" in owner.enter("on_below", "30")
-        assert owner.enter("on_below", "4,5").startswith("Committed")
+        assert owner.enter("on_below", "4,5") == "Saved."
         assert not any("\npause\n" in body for body in driver.execute_script("return bodies"))
 
         owner.pause("until I end it")
@@ -90,8 +90,8 @@ def test_an_owner_sees_the_temperature_pauses_the_heater_and_loses_the_sensor(si
 
         nodes[0].unplug()
         owner.sees(".reading", "no current value")
-        owner.sees("#verdict.bad", "node 1 doesn't answer")
-        owner.sees("#verdict.bad", "reading air")
+        owner.sees("#verdict.bad", "board 1 doesn't answer")
+        owner.sees("#verdict.bad", "reading “Air”")
         owner.sees(".board[data-board='1']", "doesn't answer")
         driver.save_screenshot(tmp_path / "3-unplugged.png")
         assert not browser.one("#stale").text and not client.events("failure")
@@ -107,6 +107,6 @@ def test_a_node_without_an_app_shows_and_stops_the_run_of_another(tmp_path):
         browser.driver.get("http://{}:{}/".format(*addresses[2]))
         owner.sign_in(PASSWORD)
         owner.sees(".job .activity", "left")
-        assert owner.choose("mode", "full").startswith("Committed")
+        assert owner.choose("mode", "full") == "Saved."
         owner.stop_the_run()
         assert "From board 3" in browser.text("#source") and not desk.boards[2].events("failure")

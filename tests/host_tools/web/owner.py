@@ -34,6 +34,10 @@ node.run()
 """
 
 
+def _name_of(setting: WebElement) -> str | None:
+    return setting.find_element(By.CSS_SELECTOR, "label").get_attribute("title")
+
+
 @dataclass
 class Owner:
     browser: Browser
@@ -58,7 +62,7 @@ class Owner:
     def setting(self, name: str) -> WebElement:
         def found() -> WebElement:
             rows = self.browser.all(".setting")
-            return [row for row in rows if row.text.startswith(name)][0]  # noqa: RUF015
+            return [row for row in rows if _name_of(row) == name][0]  # noqa: RUF015
 
         return self.browser.wait(found)
 
@@ -97,9 +101,10 @@ class Owner:
 
         def is_committed() -> bool:
             outcome = self.browser.one(".job .outcome").text
-            if "Committed: the run ends" not in outcome and "Sending" not in outcome:
+            is_stopped = outcome in ("The run is ending.", "It doesn't run now.")
+            if not is_stopped and "Sending" not in outcome:
                 self.browser.press("Stop")
-            return "Committed: the run ends" in outcome
+            return is_stopped
 
         self.browser.wait(is_committed)
         self.browser.one(".job li.stopped:first-child")
@@ -107,8 +112,8 @@ class Owner:
 
     def have_a_run_skipped(self, name: str, reason: str) -> None:
         """name: of the setting that holds the reason."""
-        assert self.enter(name, reason).startswith("Committed")
-        assert self.toggle("enabled").startswith("Committed")
+        assert self.enter(name, reason) == "Saved."
+        assert self.toggle("enabled") == "Saved."
         self.browser.press("Run now")
         self.sees(".job li.skipped:first-child", reason)
-        assert self.toggle("enabled").startswith("Committed")
+        assert self.toggle("enabled") == "Saved."

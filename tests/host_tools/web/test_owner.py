@@ -45,11 +45,14 @@ def test_a_desk_opens_with_the_owners_page_and_raft_is_one_click_away(tmp_path):
         owner.sees("#verdict", "Healthy.")
         types = [owner.control(name).get_attribute("type") for name in ("enabled", "quiet from")]
         assert types == ["checkbox", "time"]
-        assert owner.enter("seconds", "2.5").startswith("Refused: settings/seconds must be a whole")
+        assert owner.enter("seconds", "2.5").startswith("Refused: it must be a whole")
         pumping = owner.pumping()
         owner.sees(".job", f"running on board {pumping}")
         owner.stop_the_run()
         owner.sees(".job .next", "Next run")
+        owner.sees(".job li.stopped", "At least ")
+        browser.press("Stop")
+        owner.sees(".job .outcome", "It doesn't run now.")
         owner.have_a_run_skipped(MARKUP, f'"{MARKUP}"')
         owner.pause("for a day")
         owner.sees(".job .next", "Paused until tomorrow")
@@ -61,7 +64,7 @@ def test_a_desk_opens_with_the_owners_page_and_raft_is_one_click_away(tmp_path):
         browser.one(f".card[data-board='{pumping}'] .plug").click()
         browser.one(f".card.off[data-board='{pumping}']")
         browser.one("#owner").click()
-        owner.sees("#verdict", f"node {pumping} doesn't answer")
+        owner.sees("#verdict", f"board {pumping} doesn't answer")
         owner.sees(f".board[data-board='{pumping}']", "doesn't answer")
         assert browser.errors() == []
 

@@ -1,0 +1,72 @@
+// Puts what the boards say into an owner's words. The boards keep theirs short, to save memory.
+
+import { capitalized } from "./words.js";
+
+/** @type {[RegExp, string][]} Reasons of runs and refusals. An app's own reason stays as it is. */
+const REASONS = [
+  [/^it was resumed at (\d+) s$/, "another board took it over after $1 s"],
+  [/^its place wasn't recorded$/, "its board failed before it had saved how far it was"],
+  [/^nothing was left to resume$/, "its board failed, and its last step may not have run"],
+  [/^a takeover has skipped a whole step$/, "its board failed, and one step may not have run"],
+  [/^it came to another place when.*/, "its board failed, and the app took other steps on the next"],
+  [/^(its sleeps overlap|a resumed run waits outside).*/, "its board failed, and this app can't go on with a run ($&)"],
+  [/^a lead time .*/, "its board failed, and the next couldn't start the outputs in their order ($&)"],
+  [/^it had no proof after it was resumed$/, "its board failed, and the next didn't see the load run"],
+  [/^its start was recorded too late$/, "the boards couldn't agree on its start in time"],
+  [/^the run's progress can't be recorded$/, "the boards couldn't save how far it was"],
+  [/^its board failed, gave way or was cut off$/, "its board failed, lost contact, or couldn't do the work"],
+  [/^the board stood still, or no leader answered$/, "its board was blocked, or lost contact"],
+  [/^pin (\d+) was on for longer than max_on_s$/, "pin $1 was on for longer than its safety limit"],
+  [/^min_off_s kept pin (\d+) off$/, "pin $1 had to rest, and stayed off"],
+  [/^pin (\d+) was switched off under it$/, "something else switched pin $1 off"],
+  [/^pin (\d+) has no proof that its load runs$/, "pin $1 was on, but its load didn't run"],
+  [/^its (shared )?lock (was|is) paused$/, "what it shares with other jobs $2 paused"],
+  [/^run \d+ hasn't ended$/, "a run is going on"],
+  [/^GiveWay\((['"])(.*?)(\1,?\)?)?$/, "no board could do it: $2"],
+  [/^([A-Z]\w*(Error|Exception))\((['"]?)(.*?)\3?,?\)?$/, "the app failed with $1 $4"],
+];
+/** @type {[RegExp, string][]} Within a verdict */
+const VERDICTS = [
+  [/\bhas no holder/g, "has no board that runs it"],
+  [/\bhad its last run cut/g, "had its last run cut short"],
+  [/\bhas no majority/g, "has too few boards left to work"],
+  [/\bcan't trust its flash/g, "has damaged data in its memory"],
+  [/\bhas an empty log, and no vote until it has caught up/g, "is still copying the data of the others"],
+  [/\bhas the log of another founding/g, "has the data of another cluster"],
+  [/\bis overfull/g, "has no room for all data"],
+  [/\bdiffer in their (keys and values|state machines)/g, "have different data"],
+  [/\bhas no proof that its load runs/g, "is switched on, but its load doesn't run"],
+  [/\bhas ended with an exception/g, "has ended with an error"],
+];
+
+/** "Every" for every_s in seconds, and "On below" for on_below. @param {string} name @param {string?} unit */
+export function labelOf(name, unit = null) {
+  const words = name.split(/[_\s]+/).filter(Boolean);
+  const plain = (/** @type {string} */ text) => text.toLowerCase().replace("°", "");
+  if (words.length > 1 && plain(words.at(-1) ?? "") === plain(unitOf(name, unit))) words.pop();
+  return capitalized(words.join(" ")) || name;
+}
+
+/** The declared unit, or else the one that ends the name. @param {string} name @param {string?} unit */
+export const unitOf = (name, unit) => unit ?? name.match(/._(ms|s|h)$/)?.[1] ?? "";
+
+/** @param {string} text */
+const withBoards = (text) => text.replace(/\bclient (?=\d)/g, "board ").replace(/\b([Nn])ode(s?)\b(?![./])/g,
+  (_, first, plural) => `${first === "N" ? "B" : "b"}oard${plural}`);
+
+/** @param {string} reason of a run, or of a board that has given way */
+export function reasonText(reason) {
+  const [pattern, words] = REASONS.find(([one]) => one.test(reason)) ?? [];
+  return pattern && words ? reason.replace(pattern, words).trim() : reason;
+}
+
+/** @param {string} reason why a change was refused */
+export const refusalText = (reason) => /^settings\//.test(reason)
+  ? reason.replace(/^settings\/.*? must be/, "it must be") : withBoards(reasonText(reason));
+
+/** @param {string} verdict @param {Map<string, string>} labels of the names that the page shows */
+export function verdictText(verdict, labels) {
+  const named = withBoards(verdict).replace(/\b(setting|reading|sensor|job) (\S+) /g,
+    (all, type, name) => labels.has(name) ? `${type} “${labels.get(name)}” ` : all);
+  return VERDICTS.reduce((text, [pattern, words]) => text.replace(pattern, words), named);
+}
