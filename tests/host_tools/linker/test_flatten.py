@@ -60,6 +60,22 @@ def test_layers_become_one_class(same) -> None:
     assert not found.bases
 
 
+def test_overriding_one_name_of_a_chained_assignment_keeps_the_others(same) -> None:
+    same(
+        "None 2 own",
+        main="""
+        class Bottom:
+            first = second = third = None
+        class Top(Bottom):
+            second = 2
+            def third(self):
+                return "own"
+        one = Top()
+        print(one.first, one.second, one.third())
+        """,
+    )
+
+
 def test_what_a_layer_has_from_its_own_base(same) -> None:
     same(
         "7 is gone",

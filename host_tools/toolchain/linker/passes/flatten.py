@@ -62,7 +62,11 @@ def _take_over(node: ast.ClassDef, layer: ast.ClassDef) -> None:
             if statement.name not in asked.found:
                 continue  # nobody can ask for it any more
             statement.name = below[statement.name]
-        elif not isinstance(statement, Function) and own & set(_defined(statement)):
+        elif isinstance(statement, ast.Assign):  # In `a = b = None`, only one may be overridden.
+            statement.targets = [t for t in statement.targets if getattr(t, "id", "") not in own]
+            if not statement.targets:
+                continue
+        elif isinstance(statement, ast.ClassDef) and statement.name in own:
             continue
         taken.append(statement)
     node.body[:0] = taken
