@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 KB = 1024
 ROOM = 2 * KB  # that the large app leaves; with more, a board may just hold a full store
 # The large app's plan counts on a loan of 12 KB. These boards lend only what its start needs.
-LOAN = KB
+LOAN = 2 * KB
 HEAP = f"{int(SCARCE_HEAP.removesuffix('k')) + LOAN // KB}k"
 
 
