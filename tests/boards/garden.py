@@ -75,16 +75,20 @@ node.run()
 class TimedBoard(Board):
     """longest_turn_ms: for which one task or one socket's handler has held its event loop.
 
-    Writes to the flash don't count, since an erase falls into any turn by chance.
+    Writes to the flash don't count, since an erase falls into any turn by chance. halts has
+    the start and the end of each.
     """
 
     longest_turn_ms = 0
+    halts = ()
     _turn_ms = 0
 
     def _later(self, ms, *reply):
         """It stands still for a read, a flash operation or an import."""
         if self._halted_until <= self.world.timeline.now:
             self._turn_ms += ms
+        else:
+            self.halts += ((self.world.timeline.now, self._halted_until),)
         self.longest_turn_ms = max(self.longest_turn_ms, self._turn_ms)
         super()._later(ms, *reply)
 
@@ -150,14 +154,18 @@ class Garden(Greenhouse):
     def forget(self):
         """Measure from now on."""
         self._sent.clear()
-        self.leader.longest_turn_ms = 0
+        self.leader.longest_turn_ms, self.leader.halts = 0, ()
         self._lines = {board: len(board.log.read_text().splitlines()) for board in self.boards}
 
     def longest_gap_ms(self):
-        """Between two datagrams of the leader to one follower."""
+        """Between two datagrams of the leader to one follower, less its writes to the flash."""
         followers = [board for board in self.boards if board is not self.leader]
         sent = [self._sent[board.host, PORT] for board in followers]
-        return max(later[0] - earlier[0] for each in sent for earlier, later in pairwise(each))
+        gaps = [(earlier[0], later[0]) for each in sent for earlier, later in pairwise(each)]
+        return max(
+            end - start - sum(b - a for a, b in self.leader.halts if start <= a and b <= end)
+            for start, end in gaps
+        )
 
     def requests(self):
         """The datagrams that were sent to the leader's client port."""

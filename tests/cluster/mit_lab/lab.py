@@ -100,6 +100,7 @@ class LabPlan(Plan):
         self.joins_datagrams = True
         self.election_ms = [150, 300]
         self.old_flash = False
+        self.slow_flash = 1 << 30  # A slow erase outlasts these election timeouts.
         self.session_s = 3600
         self.faults = ["restore"]
         self.fault_ms = NEVER_MS

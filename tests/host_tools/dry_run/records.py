@@ -61,9 +61,9 @@ def stubs(folder, module):
 
 
 def subclasses(cls):
-    return {
-        one.__name__ for child in cls.__subclasses__() for one in (child, *child.__subclasses__())
-    }
+    """Without the radio's, which the firmware wraps, and which only some processes import."""
+    found = [one for child in cls.__subclasses__() for one in (child, *child.__subclasses__())]
+    return {one.__name__ for one in found if not one.__module__.endswith("network_module")}
 
 
 def names(folders):

@@ -184,13 +184,13 @@ def test_a_flash_that_is_too_small_for_the_state_is_told_with_the_size_it_needs(
 def test_status_flash_counts_what_a_node_has_written(
     start: Start, cluster: Cluster, interpreter: str
 ) -> None:
-    # given a node whose small flash has been filled more than once
+    # given a node that has filled its small flash far enough for a snapshot
     cluster.path.write_text(replace(cluster, flash_kb=88, state_kb=3).to_toml())
     process = start(node_command(cluster, "--interpreter", interpreter))
     process.until(lambda: process.events("leader"))
     with Client(cluster.path, PATIENCE_S) as client:
         writes = 0
-        while client.statuses()[1]["flash"]["erases"] < 3:
+        while not client.statuses()[1]["flash"]["snapshot"]:
             for _ in range(20):
                 client.put("k", bytes(600))
                 writes += 1
@@ -303,7 +303,8 @@ def test_a_reset_starts_main_anew_in_the_same_process(
     # given a project whose main.py binds a port, resets and leaves it to the reset to close it
     shutil.copytree(PROJECT / "host_tools" / "virtual", tmp_path / "host_tools" / "virtual")
     (tmp_path / "host_tools" / "__init__.py").touch()
-    shutil.copytree(FIRMWARE / "raft", tmp_path / "firmware" / "raft")
+    for package in "raft", "board":
+        shutil.copytree(FIRMWARE / package, tmp_path / "firmware" / package)
     (tmp_path / "firmware" / "main.py").write_text(RESETTING_MAIN)
     (tmp_path / "port").write_text(str(cluster.nodes[1].port))
     (tmp_path / "starts").touch()
