@@ -14,6 +14,7 @@ from host_tools.dry_run import stock
 from host_tools.dry_run.app_code import AppCode, Place, callers, definition_of, path_of
 from host_tools.dry_run.findings import Findings
 from host_tools.dry_run.loads import Loads
+from host_tools.dry_run.names import is_hardware
 from host_tools.dry_run.surroundings import Surroundings
 from host_tools.dry_run.values import is_of_firmware
 from host_tools.simulation.boot import Boot
@@ -168,18 +169,20 @@ class Recorder:
         return perform
 
     def _check_measure(self, measure: object) -> None:
+        """Only a warning, since a board without a sensor may give no sample on purpose."""
         place = definition_of(measure)
         for function in self._code.nodes.get(place.path, ()) if place else ():
             if place and getattr(function, "name", "") == getattr(measure, "__name__", None):
-                nodes = [*ast.walk(function)]
-                has_result = any(isinstance(one, ast.Return) and one.value for one in nodes)
-                if getattr(function, "lineno", 0) == place.line and not has_result:
-                    if "report" not in map(last_name, nodes):
-                        self._findings.add(place, NO_RESULT, True)
+                if getattr(function, "lineno", 0) == place.line and _drops_its_result(function):
+                    self._findings.add(place, NO_RESULT, False)
 
     async def _measure(self, measure: Callable[[], Any], place: Place) -> object:
         try:
             sample = measure()
+            if sample is None and is_hardware(getattr(measure, "__self__", None)):
+                self._findings.add(
+                    place, f"{measure.__name__}() returns no value to measure", False
+                )
             return await sample if hasattr(sample, "send") else sample
         except Exception as e:
             self._findings.add_error(e, place)
@@ -192,6 +195,16 @@ class Recorder:
             is_plain = type(value) in stock.PLAIN or callable(value) or is_of_firmware(value)
             self._findings.add(next(callers(), place), text, is_plain and not is_made_up)
         report(value)
+
+
+def _drops_its_result(function: ast.AST) -> bool:
+    """Whether it works something out, and then neither returns, reports nor raises."""
+    nodes = [*ast.walk(function)]
+    results = [one.value for one in nodes if isinstance(one, ast.Return) and one.value]
+    calls = {last_name(one.func) for one in nodes if isinstance(one, ast.Call)} - {"print"}
+    if "report" in calls or any(isinstance(one, ast.Raise) for one in nodes):
+        return False
+    return bool(calls) and all(getattr(one, "value", one) is None for one in results)
 
 
 def _plain(value: object) -> object:

@@ -37,7 +37,7 @@ class Slips:
     def __iter__(self) -> Iterator[tuple[Place, Slip]]:
         for node in self._reachable(self._code.trees[self._path]):
             found = [(node, self._of_node(node))]
-            for operand, use in _uses(node):
+            for operand, use in () if found[0][1] else _uses(node, self._objects):
                 if not (use == NUMBER and self._objects.has_run(node)):  # Then it has worked.
                     found.append((operand, self._of_operand(operand, use)))
             yield from ((Place(self._path, at.lineno), slip) for at, slip in found if slip)
@@ -76,7 +76,8 @@ class Slips:
                     return self._of_assignment(target, value)
             case ast.Expr(value) if self._is_decorator(value):
                 is_lost = any(map(self._is_unused, self._code.following(node)[:1]))
-                return Slip("this decorator does nothing without `@`", is_lost)
+                is_bare = not isinstance(value, ast.Call)
+                return Slip("this decorator does nothing without `@`", is_lost or is_bare)
             case ast.Expr(ast.Call(function) as call) if not objects.has_run(call):
                 module = getattr(objects.at(getattr(function, "value", call)), "__name__", "")
                 is_sleep = module == "asyncio" and last_name(function).startswith("sleep")
@@ -135,7 +136,8 @@ class Slips:
         is_alias = len(bound) == 1 and objects.method(bound[0][1])
         # An app may test a callback that is optional, or print a function.
         is_optional = use == TEXT or use == TRUTH and (bound or isinstance(node, ast.Attribute))
-        if is_alias or inspect.isroutine(value) and not is_optional:
+        is_named = isinstance(node, ast.Name | ast.Attribute)
+        if is_alias or inspect.isroutine(value) and is_named and not is_optional:
             return Slip(uncalled)
         reader = _reader_of(value)
         if not reader or use == DROPPED or use in vars(type(value)) and not is_hardware(value):
@@ -155,7 +157,7 @@ def _reader_of(value: object) -> str:
     return ""
 
 
-def _uses(node: ast.AST) -> Iterator[tuple[ast.expr, str]]:
+def _uses(node: ast.AST, objects: Objects) -> Iterator[tuple[ast.expr, str]]:
     """The operands that this node needs as plain values."""
     match node:
         case ast.If(test) | ast.While(test) | ast.IfExp(test) | ast.UnaryOp(ast.Not(), test):
@@ -166,16 +168,34 @@ def _uses(node: ast.AST) -> Iterator[tuple[ast.expr, str]]:
                     yield from ((one, NUMBER), (other, NUMBER))
                 elif isinstance(other, ast.Constant) and not isinstance(op, ast.In | ast.NotIn):
                     yield one, TRUTH if other.value is None else EQUALITY
+                elif isinstance(op, ast.Eq | ast.NotEq):
+                    pairs = (one, other), (other, one)
+                    yield from ((a, EQUALITY) for a, b in pairs if _is_number(b, objects))
         case ast.BinOp(left, op, right):
             yield from ((left, NUMBER), (right, TEXT if isinstance(op, ast.Mod) else NUMBER))
         case ast.AugAssign(_, _, value):
             yield value, NUMBER
         case ast.FormattedValue(value):
             yield value, TEXT
+        case ast.Call(ast.Name("any" | "all"), [ast.GeneratorExp(test) | ast.ListComp(test)]):
+            yield from ((one, TRUTH) for one in _conditions(test))
+        case ast.keyword("proof", ast.Lambda(_, test)):
+            yield from ((one, TRUTH) for one in _conditions(test))
         case ast.Call(function, arguments, []) if last_name(function) in USES_OF_ARGUMENTS:
-            yield from ((one, USES_OF_ARGUMENTS[last_name(function)]) for one in arguments)
+            use = USES_OF_ARGUMENTS[last_name(function)]
+            for argument in arguments:
+                parts = _conditions(argument) if use == TRUTH else [argument]
+                yield from ((one, use) for one in parts)
+        case ast.Expr(ast.IfExp(_, first, second)):
+            yield from ((one, DROPPED) for one in (first, second) if isinstance(one, ast.Attribute))
+        case ast.Expr(ast.ListComp(ast.Attribute() as value)):
+            yield value, DROPPED
         case ast.Expr(ast.Attribute() | ast.Name() as value):
             yield value, DROPPED
+
+
+def _is_number(node: ast.expr, objects: Objects) -> bool:
+    return isinstance(node, ast.Constant) or type(objects.at(node)) in (bool, int, float)
 
 
 def _conditions(test: ast.expr) -> list[ast.expr]:

@@ -38,12 +38,11 @@ class Reliance(IntEnum):
     SILENCE = 2
 
 
-# By the stem of the file that has imitated a call at the app's start
-RELIANCE_BY_FILE = dict.fromkeys(("pins", "drivers", "time_module", "system"), Reliance.INPUTS)
-RELIANCE_BY_FILE |= dict.fromkeys(
-    ("buses", "clocks", "esp32_module", "machine_module", "network_module", "os_module"),
-    Reliance.SILENCE,
-)
+# At the app's start, a value from one of these imitations is an input. A value from any other
+# imitation of hardware may be one that only the real board has.
+OF_INPUTS = "pins", "drivers", "time_module", "system"
+HARDWARE = PACKAGE / "virtual" / "hardware"
+WRAPPERS = "board/app/app_*.py"  # The firmware puts these between an app and the hardware.
 
 
 class Surroundings:
@@ -117,10 +116,14 @@ class Surroundings:
         """The app relies on each value that an imitation or a fake returns to it."""
         if event == "return" and frame.f_back and path_of(frame.f_back) and result is not None:
             file = Path(frame.f_code.co_filename)
-            if any(map(file.is_relative_to, self._boot.importer.fakes)):
+            if file.match(WRAPPERS) or any(map(file.is_relative_to, self._boot.importer.fakes)):
                 self.rely_on(Reliance.SILENCE)
-            elif file.is_relative_to(PACKAGE) and frame.f_locals.get("same") is not result:
-                self.rely_on(RELIANCE_BY_FILE.get(file.stem, Reliance.NONE))  # `const` is exempt.
+            elif not file.is_relative_to(PACKAGE) or frame.f_locals.get("same") is result:
+                pass  # `const` returns its argument.
+            elif file.stem in OF_INPUTS:
+                self.rely_on(Reliance.INPUTS)
+            elif file.is_relative_to(HARDWARE):
+                self.rely_on(Reliance.SILENCE)
 
     def _imitate_readings(self, boot: Boot, firmware: Any) -> None:
         """Another board may have the sensor, so readings get their values from here."""

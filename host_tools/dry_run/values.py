@@ -57,7 +57,8 @@ class Values:
 
     def operation_at(self, place: Place, frame: FrameType | None = None) -> Operation:
         """That line has evaluated some operand last, so it is at the operation that takes it."""
-        statements = self._code.around(place)[-1:]
+        around = self._code.around(place)
+        statements = [one for one in around if one is around[-1] or not hasattr(one, "body")]
         own = {node for one in statements for node in _expressions(one)}
         last = next((node for node in reversed(self.latest) if node in own), None)
         node = last and self._code.parents[last]
@@ -83,7 +84,7 @@ class Values:
                 return self._operation("For", value)
             case ast.Attribute(value) | ast.Await(value):
                 return self._operation(type(node).__name__, value)
-            case ast.withitem(value) if isinstance(statements[0], ast.With):
+            case ast.withitem(value) if isinstance(self._code.parents[node], ast.With):
                 return self._operation("With", value)
         return Operation("", [])
 

@@ -9,6 +9,7 @@ from tests.support import projects
 
 OPTIONS = {"pin": 26, "pins": [16, 17, 18]}
 CLOCK = '[clock]\ntimezone = "Europe/Berlin"\n'
+BATCH = 64  # apps in one process, whose memory is limited for the boards of one cluster
 FIRST_LINE = projects.HEAD.count("\n") + 1
 
 
@@ -23,7 +24,9 @@ def outcomes(folder, apps, **files):
         members[text] = Member(
             id, "auto", 7100, 7200, f"02:00:00:00:00:{id:02x}", "esp32_generic", app=app
         )
-    found = dry_run.run(config, members.values())
+    found, everyone = {}, [*members.values()]
+    for first in range(0, len(everyone), BATCH):
+        found |= dry_run.run(config, everyone[first : first + BATCH])
     return {text: found[member] for text, member in members.items()}
 
 

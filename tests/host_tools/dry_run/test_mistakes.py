@@ -21,6 +21,9 @@ async def water(number):
 """
 # The comment `# here` marks the line that has to be named.
 MISTAKES = {
+    daily("if button.value == DOWN: relay.on()  # here", f"{BUTTON}\nDOWN = 0"): "without `()`",
+    daily("relay.value(run_s.value and button.value)  # here", BUTTON): "without `()`",
+    daily("print('hot: ' + 30); await run.sleep(3)  # here"): "TypeError",
     'node.output(26, "a")\nnode.schedule("a", every_s=60, ttl_s=5)  # here': "ttl_s",
     'node.output(26, "a")\n@node.exclusive("a", ttl_s=5)  # here\nasync def a(n): pass': "ttl_s",
     'node.output(26, "a", max_on=90)  # here': "max_on",
@@ -68,7 +71,6 @@ MISTAKES = {
     daily("uart.read()\nrelay.of()  # here", UART): "did you mean `off`",
     'node.schedule("a", at="6:00")  # here\nasync def a(run): pass': "without `@`",
     "node.task  # here\nasync def a(): pass": "without `@`",
-    'def measure():  # here\n    1 + 1\nnode.reading("air", measure=measure)': "without `return`",
     "import ssl\nssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)\nnode.dictt  # here": "`dict`",
 }
 WARNINGS = {
@@ -100,12 +102,18 @@ WARNINGS = {
     daily(RARE + "(lambda: relay.of())()  # here", "for relay in [relay]: pass"): "`of`",
     daily("print(f'{run_s} s')  # here"): "write `run_s.value`",
     "machine.PWM(machine.Pin(5)).freq(50)\nled = machine.Pin(2)\nled.state = 1  # here": "be set",
+    'import network\npin = {"home": 1}[network.WLAN().config("ssid")]  # here': "only its sources",
+    daily("await run_s.set(air.value / 7); await run.sleep(1)  # here", AIR): "ValueError",
+    daily(RARE + "stop()", "z = [relay]\ndef stop():\n for v in z: v.off  # here"): "without `()`",
+    daily(RARE + "z['a'].value = 1  # here", "z = {'a': relay}"): "replaces the method",
+    "import dht\nnode.reading('t', measure=dht.DHT22(machine.Pin(4)).measure)  # here": "no value",
+    "def get():  # here\n    time.time()\nnode.reading('t', measure=get)": "without `return`",
     "async def blink(): pass  # here": "nothing starts blink()",
     "import driver\ndriver.divide()  # here": "ZeroDivisionError",
     daily('print(node.dict("a")["stored"])  # here'): "water() raised KeyError",
     daily('await run.sleep(node.dict("a").local("stored"))  # here'): "water() raised",
 }
-TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 99 else ds18x20.DS18X20(None)"
+TWO_KINDS = "probe = dht.DHT22(machine.Pin(4)) if node.id < 250 else ds18x20.DS18X20(None)"
 SOUND = [
     TIMED % 90,
     daily("relay.on()\nawait run.sleep(run_s.value)"),
@@ -120,8 +128,14 @@ SOUND = [
     daily("machine.mem32[0x3FF480D4] = 0\nprint(machine.mem8[0])"),
     daily("if enabled and enabled == True: relay.on()", "enabled = node.setting('on', True)"),
     daily("if done: done()", "done = relay.off if node.id else None"),
-    daily("if node.id == 99: probe.convert_temp()", f"import dht, ds18x20\n{TWO_KINDS}"),
+    daily("if node.id == 250: probe.convert_temp()", f"import dht, ds18x20\n{TWO_KINDS}"),
     daily("pass", f"import {', '.join(sorted(BUILT_IN))}, umqtt.robust, ussl, urequests"),
+    daily("pass", "def none(): print('no sensor')\nnode.reading('t', measure=none)"),
+    daily(
+        "edge(button)\n" + RARE + "add(1)",
+        f"{BUTTON}\nedge = lambda p: p.value()\nadd = lambda p: p + 1",
+    ),
+    daily("if actions.get('a') == relay.on or actions.get('a'): pass", "actions = {'a': relay.on}"),
     daily("pass", "import espnow\nclass Link(espnow.ESPNow): pass\nLink().active(True)"),
 ]
 DRIVER = """
