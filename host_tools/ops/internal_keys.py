@@ -21,6 +21,7 @@ from host_tools.raftlib import (
 
 JOB_PREFIXES = (
     ledger.PREFIX, ledger.MEMORY_PREFIX, ledger.PLACE_PREFIX, history.PREFIX, hold_format.PREFIX,
+    ledger.AGAIN_PREFIX,
 )  # fmt: skip
 
 
@@ -38,6 +39,8 @@ def is_internal(key: bytes, value: bytes) -> bool:
         return history.is_history(value)
     if key.startswith(ledger.PLACE_PREFIX):
         return len(value) == ledger.PLACE_SIZE and bool(padded.fields_in(value, ledger.NO_PLACE))
+    if key.startswith(ledger.AGAIN_PREFIX):
+        return len(value) == ledger.AGAIN_SIZE and bool(padded.fields_in(value, (1, 0)))
     if key.startswith(ledger.MEMORY_PREFIX):
         return len(value) == ledger.MEMORY_SIZE and bool(padded.fields_in(value, ledger.NO_MEMORY))
     if key.startswith(hold_format.ON_PREFIX):

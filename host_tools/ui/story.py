@@ -70,6 +70,8 @@ class Story:
         if not (campaign := self._campaign_of(item)):
             return True
         match item.what:
+            case "vote_refused" if item.facts.get("reason") == "already_voted":
+                return item.facts["candidate"] in campaign.votes  # It has stood by then.
             case "vote_refused":
                 return campaign.has_asked
             case "voted":
@@ -109,10 +111,10 @@ class Story:
                 campaign.voters = voters if isinstance(voters, int) else campaign.voters
                 campaign.votes |= {item.node, item.facts.get("candidate", item.node)}
                 words = self._with_count(item, campaign)
-        if _is_step(item):  # A line that has waited gets the time of its cause.
-            self._shown_at = max(item.at, self._shown_at)
-            item = replace(item, at=self._shown_at)
-        return replace(item, words=words)
+        # A line that has waited gets the time of the one above it, unless the clock was set back.
+        is_held = 0 < self._shown_at - item.at < 2 * HOLD_S
+        self._shown_at = self._shown_at if is_held else item.at
+        return replace(item, at=self._shown_at, words=words)
 
     def _with_count(self, item: Item, campaign: Campaign) -> str:
         votes = f"{len(campaign.votes)} of {campaign.voters} votes"

@@ -28,6 +28,7 @@ class Proof:
         if not callable(proof):
             raise ValueError("proof is another pin or a function: %.20r" % (proof,))
         self._output, self._read, self._allowed_ms = output, proof, int(1000 * proof_s)
+        output.proof_ms = self._allowed_ms  # for raft/schedules/replay.py
         self._lacks_proof = self._is_stuck = False
         self._fault, self._jobs = "", []  # that it has reported, and to which jobs
         node.beside("proof", self._watch)

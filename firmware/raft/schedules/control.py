@@ -98,13 +98,19 @@ def with_true_ages(found: list, node: "Any") -> list:
     An age is counted in cluster time, which stands still while there is no leader. So it is true
     only if this board has been in touch with the cluster ever since.
     """
-    copy = node.cache if IS_CLIENT else node
-    known_s = (node.events.uptime() - copy.outage_at) // 1000 + 1 if copy else -1
     for run in found:
         age_s = run["min_age_s"] = run["age_s"]
-        if age_s is not None and age_s > known_s:
+        if age_s is not None and age_s > _steady_s(node) + 1:
             run["age_s"] = None
     return found
+
+
+def _steady_s(node: "Any") -> int:
+    """A client without a local copy notices only its own start, unless it sleeps."""
+    if not IS_CLIENT:
+        return node.steady_s
+    since_ms = node.cache.outage_at if node.cache else 0
+    return ALL_DONE_S if node.sleeps else (node.events.uptime() - since_ms) // 1000
 
 
 def _text(padded: bytes) -> str:

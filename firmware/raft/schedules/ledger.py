@@ -5,6 +5,7 @@
 - `_last/NAME` is the *memory* of a schedule by the time of day.
 - `_step/NAME` is the place of a run that can be resumed (resume.py): the list [1, run number, step
   number, trail, the progress at the step's end in ms, the step's length in ms].
+- `_again/NAME` is the list [1, run number] of the latest run that was taken over (replay.py).
 """
 
 from raft.values.padded import fields_in, padded
@@ -12,6 +13,7 @@ from raft.values.padded import fields_in, padded
 PREFIX, SIZE = b"_jobs/", 96
 MEMORY_PREFIX, MEMORY_SIZE = b"_last/", 60
 PLACE_PREFIX, PLACE_SIZE = b"_step/", 64
+AGAIN_PREFIX, AGAIN_SIZE = b"_again/", 16
 
 BLANK = 1, 0, 0, "new", 0, 0, 0, 0, 0, 0, 0, 0, "", 0
 NO_PLACE = 1, 0, 0, 0, 0, 0

@@ -8,9 +8,9 @@ leads.py says in which order the outputs go on again.
 """
 
 from raft.schedules.leads import CHANGED, Leads
-from raft.schedules.ledger import ALL_DONE_S, NO_PLACE, PLACE_PREFIX
+from raft.schedules.ledger import AGAIN_PREFIX, AGAIN_SIZE, ALL_DONE_S, NO_PLACE, PLACE_PREFIX
 from raft.schedules.run import REPLAYING, RUNNING
-from raft.values.padded import fields_in
+from raft.values.padded import fields_in, padded
 
 OUTSIDE = "a resumed run waits outside run.sleep()"
 OVERLAP = "its sleeps overlap"
@@ -25,7 +25,15 @@ async def replay_of(run) -> "Replay":
         place = NO_PLACE  # before the first step
     if run.slept_ms - place[4] > 1000 * run.taking.ttl_s:
         run.cut(OVERLAP if run.done_s >= ALL_DONE_S else "its place wasn't recorded")
-    return Replay(run, place)
+    replay = Replay(run, place)
+    replay.is_first = await _note_takeover(run)
+    return replay
+
+
+async def _note_takeover(run) -> bool:
+    """Returns whether it is certainly the run's first."""
+    key, mark = AGAIN_PREFIX + run.job.key, padded((1, run.number), AGAIN_SIZE)
+    return await run.job.stored(key, False) != mark and await run.job.try_put(key, mark)
 
 
 class Replay:
@@ -35,7 +43,8 @@ class Replay:
     _last_mask = _stuck_polls = 0
     _unserved = 0  # the outputs that no board is known to have switched on for their present step
     _is_marked = False  # whether the present step has repeat=True
-    _has_new_output = False  # whether one was switched on after the latest step
+    _has_begun = False  # whether some board is known to have come as far as the function is now
+    is_first = False  # takeover of this run
 
     def __init__(self, run, place) -> None:
         self._run = run
@@ -46,9 +55,9 @@ class Replay:
     def start_step(self, length_ms: int, repeat) -> tuple:
         """Returns the step's length, and what is left of it."""
         run, self._stuck_polls, self._is_marked = self._run, 0, bool(repeat)
-        self._has_new_output = False
         if run.step == self._step:
             length_ms = min(length_ms, self._length_ms)
+            self._has_begun = self._is_proved()
         left_ms = length_ms - self._skip(length_ms) if run.state == REPLAYING else length_ms
         if run.step >= self._step and repeat:
             left_ms, self._unserved = length_ms, 0
@@ -60,6 +69,8 @@ class Replay:
             run.cut(self._leads.obstacle())
         if left_ms:
             run.end_replay()
+        if left_ms or length_ms and run.step != self._step:
+            self._has_begun = left_ms > 0
         return length_ms, left_ms
 
     def _skip(self, ms: int) -> int:
@@ -97,9 +108,18 @@ class Replay:
                 self._unserved |= mask & ~self._last_mask
             self._last_mask = mask
 
+    def _is_proved(self) -> bool:
+        """Whether the recorded step has lasted so long that a missing proof would have ended it."""
+        lasted_ms = self._length_ms + self._skip_ms - 1000 * self._run.taking.ttl_s
+        needed = [getattr(output, "proof_ms", 0) for output in self._run.job.owned()]
+        return not any([ms and ms + 1000 > lasted_ms for ms in needed])
+
     def is_complete(self) -> bool:
-        """For a function that has returned: whether all that was skipped is known to have begun."""
-        return 0 < self._step <= self._run.step and not (self._unserved or self._has_new_output)
+        """For a function that has returned: whether only the end of a step was skipped.
+
+        Each takeover may skip `ttl_s`, so several could skip most of a short run.
+        """
+        return self._has_begun and self.is_first
 
     def finish(self) -> bool:
         """Returns `is_complete`. The booking beyond the function's end is no part of the run."""
@@ -109,7 +129,7 @@ class Replay:
 
     def defers(self, output) -> bool:
         """The function switches that output on."""
-        self._has_new_output = True
+        self._has_begun = False
         return self.holds_back(output)
 
     def holds_back(self, output) -> bool:

@@ -6,7 +6,7 @@
                                                 it is too late by then         ENDED    cut
     REPLAYING  its sleeps return at once, and   it is at the recorded place    RUNNING
                its outputs stay off (replay.py) it comes to another place      ENDED    cut
-                                                it returns; each step began    ENDED    done
+                                                it returns in a begun step     ENDED    done
                                                 it returns otherwise           ENDED    cut
     RUNNING    its outputs may be on            the function returns           ENDED    done
                                                 the same, after a `shortfall`  ENDED    cut

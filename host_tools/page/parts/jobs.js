@@ -122,7 +122,7 @@ function nextRun(state, dueS) {
 /** @param {any} run */
 function runItem(run) {
   const ms = run.utc ? 1000 * run.utc : Date.now() - 1000 * (run.age_s ?? NaN);
-  const bound = typeof run.min_age_s === "number" ? `At least ${duration(run.min_age_s)} ago` : "";
+  const bound = run.min_age_s > 0 ? `At least ${duration(run.min_age_s)} ago` : "";
   const when = Number.isNaN(ms) ? bound || "Time unknown" : capitalized(moment(ms));
   const what = [
     run.count > 1 ? `${run.count} runs missed` : RESULTS[run.result] ?? run.result,

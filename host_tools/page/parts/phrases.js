@@ -4,9 +4,9 @@ import { capitalized } from "./words.js";
 
 /** @type {[RegExp, string][]} Reasons of runs and refusals. An app's own reason stays as it is. */
 const REASONS = [
-  [/^it was resumed at (\d+) s$/, "another board took it over after $1 s"],
+  [/^it was resumed at \d+ s$/, "it went on after an interruption, so some seconds may be missing"],
   [/^its place wasn't recorded$/, "its board failed before it had saved how far it was"],
-  [/^nothing was left to resume$/, "its board failed, and its last step may not have run"],
+  [/^nothing was left to resume$/, "its board failed, and its end may not have run"],
   [/^a takeover has skipped a whole step$/, "its board failed, and one step may not have run"],
   [/^it came to another place when.*/, "its board failed, and the app took other steps on the next"],
   [/^(its sleeps overlap|a resumed run waits outside).*/, "its board failed, and this app can't go on with a run ($&)"],
@@ -43,8 +43,10 @@ const VERDICTS = [
 export function labelOf(name, unit = null) {
   const words = name.split(/[_\s]+/).filter(Boolean);
   const plain = (/** @type {string} */ text) => text.toLowerCase().replace("°", "");
-  if (words.length > 1 && plain(words.at(-1) ?? "") === plain(unitOf(name, unit))) words.pop();
-  return capitalized(words.join(" ")) || name;
+  const isBound = words.at(-1) === "min"; // which may be the opposite of "max"
+  if (words.length > 1 && !isBound && plain(words.at(-1) ?? "") === plain(unitOf(name, unit))) words.pop();
+  const label = words.join(" ") || name;
+  return /^.[A-Z]/.test(label) ? label : capitalized(label); // as in pH
 }
 
 /** The declared unit, or else the one that ends the name. @param {string} name @param {string?} unit */

@@ -83,7 +83,7 @@ def resumed(node, schedule, done_s, place):
         (two_steps, 15, [1, 9, 2, 32, 20000, 8000], 0, 0, "wasn't recorded"),
         (two_steps, 10, [1, 1, 2, 33, 20000, 8000], 0, 10, ""),
         (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 0, 0, ""),
-        (two_steps, 21, [1, 1, 1, 1, 12000, 12000], 0, 0, ""),
+        (two_steps, 21, [1, 1, 1, 1, 12000, 12000], 0, 0, "nothing was left"),
         (two_steps, 24, [1, 1, 2, 32, 20000, 8000], 19, 0, "max_on_s"),
         (two_steps, 24, [1, 1, 3, 32, 23000, 3000], 0, 0, "nothing was left"),
         (lambda run: run.sleep(8), 10, None, 0, 0, "nothing was left"),
@@ -99,6 +99,29 @@ def test_where_a_run_goes_on(node, schedule, function, done_s, place, max_on_s, 
     assert node.seconds_for(run.perform(function)) == seconds
     assert shortfall in run.shortfall and run.result == ("cut" if shortfall else "done")
     assert shortfall or run.seconds() in (18, 20)
+
+
+@pytest.mark.parametrize(
+    "earlier, is_full, proof_s, result",
+    [
+        (0, False, 0, "done"),
+        (1, False, 0, "cut"),
+        (0, True, 0, "cut"),
+        (0, False, 3, "done"),
+        (0, False, 5, "cut"),
+    ],
+)
+def test_a_skipped_end_counts_once_and_with_proof(
+    node, schedule, earlier, is_full, proof_s, result
+):
+    node.faults[b"_again/a"] = [FULL] * is_full
+    for _ in range(earlier + 1):
+        run = resumed(node, schedule, 14, [1, 1, 1, 1, 12000, 12000])
+    Output(run.job, run.job).proof_ms = 1000 * proof_s
+
+    node.finish(run.perform(lambda run: run.sleep(12)))
+
+    assert run.result == result
 
 
 @pytest.mark.parametrize("outputs, result", [(1, "cut"), (0, "")])

@@ -35,6 +35,8 @@ def call():
         ("on_below", "°C", "On below"),
         ("limit_c", "°C", "Limit"),
         ("plan_s", "", "Plan s"),
+        ("soak_min", "min", "Soak min"),
+        ("pH_target", None, "pH target"),
         ("s", "s", "S"),
         ("_", None, "_"),
     ],

@@ -165,7 +165,7 @@ function ofRole(state, id, changed, term, before, say) {
 }
 
 // What the nodes log for themselves (virtual/trace_records.py)
-const HOUSEKEEPING = /^(the table of|the capacity of|the time,|a client |a check of|expire )/;
+const HOUSEKEEPING = /^(the table of|the capacity of|the time,|a client |a check of|expire |(un)?lock )/;
 
 /** @param {string} text what is in an entry */
 export const isHousekeeping = (text) => HOUSEKEEPING.test(text);
