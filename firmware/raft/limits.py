@@ -14,7 +14,6 @@ SMALL_STATE_KB = 8  # unless the app leaves less: `room_kb` in the node's config
 WATCH_KB = 1 if SMALL_HEAP else 4  # of the latest changes, for watches
 LISTING_BYTES = 160 if SMALL_HEAP else 1024  # of the keys in one reply to a listing
 EXPIRY_BATCH = 4 if SMALL_HEAP else 64  # deletions that a leader proposes at a time
-OUTAGE_MS = 10000  # without a current copy; then the cluster's time may have stood still
 
 # The two buffers, which are made at the start
 

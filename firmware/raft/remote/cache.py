@@ -10,7 +10,6 @@ from raft import requests
 from raft.fsm.changes import Changes
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import KeyValue
-from raft.limits import OUTAGE_MS
 from raft.remote.connection import FIRST_WAIT_MS
 from raft.requests import ANY_EPOCH, ClusterError, NotCommitted, Unknown
 from raft.values.listing import keys_answer, keys_query
@@ -104,7 +103,7 @@ class Cache:
             await self._load()
             while self.is_current:
                 now = self._uptime() - NODE_LAG_MS
-                if self.current_at is None or now - self.current_at > OUTAGE_MS:
+                if self.current_at is None or now - self.current_at > messages.OUTAGE_MS:
                     self.outage_at = now
                 self.current_at = now
                 self.index = await self._watch(self.store, self.index)

@@ -3,7 +3,6 @@
 from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
-from raft.limits import OUTAGE_MS
 from raft.loader import unload_idle
 from raft.runtime.pacing import Pacing
 from raft.wire import messages
@@ -107,7 +106,7 @@ class Housekeeping(Pacing):
         self._greeted = self.now
         # In this order, so that the sum stays a small integer
         self._stale_ms = min(self._stale_ms, self.age_ms() - passed_ms) + passed_ms
-        if self._stale_ms > OUTAGE_MS:
+        if self._stale_ms > messages.OUTAGE_MS:
             self.steady_s = 0
 
     def stale_ms(self) -> int:
