@@ -84,7 +84,9 @@ class AppCode:
     def around(self, place: Place) -> list[ast.stmt]:
         """The statements that contain that line, from the outermost."""
         statements = (one for one in self.nodes.get(place.path, ()) if isinstance(one, ast.stmt))
-        return [one for one in statements if one.lineno <= place.line <= (one.end_lineno or 0)]
+        return [
+            one for one in statements if _first_line(one) <= place.line <= (one.end_lineno or 0)
+        ]
 
     def following(self, statement: ast.AST) -> list[ast.stmt]:
         """The rest of its block."""
@@ -96,6 +98,10 @@ class AppCode:
     def defines(self, name: str) -> bool:
         """Whether any file may bind that name."""
         return self.is_dynamic or any(names[name] or names["*"] for names in self.bound.values())
+
+
+def _first_line(statement: ast.stmt) -> int:
+    return min(one.lineno for one in (statement, *getattr(statement, "decorator_list", ())))
 
 
 def _is_module(file: Path) -> bool:

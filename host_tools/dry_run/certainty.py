@@ -72,6 +72,8 @@ class Certainty:
         if isinstance(error, AttributeError) and operation.name == "Attribute":
             return self._is_bad_attribute(error, place.path, *operation.operands[0])
         if self._is_refusal(error, below):
+            if isinstance(error, ValueError) and not operation.operands:  # An earlier argument
+                return not self._is_silent
             return self._is_real(place.path, operation, by_value=isinstance(error, ValueError))
         if isinstance(error, TypeError) and not below and _has_own_signature(operation.callee):
             return all(value is not UNKNOWN for _, value in operation.operands)

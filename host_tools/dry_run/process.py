@@ -59,7 +59,8 @@ def run(cluster: Cluster, members: Iterable[Member]) -> dict[Member, Outcome]:
 def _call_worker(request: object) -> tuple[BytesIO, str]:
     """Return its output, and why that may be incomplete."""
     command = [sys.executable, "-P", "-m", "host_tools.dry_run.worker"]
-    path = os.pathsep.join(map(os.path.abspath, sys.path))
+    # Without links, since the worker tells its own frames by their real paths
+    path = os.pathsep.join(map(os.path.realpath, sys.path))
     with tempfile.TemporaryDirectory(prefix="raft-dry-run-", ignore_cleanup_errors=True) as folder:
         # A fixed seed gives sets the same order in every run.
         own = {"PYTHONHASHSEED": "0", "PYTHONPATH": path, "TMPDIR": folder}

@@ -67,6 +67,8 @@ class Values:
         match node:
             case ast.Await(ast.Call() as call) if self.latest[call] is A_COROUTINE:
                 return self._call(place.path, call)
+            case ast.FunctionDef() | ast.AsyncFunctionDef() if isinstance(last, ast.Call):
+                return self._call(place.path, last)  # That has made the decorator which fails.
             case ast.Call():
                 return self._call(place.path, node)
             case ast.BinOp(left, op, right) | ast.Compare(left, [op], [right]):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from host_tools.folders import FIRMWARE
 from host_tools.toolchain.apps.libraries import BUILT_IN
 from tests.support.dry_runs import FIRST_LINE, daily, outcomes
 
@@ -108,6 +109,8 @@ WARNINGS = {
     daily(RARE + "z['a'].value = 1  # here", "z = {'a': relay}"): "replaces the method",
     "import dht\nnode.reading('t', measure=dht.DHT22(machine.Pin(4)).measure)  # here": "no value",
     "def get():  # here\n    time.time()\nnode.reading('t', measure=get)": "without `return`",
+    "try: at = open('at.txt').read()\nexcept OSError: at = ''\n"
+    "@node.schedule('a', at=at)  # here\nasync def water(run): pass": "only its sources",
     "async def blink(): pass  # here": "nothing starts blink()",
     "import driver\ndriver.divide()  # here": "ZeroDivisionError",
     daily('print(node.dict("a")["stored"])  # here'): "water() raised KeyError",
@@ -224,3 +227,14 @@ def test_a_package_may_import_its_parts_lazily(tmp_path):
     (package / "queue.py").write_text("class Queue: pass")
 
     assert outcomes(tmp_path, [app])[app].recording.tried == {"a"}
+
+
+def test_an_installation_behind_a_link_knows_its_own_inputs(tmp_path, monkeypatch):
+    (tmp_path / "link").symlink_to(FIRMWARE.parent)
+    (tmp_path / "project").mkdir()
+    monkeypatch.syspath_prepend(tmp_path / "link")
+    app = "node.setting('a', machine.Pin(18, machine.Pin.IN).value(), min=2)"
+
+    outcome = outcomes(tmp_path / "project", [app])[app]
+
+    assert not outcome.mistakes and "ValueError" in outcome.warnings[0]
