@@ -102,12 +102,11 @@ class Housekeeping(Pacing):
         """Ask other nodes who and where they are, if it is time to. Keeps `stale_ms` up to date."""
         passed_ms = ticks_diff(self.now, self._greeted)
         self.greeter.step(passed_ms)
-        self.steady_s += max(0, self.now // 1000 - self._greeted // 1000)
+        if self._stale_ms > messages.OUTAGE_MS:  # also at the first tick with a current copy
+            self.outage_time = self.sessions.time
         self._greeted = self.now
         # In this order, so that the sum stays a small integer
         self._stale_ms = min(self._stale_ms, self.age_ms() - passed_ms) + passed_ms
-        if self._stale_ms > messages.OUTAGE_MS:
-            self.steady_s = 0
 
     def stale_ms(self) -> int:
         """Since its copy was last known to be current. MAX_NUMBER or more: never, or 12 days ago.

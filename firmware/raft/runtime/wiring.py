@@ -76,7 +76,7 @@ class Wiring:
         # No attribute may be added once it runs: a fragmented heap has no piece for a larger dict.
         self.app_watches = False  # then `changes` stay, however short the heap is
         self._stale_ms = messages.MAX_NUMBER  # at the last tick: see `stale_ms`
-        self.steady_s = 0  # since its copy was last stale for more than OUTAGE_MS
+        self.outage_time = 0  # the cluster's, when its copy was last stale for more than OUTAGE_MS
         self.applied = self.stuck = self._checked_commit = 0
         self.changes = None  # the latest, once they are wanted
         self._watch_kb = config.get("watch_kb", WATCH_KB)

@@ -108,7 +108,7 @@ def with_true_ages(found: list, node: "Any") -> list:
 def _steady_s(node: "Any") -> int:
     """A client without a local copy notices only its own start, unless it sleeps."""
     if not IS_CLIENT:
-        return node.steady_s
+        return node.sessions.time - node.outage_time
     since_ms = node.cache.outage_at if node.cache else 0
     return ALL_DONE_S if node.sleeps else (node.events.uptime() - since_ms) // 1000
 
