@@ -88,7 +88,7 @@ def demo() -> None:
     """A leader was killed for the third time, and the next one has taken a write."""
     with on_terminal([*RAFTCTL, "demo"], ENV, lines=LINES) as (shown, _):
         camera = Camera(shown)
-        camera.until("of 3$", r"^ +\d down", r"^ +\d leader", r"took a write.*\s*\Z")
+        camera.until("of 3$", r"^ +\d down", r"^ +\d leader", r"took a write.*\n\n.*q quits")
         camera.take("demo", "make demo")
         shown.type(b"q")
         end = camera.until("lost: 0")

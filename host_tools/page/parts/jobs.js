@@ -34,7 +34,7 @@ export class JobCard {
     this.next = element("p", "next");
     this.problem = element("p", "bad");
     this.run = button("Run now", () => change("run", "A run is requested"), "main");
-    this.stop = button("Stop", () => change("stop", this.isRunning ? "The run is ending" : "It doesn't run now"), "main");
+    this.stop = button("Stop", () => change("stop", this.isRunning ? "The run is stopped" : "It doesn't run now"), "main");
     this.unpause = button("End the pause", () => change("unpause", "The pause is over"));
     const length = element("select", "", ...PAUSES.map(([text, value]) => new Option(text, value)));
     length.setAttribute("aria-label", `How long to pause ${labelOf(name)}`);

@@ -101,7 +101,7 @@ class Owner:
 
         def is_committed() -> bool:
             outcome = self.browser.one(".job .outcome").text
-            is_stopped = outcome in ("The run is ending.", "It doesn't run now.")
+            is_stopped = outcome in ("The run is stopped.", "It doesn't run now.")
             if not is_stopped and "Sending" not in outcome:
                 self.browser.press("Stop")
             return is_stopped
