@@ -9,11 +9,16 @@ KEPT_OUT = ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "PORT", "NODE", "BOARD", "FIRMWA
 INSTALLED = "bin/python", "runtime", "quick", "dev", "proof", "firmware"
 
 
-def make_in(folder):
-    """The command for that folder. It uses the environment of these tests, and installs nothing.
+def _command(venv):
+    """It uses that environment, and installs nothing into it."""
+    old_files = [f"--old-file={venv}/{name}" for name in INSTALLED]
+    return ["make", f"--file={PROJECT / 'Makefile'}", f"VENV={venv}", *old_files]
 
-    The folder gets a link to that environment, because make can't take a path with spaces.
-    """
+
+MAKE = _command(sys.prefix)  # for scripts, in a checkout whose path has no spaces
+
+
+def make_in(folder):
+    """The command for that folder. make can't take a path with spaces, so that gets a link."""
     (folder / ".venv").symlink_to(sys.prefix)
-    old_files = [f"--old-file=.venv/{name}" for name in INSTALLED]
-    return ["make", f"--file={PROJECT / 'Makefile'}", *old_files]
+    return _command(".venv")
