@@ -11,7 +11,7 @@ import inspect
 from collections.abc import Container, Iterator
 from itertools import islice
 from pathlib import Path
-from types import TracebackType
+from types import ModuleType, TracebackType
 
 from host_tools.dry_run import stock
 from host_tools.dry_run.app_code import AppCode, Place, definition_of, is_library, path_of
@@ -158,7 +158,9 @@ class Certainty:
 
     def is_made_up(self, path: str, node: ast.AST | None, value: object, by_value: bool) -> bool:
         """Whether a real board may have another type there, or, if `by_value`, another value."""
-        if value is UNKNOWN:
+        owner = self._values.latest.get(node.value) if isinstance(node, ast.Attribute) else None
+        is_stock = isinstance(owner, ModuleType) and stock.module_of(owner.__name__)
+        if value is UNKNOWN or is_stock and by_value:  # Such a module's data are CPython's here.
             return True
         if not self._around.reliance or type(value) not in stock.PLAIN or self.is_fixed(path, node):
             return False

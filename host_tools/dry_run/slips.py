@@ -32,7 +32,10 @@ class Slip(NamedTuple):
 class Slips:
     def __init__(self, code: AppCode, names: Names, objects: Objects, path: str) -> None:
         self._code, self._names, self._objects, self._path = code, names, objects, path
-        self._texts = {one.value for one in code.everything if isinstance(one, ast.Constant)}
+        # The app may ask for these first, by `hasattr` or within a `try`.
+        self._probed = {one.value for one in code.everything if isinstance(one, ast.Constant)}
+        guarded = (node for one in filter(is_guard, code.everything) for node in ast.walk(one))
+        self._probed |= {node.attr for node in guarded if isinstance(node, ast.Attribute)}
 
     def __iter__(self) -> Iterator[tuple[Place, Slip]]:
         for node in self._reachable(self._code.trees[self._path]):
@@ -105,7 +108,7 @@ class Slips:
 
     def _of_attribute(self, owner: ast.expr, name: str) -> Slip | None:
         value, text = self._objects.at(owner), f"`{ast.unparse(owner)}` has no attribute `{name}`"
-        if name in self._texts or not self._names.lacks(value, name):  # `hasattr` may guard it.
+        if name in self._probed or not self._names.lacks(value, name):
             return None
         if self._objects.is_settled(owner):  # A portable driver names other ports' constants.
             return Slip(text, not (isinstance(value, type) and is_hardware(value)))

@@ -111,6 +111,7 @@ WARNINGS = {
     "def get():  # here\n    time.time()\nnode.reading('t', measure=get)": "without `return`",
     "try: at = open('at.txt').read()\nexcept OSError: at = ''\n"
     "@node.schedule('a', at=at)  # here\nasync def water(run): pass": "only its sources",
+    "import errno\nerrno.errorcode[0]  # here": "KeyError",
     "async def blink(): pass  # here": "nothing starts blink()",
     "import driver\ndriver.divide()  # here": "ZeroDivisionError",
     daily('print(node.dict("a")["stored"])  # here'): "water() raised KeyError",
@@ -139,6 +140,7 @@ SOUND = [
         f"{BUTTON}\nedge = lambda p: p.value()\nadd = lambda p: p + 1",
     ),
     daily("if actions.get('a') == relay.on or actions.get('a'): pass", "actions = {'a': relay.on}"),
+    daily("if has: time.clock()", "try: has = time.clock\nexcept AttributeError: has = None"),
     daily("pass", "import espnow\nclass Link(espnow.ESPNow): pass\nLink().active(True)"),
 ]
 DRIVER = """
