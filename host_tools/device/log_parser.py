@@ -44,8 +44,8 @@ ROUTINE_EVENTS = (
     "candidate", "restored", "wifi_up", "wifi_down", "alone", "failure", "lock_failed", "reclaimed",
     "voted", "vote_refused", "no_winner",
 )  # fmt: skip
-# Colours, moves of the cursor, the bell and the backspace
-TERMINAL_CODES = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|[\a\b]")
+# Colours, moves of the cursor, and the backspace
+TERMINAL_CODES = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x08")
 # An app that rewrites one line, as in a countdown, ends it with a carriage return alone.
 LINE_END = re.compile(rb"\r*\n|\r+")
 UNPRINTABLE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")
@@ -141,7 +141,7 @@ class LogParser:
 
     def _line(self, text: str, is_boot: bool, raw: bytes, at: float) -> Item:
         facts = {"noise": "boot"} if is_boot else {}
-        if len(UNPRINTABLE.findall(text)) > MOST_UNPRINTABLE * len(text):
+        if len(UNPRINTABLE.findall(text)) - text.count("\a") > MOST_UNPRINTABLE * len(text):
             facts = {"noise": "garbage"}
             text = f"{len(raw)} bytes of noise: did the baud rate change briefly?"
         return Item(

@@ -140,7 +140,7 @@ def test_broken_utf_8_and_control_characters_do_no_harm() -> None:
     ("printed", "texts"),
     [
         (b"3\r2\r1\r\r\n", ["3", "2", "1"]),
-        (b"\x1b[2K\x1b[1G\x1b[1;31m9\x1b[0m\a\r\n", ["9"]),
+        (b"\x1b[2K\x1b[1G\x1b[1;31m9\x1b[0m\a\r\n", ["9\ufffd"]),
         (b"1\t2\r\n|\b/\b\r\n", ["1\t2", "|/"]),
         (text_of(*TRACEBACK), ["\n".join(TRACEBACK)]),
     ],
