@@ -34,7 +34,9 @@ class Slips:
         self._code, self._names, self._objects, self._path = code, names, objects, path
         # The app may ask for these first, by `hasattr` or within a `try`.
         self._probed = {one.value for one in code.everything if isinstance(one, ast.Constant)}
-        guarded = (node for one in filter(is_guard, code.everything) for node in ast.walk(one))
+        guarded = [node for one in filter(is_guard, code.everything) for node in ast.walk(one)]
+        tried = (line for one in code.everything if isinstance(one, ast.Try) for line in one.body)
+        guarded += [line.value for line in tried if isinstance(line, ast.Expr)]
         self._probed |= {node.attr for node in guarded if isinstance(node, ast.Attribute)}
 
     def __iter__(self) -> Iterator[tuple[Place, Slip]]:

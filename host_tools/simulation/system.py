@@ -95,7 +95,7 @@ def _micropython(boot: Boot) -> ModuleType:
     def kbd_intr(character: int) -> None:
         boot.is_interruptible = character >= 0
 
-    decorators = dict.fromkeys(("const", "native", "viper"), lambda same: same)
+    decorators = dict.fromkeys(("bytecode", "const", "native", "viper"), lambda same: same)
     return module(
         "micropython", kbd_intr=kbd_intr, schedule=boot.chip.defer,
         alloc_emergency_exception_buf=lambda size: None, **decorators,

@@ -135,6 +135,7 @@ def _add_micropython(schedule) -> None:
         const=_unchanged,
         native=_unchanged,
         viper=_unchanged,
+        bytecode=_unchanged,
         schedule=schedule,
         alloc_emergency_exception_buf=lambda size: None,
     )

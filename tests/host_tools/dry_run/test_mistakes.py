@@ -141,6 +141,8 @@ SOUND = [
     ),
     daily("if actions.get('a') == relay.on or actions.get('a'): pass", "actions = {'a': relay.on}"),
     daily("if has: time.clock()", "try: has = time.clock\nexcept AttributeError: has = None"),
+    daily(RARE + "\n try: machine.PinBase\n except: pass"),
+    daily("same()", "import micropython\n@micropython.bytecode\ndef same(): pass"),
     daily("pass", "import espnow\nclass Link(espnow.ESPNow): pass\nLink().active(True)"),
 ]
 DRIVER = """
