@@ -42,6 +42,7 @@ class Findings:
         self.sources = sources
         self.reports_doubts = True  # False while the inputs are at the ends of their ranges
         self.has_stopped = False  # whether nothing more can be seen of the app
+        self._has_exited = False  # The app may have found that the rest isn't for this board.
         self._boot, self._code, self._around = boot, code, around
         self._names, self._values = Names(code), Values(code, boot.importer)
         self.certainty = Certainty(code, self._names, self._values, around, boot, sources.ran)
@@ -91,6 +92,7 @@ class Findings:
         places = places or [place or self._place_of(error)]
         is_start = not hasattr(self._boot.node, "local") and not self._boot.is_in_thread
         self.has_stopped |= is_start and not self._boot.chip.is_in_callback
+        self._has_exited |= isinstance(error, SystemExit)
         if (stack or not is_made_up) and self.certainty.is_mistake(error):
             self.add_mistake(places[-1], _summary(error))
             return True
@@ -117,7 +119,7 @@ class Findings:
                 objects = Objects(self._code, self._values, path, runs)
                 for place, slip in Slips(self._code, self._names, objects, path):
                     if slip.is_certain or path in self._code.own:
-                        self.add(place, *slip)
+                        self.add(place, slip.text, slip.is_certain and not self._has_exited)
 
     def _place_of(self, error: BaseException) -> Place:
         """The firmware has raised it, mostly while it called one of the app's functions."""

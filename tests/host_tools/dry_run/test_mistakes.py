@@ -242,3 +242,11 @@ def test_an_installation_behind_a_link_knows_its_own_inputs(tmp_path, monkeypatc
     outcome = outcomes(tmp_path / "project", [app])[app]
 
     assert not outcome.mistakes and "ValueError" in outcome.warnings[0]
+
+
+def test_what_follows_the_apps_own_exit_gets_only_a_warning(tmp_path):
+    app = "if not hasattr(time, 'clock'): raise SystemExit\ntime.process_clock()"
+
+    outcome = outcomes(tmp_path, [app])[app]
+
+    assert not outcome.mistakes and any("process_clock" in one for one in outcome.warnings)
