@@ -22,6 +22,7 @@ POLL_MS = 20
 FIND_MS = 300
 RETRY_MS = 1000
 FULL_MS = 30000  # before keys that didn't fit are read again
+OUTAGE_MS = 10000  # as for a node (runtime/housekeeping.py)
 HISTORY_BYTES = 1024
 
 
@@ -103,7 +104,7 @@ class Cache:
             await self._load()
             while self.is_current:
                 now = self._uptime() - NODE_LAG_MS
-                if self.current_at is None or now - self.current_at > messages.OUTAGE_MS:
+                if self.current_at is None or now - self.current_at > OUTAGE_MS:
                     self.outage_at = now
                 self.current_at = now
                 self.index = await self._watch(self.store, self.index)

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from typing import Callable
 
 STUCK_MS = 2000  # and an election timeout: a period of `Node.stuck`
+OUTAGE_MS = 10000  # without a current copy; then the cluster's time may have stood still
 HURRIED_SLICES = 4  # of a snapshot, at each tick while commands wait for its end
 MAX_PACE_SLICES = 16  # that a large heap writes in a row, within a quarter of a heartbeat
 
@@ -102,7 +103,7 @@ class Housekeeping(Pacing):
         """Ask other nodes who and where they are, if it is time to. Keeps `stale_ms` up to date."""
         passed_ms = ticks_diff(self.now, self._greeted)
         self.greeter.step(passed_ms)
-        if self._stale_ms > messages.OUTAGE_MS:  # also at the first tick with a current copy
+        if self._stale_ms > OUTAGE_MS:  # also at the first tick with a current copy
             self.outage_time = self.sessions.time
         self._greeted = self.now
         # In this order, so that the sum stays a small integer

@@ -131,7 +131,6 @@ HIDDEN = 0x80  # in the kind of a frame: see cipher.py
 ROOM = 32  # bytes by which that may make it longer
 PIECE_HEADER_BYTES = 12
 MAX_PIECE = 512  # bytes of one piece of a snapshot
-OUTAGE_MS = 10000  # without a current copy; then the cluster's time may have stood still
 
 # Kinds of frames, beside the core's messages
 WRITE = 32
