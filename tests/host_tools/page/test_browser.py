@@ -162,6 +162,6 @@ def test_controls_suit_a_phone_and_a_keyboard(browser, board):
 
     for one in browser.all("select"):
         one.send_keys(Keys.ARROW_DOWN)
-    assert owner.enter("every", "60").startswith("Committed")
+    assert owner.enter("every", "60") == "Saved."
 
     assert not any("\nmode\n" in body or "\npause\n" in body for body in board.bodies)
