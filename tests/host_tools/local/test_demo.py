@@ -8,6 +8,7 @@ import sys
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -196,6 +197,25 @@ def test_a_node_that_does_not_come_up_ends_it(tmp_path: Path) -> None:
         Demo(cluster, launcher.CPYTHON, 1, Lines()).run()
 
     assert processes_in(tmp_path) == []
+
+
+@pytest.mark.parametrize(("event", "waited_s"), [("stat", 11), ("candidate", 301)])
+def test_it_waits_while_its_nodes_report_news_and_then_blames_the_load(
+    tmp_path, monkeypatch, event, waited_s
+):
+    cluster = on_free_ports(tmp_path / "cluster.toml", 3)
+    write(cluster)
+    clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
+    monkeypatch.setattr("host_tools.local.demo.time", clock)
+    demo = Demo(cluster, launcher.CPYTHON, None, Lines())
+
+    def look():
+        clock.now += 1
+        demo._take_line(1, f"[raft] n1 0000100 {event} term={clock.now}")
+
+    monkeypatch.setattr(demo, "_look", look)
+    with demo._watcher, pytest.raises(DemoError, match=f"within {waited_s} s. .* may be too busy"):
+        demo._until(lambda: False, 10, "no leader was elected")
 
 
 def test_a_write_that_a_node_lacks_is_lost_and_one_applied_twice_is_doubled() -> None:
