@@ -12,7 +12,7 @@ from tests.product.sites import Site, site_of
 from tests.support.release import checked_out
 
 # Earlier releases run only as processes: see tests/processes/test_versions.py.
-RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"
+RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72", "1225d1aa"
 
 
 @pytest.fixture

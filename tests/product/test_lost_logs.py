@@ -16,7 +16,7 @@ MIXES = [(count, (loss,)) for count in (2, 4) for loss in LOSSES]
 MIXES += [(5, pair) for pair in combinations_with_replacement((*LOSSES, "dead"), 2)]
 
 
-@pytest.fixture(scope="module", params=["a132bb72"])
+@pytest.fixture(scope="module", params=["a132bb72", "1225d1aa"])
 def released(request, tmp_path_factory):
     return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
 

@@ -257,7 +257,7 @@ def test_a_client_board_has_the_settings_before_its_job_starts(tmp_path):
         until(pump, lambda: said(pump, "target 5"))
 
 
-@pytest.fixture(scope="module", params=["dbdb890e", "591acdcb", LAST_RELEASE])
+@pytest.fixture(scope="module", params=["dbdb890e", "591acdcb", "a132bb72", LAST_RELEASE])
 def released(tmp_path_factory, request):
     return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
 

@@ -21,7 +21,7 @@ from tests.support.interpreter.portable import LINKED, PortableFile
 
 QUICK, SLOW, ALL = "quick", "slow", "all"
 
-LAST_RELEASE = "a132bb72"  # The sample has every case with this commit in its ID.
+LAST_RELEASE = "1225d1aa"  # The sample has every case with this commit in its ID.
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"

@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 RELEASES = FIRST, *_, LAST = (
     "a351110", "9130dab", "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72",
+    "1225d1aa",
 )  # fmt: skip
 LAST_UNPACKED = "dbdb890e"  # Later releases mount an archive of their code.
 CABLE, NETWORK = "cable", "network"

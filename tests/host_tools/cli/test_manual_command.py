@@ -57,11 +57,12 @@ def test_a_former_name_shows_the_section_that_has_its_text_now():
 
 
 @pytest.mark.slow
-def test_every_page_and_section_of_version_0_6_is_still_shown(tmp_path):
-    release = checked_out(tmp_path, "a132bb72")
+@pytest.mark.parametrize(("commit", "pages"), [("a132bb72", 57), ("1225d1aa", 24)])
+def test_every_page_and_section_of_a_release_is_still_shown(tmp_path, commit, pages):
+    release = checked_out(tmp_path, commit)
     files = list(release.glob("host_tools/manual/*.md"))
 
-    assert len(files) == 57
+    assert len(files) == pages
     for file in *files, release / "README.md":
         page = file.stem.lower()
         headings = {heading for _, heading in manual.HEADING.findall(file.read_text("utf-8"))}

@@ -30,7 +30,7 @@ from tests.support.largest import largest
 from tests.support.release import checked_out
 
 # Of the commits a351110, 9130dab and 546fdb9 (version 0.1.0), 55cf48d (0.2.0), f0dcf43c (0.3.0),
-# dbdb890e (0.4.0), 591acdcb (0.5.0) and a132bb72 (0.6.0)
+# dbdb890e (0.4.0), 591acdcb (0.5.0), a132bb72 (0.6.0) and 1225d1aa (0.7.0)
 COMMANDS = {
     "add": "--board --client-port --cluster --host --learner --mac --port --priority --timeout --voter --wait",
     "boards": "--json --port",
@@ -114,8 +114,8 @@ METHODS_FOR_APPS = {
 }
 # Of host_tools.testing: methods with their parameters, and attributes
 TESTING = {
-    "Project": "__init__(path,seed,check,date) cut_router() delete(key) driving(pin,level) get(key,default) health() jump(seconds,minutes,hours,days) jump_to_run(name,seconds) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) runs(name) set(key,value,ttl_s) wait_for(condition,seconds)",
-    "Board": "cut_link() cut_power() fail_sensors() pin(number) restart() restore_link() restore_power() restore_sensors() set_input(pin,level) set_reading(pin,name,value) stall(seconds)",
+    "Project": "__init__(path,seed,check,date) cut_router() delete(key) driving(pin,level) fail_sample(name) fast_forward(seconds,minutes,hours) get(key,default) health() jump(seconds,minutes,hours,days) jump_to_run(name,seconds) overlap(pin,level) partition(apart) restore_router() run(seconds,minutes,hours) runs(name) set(key,value,ttl_s) set_sample(name,value) wait_for(condition,seconds)",
+    "Board": "cut_link() cut_power() fail_sample(name) fail_sensors() pin(number) restart() restore_link() restore_power() restore_sensors() set_input(pin,level) set_reading(pin,name,value) set_sample(name,value) stall(seconds)",
     "Finding": "__init__(type,subject,message,ms,timeline,detail)",
     "Run": "__init__(name,number,date,result,boards,seconds)",
 }
@@ -123,7 +123,7 @@ PROJECT_ATTRIBUTES = "boards date findings has_router leader now"
 BOARD_ATTRIBUTES = "circuit has_link has_power id lines outputs"
 SIMULATE_KEYS = "faults findings seconds seeds undriven"
 EXIT_CODES = {"NEGATIVE": 1, "NOT_POSSIBLE": 2, "NOT_COMMITTED": 3, "UNKNOWN": 4}
-EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan no_sample old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating wifi_down wifi_up wiped"
+EVENTS = "address alarm alone blamed blocked board boot candidate channel clock_doubted clock_refused clock_set clock_withheld crash damage failure flash_fault follower foreign forgiven found gave_way handover heal leader learner link link_kept links lock_failed lock_kept lock_lost log_created machine_fault members moved no_loan no_sample no_winner old_copy out overfull precandidate proof reclaimed recovered repaired replaced reset restarted restored retry run_cut run_ended run_missed run_started safe_mode schedule_stopped skipped sleep sntp_failed start stat stopped stuck swapped trusted tx_power updating vote_refused voted wifi_down wifi_up wiped"
 STATUS_KEYS = "app applied checksum cluster commit doubt flash heap_free hosts interpreter keys last last_term leader lines_lost long_values members node out role room silent smallest state state_version term udp uptime_ms version"
 JOB_KEYS = "boards cut done_s holder is_free is_requested is_schedule last_age_s last_board last_start_utc last_utc lock_paused_s missed name next_in_s next_utc paused_s problem reason result runs"
 DEPLOY_KEYS = "address failure flashed heap_free is_member known_faults mac micropython node port problem released removed room_kb warnings was_tried was_up wiped written"
@@ -200,7 +200,7 @@ def public_names(body):
 
 
 @pytest.mark.slow_variants
-@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"])
+@pytest.mark.parametrize("commit", ["f0dcf43c", "dbdb890e", "591acdcb", "a132bb72", "1225d1aa"])
 def test_the_modules_that_apps_can_import_have_lost_no_name(tmp_path, commit):
     lost = []
     for file in (checked_out(tmp_path, commit) / "firmware" / "raft").glob("[a-z]*.py"):
@@ -274,7 +274,9 @@ def test_a_simulation_is_reported_with_its_released_keys(starter):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72"])
+@pytest.mark.parametrize(
+    "commit", ["55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72", "1225d1aa"]
+)
 def test_the_starter_project_of_the_release_still_passes_its_own_test(tmp_path, commit):
     release, project = checked_out(tmp_path / "release", commit), tmp_path / "project"
     project.mkdir()

@@ -8,13 +8,14 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from tests.product.comparison.scenario import BOARD_FAULTS, Scenario
-from tests.product.comparison.versions import CHECKOUT, NAMES
+from tests.product.comparison.versions import NAMES
 
 
 class Change(NamedTuple):
     """One intended change of behaviour.
 
-    version: the first that has it. effects: the first words of each difference that it may cause.
+    version: the first that has it, which is `versions.CHECKOUT` until the next release.
+    effects: the first words of each difference that it may cause.
     since: the first version with the former behaviour. The fix of a regression allows no difference
     from the releases before that regression.
     """
@@ -99,60 +100,60 @@ INTENDED = (
     ),
     # A job that runs again also raises its usual alarms again.
     Change(
-        CHECKOUT,
+        "0.7.0",
         "no job waits for a dead sensor",
         lambda one: one.has("dead sensor") and one.has(*BOARD_FAULTS),
         (*MORE_WORK, "less alarm_s no_holder", "more alarm_s cut", "more alarm_s missed"),
         since="0.6.0",
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "an exclusive job doesn't wait for its own reading",
         lambda one: one.has("own reading"),
         (*MORE_WORK, "less alarm_s no_holder", "less alarm_s no_value"),
         since="0.6.0",
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "a job that measures meets its faulty sensor sooner",
         lambda one: one.has("own reading") and one.has("dead sensor", "loose sensor"),
         ("more alarm_s failed", "more gap_s"),
         since="0.6.0",
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "a job that measures is the source sooner, and so gets the sensor that sticks",
         lambda one: one.has("own reading") and one.has("stuck sensor"),
         ("less on_s", "more gap_s"),
         since="0.6.0",
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "a schedule that has waited for a reading isn't said to lack a holder",
         lambda one: one.has("schedule") and bool(one.sensors) and one.has(*BOARD_FAULTS),
         ("less alarm_s no_holder",),
         since="0.6.0",
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "a client board requests a value at its start, so it has one when the sensor dies",
         lambda one: one.has("dead sensor") and one.clients > 0 and one.has(*BOARD_FAULTS),
         ("less alarm_s no_value",),
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "two sensors outvote a third",
         lambda one: one.has("stuck sensor") and len(one.sensors) > 2,
         (*MORE_WORK, "more alarm_s differs"),
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "a new cluster's stopped clock chip loses to the server",
         lambda one: one.has("stopped chip") and one.has("SNTP"),
         ("less alarm_s missed",),
     ),
     Change(
-        CHECKOUT,
+        "0.7.0",
         "the verdict names a task that has died",
         lambda one: one.has("create_task") and one.has("dead display"),
         ("more alarm_s ended",),

@@ -17,7 +17,7 @@ from tests.product.comparison.scenario import Measurements, Scenario
 from tests.support.release import checked_out
 
 CHECKOUT = "checkout"
-RELEASES = {"0.5.0": "591acdcb", "0.6.0": "a132bb72"}
+RELEASES = {"0.5.0": "591acdcb", "0.6.0": "a132bb72", "0.7.0": "1225d1aa"}
 NAMES = *RELEASES, CHECKOUT  # The oldest comes first.
 CACHE = PROJECT / ".tools" / "cache" / "comparison"
 # A release's measurements depend only on the scenario and on these files of tests/product/.
