@@ -1,7 +1,13 @@
 """Keeps the safe levels of guarded outputs in NVS, and puts them out after a reset.
 
 An ESP32 keeps its outputs through a software reset and a reset by the watchdog, and the app may
-never run again. The record's format is in manual/storage.md. Loaded for starts and updates.
+never run again. Loaded for starts and updates.
+
+The blob `outputs` in NVS has a count; for each output its pin, plus 128 if its safe level is 1; and
+the deployment's mark. Another deployment applies it once, and empties it.
+
+A blob `lockPIN` for each output has its lock's name, the former name if a deployment has changed
+it, and that deployment's mark, separated by `/`. The board holds both locks until the next one.
 """
 
 from esp32 import NVS

@@ -7,6 +7,11 @@ whole, or the new one.
 
 A new one is on trial in its first life (board/ota/trial.py). If that ends before it was found good,
 the next start takes the one before again.
+
+A folder in `versions/` has all files of the root (manual/storage.md) except `main.py`,
+`raft-files.txt` and `raft-failure.txt`. It adds `raft-list.txt`, with each file's hash and path,
+and `raft-excused.txt`, with the failures that its trial ignores. A version without `raft/` and
+`board/` uses those at the root.
 """
 
 import os

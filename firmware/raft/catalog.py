@@ -49,7 +49,7 @@ class Catalog:
         node.beside("readings", self._refresh_readings)
 
     def peer_rows(self) -> list:
-        """The page's row for each other node (manual/protocol.md)."""
+        """The page's row for each other node (raft_page/api.py)."""
         self._watched_ms = self._node.events.uptime()
         if self._peer_rows:
             return list(self._peer_rows.values())

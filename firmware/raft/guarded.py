@@ -1,6 +1,18 @@
 """Stands between a node and an app's state machine, so that its mistakes don't end the node.
 
-manual/library.md has the contract, and says what follows from each mistake.
+manual/library.md has the contract. A method fails if it raises, or returns a wrong type, although a
+str counts as its UTF-8, and a result of None as empty. This follows from a failure:
+
+- is_valid: `command` raises ValueError.
+- room_for, query: `command` or `query` raises NotCommitted.
+- apply: `command` raises RuntimeError; other clients get the bytes 255 and 0, and "apply failed".
+- apply with OSError or ImportError, which may differ between nodes; reset; restore: this node halts
+  the machine until it restarts. An update on trial is rolled back.
+- One of those three with MemoryError: the node fails, and restarts from flash.
+- snapshot: the machine's commands are refused.
+
+A state that exceeds `max_bytes` is reported, and commands are refused before the flash runs out of
+room. A restored state whose snapshot has shrunk to half is reported too.
 """
 
 import asyncio

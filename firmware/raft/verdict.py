@@ -43,7 +43,7 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from raft.values.summaries import Summary
 
-# The types of problems (manual/troubleshooting.md), and what each says of its subject
+# The types of problems (manual/raftctl.md), and what each says of its subject
 PHRASES = {
     "no_majority": "has no majority",
     "no_leader": "has no leader",

@@ -1,4 +1,16 @@
-"""Decides which requests are served: by their host, their origin and their password."""
+"""Decides which requests are served: by their host, their origin and their password.
+
+A script sends the password to /api. The page proves that it knows the password instead:
+
+1. POST /challenge returns ["challenge", challenge, salt]. A challenge is the board's id, a hyphen
+   and 16 hexadecimal digits.
+2. The key is PBKDF2-HMAC-SHA256 of the password and that salt, with 20,000 rounds, written as 64
+   hexadecimal digits.
+3. The proof is the HMAC-SHA256, with that text as its key, of four lines: the challenge, the
+   action, the name and the value. No line break follows the last.
+4. POST /signed has the same four lines, with a space and the proof in hexadecimal after the
+   challenge. Status 409 means that the challenge is used or has expired.
+"""
 
 from hashlib import sha256
 from os import urandom

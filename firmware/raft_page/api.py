@@ -1,4 +1,27 @@
-"""What the page can read and change. A reply is a series of rows: see manual/protocol.md."""
+"""What the page can read and change. A reply is a series of rows, each a JSON list on one line.
+
+An action comes with a name and a value (manual/protocol.md), and gets these rows:
+
+- board: ["board", id, role, leader, [[pin, lock, is on]], jobs, hosts]; the last two are as in a
+  status.
+- state, with the age that the verdict may have, 5 to 30 s:
+  ["cluster", name, age of the data, [[id, host, port]]], the `board` row, ["verdict", health, age],
+  each ["setting", declaration, value] and ["reading", declaration, value], ["job", name, state] for
+  a schedule, and ["exclusive", name, state] for another job.
+- history, of a schedule: ["run", run] for each.
+- set, run, stop, pause, unpause: ["committed"], ["refused", reason] or ["unknown", reason].
+
+In the `cluster` row, a client board's entry ends with "client". The age of the data is 0 while it
+is normal for the cluster's timeouts. Otherwise the jobs' rows are left out. A read that fails ends
+the reply with a `refused` row.
+
+At /signed, a `board` row ends with the status's `active`, or null. For each job that the board
+holds, that has [whether an output is on, the seconds left of the run's sleep]. A board without an
+app adds a `peer` row of the same form for each node.
+
+The page reads its board every 3 s while it is visible. `raftctl view` sends the same rows over a
+WebSocket.
+"""
 
 from machine import Pin
 

@@ -5,6 +5,9 @@ request is repeated only when its reply is later than the measured round trips e
 
 A client that misses a reply asks followers who leads only once another leader can have been
 elected: the shortest election timeout after the leader's last reply, or the longest after a pause.
+
+A client measures how long each node takes for a status, and repeats that request only after this
+time. Until then, it gives a node that has just replied to anything up to three seconds for a page.
 """
 
 import math

@@ -3,6 +3,10 @@
 Such a node runs and votes. Its short status has `leader`. Unless the node is older than 0.4.0 or
 limits the client's rate, it also has FIELDS and `voters`. Fields that a whole status has too mean
 the same there. `used` is the store's size in bytes, and `outside` the part that may stay in flash.
+
+`jobs` works beside such nodes, and so do `add`, `remove`, `replace` and `deploy` if the short
+status is enough for them. `members`, `export` and `import` exit with 3 if the leader is busy, and
+`key finish`, `recover` and `selftest` refuse.
 """
 
 import struct

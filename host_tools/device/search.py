@@ -9,7 +9,10 @@ is merely opened. So a search widens in steps, and ends as soon as no wanted boa
 3. The rest are interrupted, and reset if the command allows that: first those that have replied
    as a board does, then those of step 1, and then the others.
 
-Steps 2 and 3 are announced. `ports.open_port` refuses a port that another program has open.
+Steps 2 and 3 are announced. `doctor` resets only what is in a missing board's socket. A device
+whose USB id can't be an ESP32's is opened only if it is named. `ports.open_port` refuses a port
+that another program has open; on Linux and macOS it notices a program of another user only if that
+has locked the port.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence

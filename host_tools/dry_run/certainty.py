@@ -1,4 +1,17 @@
-"""Decides whether an exception of a dry run proves a mistake, by the rule in manual/updates.md.
+"""Decides whether an exception of a dry run proves a mistake.
+
+The check refuses an app only by facts that are this project's or MicroPython's:
+
+- The firmware has refused an argument, or the chip has no such pin.
+- The node's API or a pin is misused: a name that it lacks, a missing `await` or `@`, an assignment
+  to a method, or a method or a setting in the place of its value (also slips.py).
+- A name is undefined, or a built-in module lacks it according to MicroPython's published stubs, and
+  no file of the app replaces that module.
+- A line of the app's own files has failed on plain values that the dry run didn't make up, in a way
+  that MicroPython shares.
+- The app blocks until the watchdog bites, whatever its inputs, and isn't on its way to a reset.
+
+What fails inside apps/lib/ or an imitation, or after a device or a network was silent, is a doubt.
 
 It goes by where the exception was raised and by the operands of the app's line, and never by the
 text of the error. A wrong refusal costs more than a missed mistake, since a deployment has its own

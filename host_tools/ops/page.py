@@ -70,7 +70,7 @@ def _entry(member: Member, port: int) -> list[Any]:
 
 
 def proof_key(password: str, salt: str) -> str:
-    """The key with which a browser signs its requests (manual/protocol.md)."""
+    """The key with which a browser signs its requests (firmware/raft_page/access.py)."""
     return hashlib.pbkdf2_hmac("sha256", password.encode(), salt.encode(), KEY_ROUNDS).hex()
 
 

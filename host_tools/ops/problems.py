@@ -14,7 +14,7 @@ TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of
 # Only the host compares versions, so boards don't report the last type.
 PHRASES = verdict.PHRASES | {"ignores_pause": "runs although it is paused"}
 
-# By subject and type. The table in manual/troubleshooting.md is generated from this one.
+# By subject and type. The table in manual/raftctl.md is generated from this one.
 TABLE = {
     "cluster": {
         "no_majority": "start the missing voters; `raftctl status` says what to do if they're lost",

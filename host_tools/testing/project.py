@@ -124,7 +124,11 @@ class Project:
     def fast_forward(self, seconds: float = 0, *, minutes: float = 0, hours: float = 0) -> None:
         """As `run`, but the nodes stand still while they have nothing to do.
 
-        The apps go on running, and their sleeps, the date, `max_on_s` and `min_off_s` count.
+        They do so for up to ten minutes at a time. The apps go on running. Their sleeps and ticks
+        count, and so do the date, schedules, `max_on_s` and `min_off_s`; `now` counts only the
+        rest. It simulates in full while a reading changes, after an output has switched, during a
+        scheduled run, and for two minutes after a fault. It gains nothing for an app that writes to
+        the store all the time, or keeps a `machine.Timer` or `asyncio.wait_for` going.
         """
         self._quiet.pass_time(seconds + 60 * minutes + 3600 * hours)
 
@@ -164,6 +168,9 @@ class Project:
 
     def jump_to_run(self, name: str | None = None, seconds: float = 3600) -> Run:
         """Go on until the next run of that schedule, or of any, has just started; return it.
+
+        A jump doesn't move `now`. On the way to a named schedule's run, other `every_s` schedules
+        leave out runs.
 
         seconds: that it may simulate meanwhile, as for earlier runs. Raises AssertionError if no
         run starts, and ValueError if there is no such schedule.

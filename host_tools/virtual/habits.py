@@ -1,8 +1,12 @@
 """What stock MicroPython does on an ESP32 and a desk doesn't, each habit to be had by its name.
 
 A node on a desk has those that its config.json lists as `habits` of `desk`; that comes from
-`[desk]` in cluster.toml, or from `raftctl demo --habit`. What they are: manual/esp32.md, and
-for those of a socket `lwip.py`.
+`[desk]` in cluster.toml, or from `raftctl demo --habit`. lwip.py describes those of a socket.
+The others are:
+
+    flash  writes and erases stall; a kill meanwhile acts as a power cut
+    nvs    NVS is empty at each start
+    wrap   ticks wrap two seconds after each start
 """
 
 import time

@@ -7,7 +7,9 @@ Three things bring a pin back, each where the one before can't:
 3. The watchdog resets a board that blocks in a call which runs no timer, such as `connect()`.
    The next start then puts out the safe level (board/levels.py).
 
-So that even the third is in time, a guarded lock counts as lost SPARE_MS before another does.
+So that even the third is in time, a guarded lock counts as lost SPARE_MS before another does. The
+watchdog bites 0.3 s after the timer was due, even without `watchdog_ms`. If the board's clock has
+stopped, the timer switches the outputs off within 1.1 s, and the board then resets.
 """
 
 import machine

@@ -1,7 +1,8 @@
 """Compares an output with the proof that its load runs. Loaded if the app has one.
 
 The job's `fault` becomes NO_PROOF if the output is on without it, and STUCK if there is proof while
-no board can be driving the load.
+no board can be driving the load. The proof is read four times a second. A resumed run counts as cut
+if it ends before any proof.
 """
 
 import machine

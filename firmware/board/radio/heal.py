@@ -16,6 +16,10 @@ The steps depend on the `cause` that the event `heal` names:
 
 A node that still has a leader, by ESP-NOW or as the only voter, waits a day for a restart that only
 the network calls for, and skips it while its access point isn't found.
+
+Before it restarts, a board ends its jobs, gives its locks back and transfers leadership. Each node
+waits two minutes longer than the one with the next lower id, so boards that fail together restart
+in turn. Such a restart counts as no crash, and no app is blamed for it.
 """
 
 from board.supervision.self_restart import rank, restart

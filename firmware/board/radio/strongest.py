@@ -4,7 +4,8 @@ ESP-IDF joins the first access point that it finds, and stays there as long as i
 
 After a minute or two below -70 dBm a board scans, and moves to the strongest access point if that
 is 8 dB better. A leader hands over first, and each pause between scans is four times the last, up
-to a day.
+to a day. It doesn't scan during a schedule's run, or while an output is on. The holder of an
+exclusive job whose outputs are off does scan, because such a job may never end.
 """
 
 import gc

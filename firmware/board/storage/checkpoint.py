@@ -3,6 +3,10 @@
 Raft itself doesn't store that index: a node that starts applies only its snapshot, until a leader
 tells it how much of its log is committed. With it, a board without a leader has its own copy. The
 note (raft/storage/sector.py) shows whether the log has lost its end.
+
+NVS holds about 20 million such writes, which is 20 years at two a minute: each takes three of a
+page's 126 entries, five pages are used in turn, and a page endures 100,000 erases. The note
+stays old if an app has filled NVS.
 """
 
 import struct

@@ -1,6 +1,7 @@
 """How a board's lives end, and what was running then.
 
 A board that keeps crashing leaves its app out (probation.py), then rests in safe mode (halt.py).
+That takes three crashes in a row, of which the last two come within 30 s of a start.
 
 Crashes are counted in the RTC's memory, which survives every reset and is lost with the power
 (RTC_NOINIT_ATTR in ports/esp32/machine_rtc.c): that is what a crash loop is, and a board that is

@@ -1,4 +1,8 @@
-"""Defers the signals that ask a process to end, so that its node can give its locks back first."""
+"""Defers the signals that ask a process to end, so that its node can give its locks back first.
+
+MicroPython can't run a signal handler safely, so there SIGTERM is blocked and polled for. A task
+that never awaits therefore keeps it from taking effect, and child processes inherit the block.
+"""
 
 import sys
 

@@ -4,6 +4,9 @@ Such a node drops its copy of the state, and applies nothing more. Its log stays
 acknowledges entries, so the cluster can still commit the commands that delete keys. When the state
 fits again, the leader writes a snapshot and sends it, and the node goes on from there.
 
+It has no state for a snapshot of its own, and may not drop entries without one, because it could
+hold their last copy.
+
 Loaded only while there is such a node; review.py finds that out.
 """
 

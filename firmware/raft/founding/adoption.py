@@ -12,6 +12,12 @@
 3. A peer vouches for its log. It does so for a member that has joined before, and whose log has
    lost its id in a rollback, or has the id from before the last `recover`. A survivor that was off
    during two recoveries is refused, and has to be erased.
+
+Only a majority without it can restore the vote of an untrusted founder. So a late one waits until a
+leader knows of an earlier log of it, or has gone on leading for longer than one without a majority
+can. Until then it stays `late`, and no node records it as met. The wait gives no node a vote: to
+the others it is the same as lost hellos. If the founder reaches no majority for all that time, and
+the leader then loses its own, the founder stays untrusted until an intact majority runs again.
 """
 
 from raft.founding.claims import (

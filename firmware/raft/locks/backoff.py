@@ -7,6 +7,10 @@ needs no replicated state, and so works in a full store and beside boards of ear
 Each other board restarts the pause only once, unless it keeps the lock for long. Otherwise one
 that gives way every minute would hold back for ever all that have a longer pause. Even then the
 lock has to be free for the pause or for REST_S, so the load rests before each further try.
+
+Each further failure doubles the pause. With `rotate=True` the board also sits out two turns, and
+twice as many after each further failure. It forgets its failures once the job has worked for WELL_S
+on any board.
 """
 
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms

@@ -2,6 +2,10 @@
 
 Only a machine's own `checksum()` is compared. The bytes of a snapshot prove no difference: those of
 equal states vary with the order of dicts, with shared objects in a pickle, and with compression.
+
+After three calls in a row that take longer than a heartbeat, the method is left alone until the
+node restarts. A status tries `snapshot()` under the same rule, if `max_bytes` is at most 1 KB, or
+64 KB under CPython.
 """
 
 import sys

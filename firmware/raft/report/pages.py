@@ -2,6 +2,17 @@
 
 A board keeps nothing between two requests. A page ends with a cursor, which names a field and an
 item in it, so a value that grows meanwhile can't push another one out of the status.
+
+The manual explains the fields that scripts may want. These are for the tools:
+
+- uses, sensors: the readings that the app declares, and the state of each sensor on this board.
+- no_values: a bit for each reading without a value; the lowest is for the first that is declared.
+- unshown: takes the place of `readings` on a board without an app.
+- source: a hash of the app's name, a colon, and a hash of its code and of [app]. Unlike `deployed`,
+  it is the same on boards that have options of their own.
+- locks: those of `jobs` for which the board has no job function, but only an output or a lock.
+- library: a script runs this node, so remedies name its output and its log's folder.
+- foreign_heard: the node hears one of another founding.
 """
 
 import json

@@ -1,4 +1,15 @@
-"""Notices what has changed in the core and the flash log, and reports it by events."""
+"""Notices what has changed in the core and the flash log, and reports it by events.
+
+A board adds these fields to the event `stat`:
+
+- gc: the garbage collections that the node has started. gc_ms: the longest.
+- idf_free: the free bytes of the radio's memory. idf_min: their lowest. idf_taken: what Python's
+  heap has taken beyond its plan. released: 1 if Bluetooth's memory is released.
+- healed: the cause of a restart by itself.
+- espnow: the peers that it reaches by ESP-NOW, on `channel`.
+- blocked, blocked_ms: the task and the time of the longest stall.
+- blamed: the task that is suspected. `cause`, `left_out` and `retry_s` are as in that event.
+"""
 
 from raft import interpreter
 from raft.consensus.rpc import VOTE

@@ -5,7 +5,8 @@ loads one module, and other work may run between two. Fields that are only meani
 therefore read in the same step.
 
 Between two turns a status holds its code and its parts. If other work needs that heap, the status
-is given up, and its client sends the request again.
+is given up, and its client sends the request again. A node whose heap has no room for other work at
+all computes the rest without a pause.
 """
 
 from raft import interpreter

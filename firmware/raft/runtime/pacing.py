@@ -1,6 +1,8 @@
 """Decides when a node ticks, and whether it sleeps in between.
 
 A sleeping ESP32 wakes up to 10 ms late for a datagram, so a node stays awake while it expects one.
+Otherwise a write would be delayed three times: at its request, its append and its acknowledgement.
+A follower that gets batches of entries doesn't stay awake, because it waits for its leader anyway.
 """
 
 from raft.consensus.replication import OTHERS_PACE_MS

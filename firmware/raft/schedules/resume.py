@@ -6,7 +6,8 @@ Each call of `sleep` is a *step*. The run keeps two things in the store (ledger.
 - Its *place*: which step is under way, how long that is, at which progress it ends, and the
   *trail*, which is a checksum of the outputs that were on in each step so far.
 
-The next board goes on from there (replay.py).
+The next board goes on from there (replay.py). A step is recorded within a second of its start. If
+its board fails before that, the next one skips the booked time from the following steps.
 """
 
 from raft.interpreter import ticks_diff, ticks_ms

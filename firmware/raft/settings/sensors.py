@@ -8,7 +8,11 @@ still replace it, and it is changed only by compare-and-set. It serves three pur
   the name of its task, whose exceptions then show that the sensor has died meanwhile.
 - The sensors vote when one keeps differing from the source. That one opens a round with its own
   sample, and closes it after VOTE_MS. If the larger side has at least two sensors, those of the
-  other side count as failed until they agree with the shared value again.
+  other side count as failed until they agree with the shared value again, until their board
+  restarts, or until all others have failed and their own sample has changed.
+
+A stale value's key is deleted only while a node that declares the reading runs and the store has
+room, so it stays if only client boards declare it.
 """
 
 import struct

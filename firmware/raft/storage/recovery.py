@@ -15,6 +15,8 @@ were left out, was never acknowledged.
 
 A power cut leaves any subset of the bits of the page that was being programmed (or of the sector
 that was being erased): a header may be torn although the record behind it is whole.
+
+A start looks for later writes in the three sectors behind the last intact header.
 """
 
 import struct

@@ -14,6 +14,9 @@ needed, and until then their entries can be read, for followers that are behind.
 After a power cut (`recovery.py`) what a torn program has left behind is never programmed over:
 the next record begins a new sector. Each program is read back: a sector that doesn't hold what
 was programmed, or can't be erased, is left out, and what was to go there goes into the next.
+
+A start erases the next two sectors again, which wears them out only after 100,000 starts in which
+the log doesn't move on.
 """
 
 import struct

@@ -146,6 +146,16 @@ def import_(
     Values are written exactly as in the file. Only declared settings are checked and read by
     their types, and locks differ: their fencing numbers are raised, and --prune keeps them.
 
+    In a plain object, a string is stored as its text, as by `raftctl put`, and any other value as
+    JSON. An app's dict reads the text 12 as a number, so put a second, escaped pair of quotes into
+    a string that looks like JSON. With --prune, a plain object replaces the whole store.
+
+    Keys with an etcd lease are left out, because the file doesn't say when they end. Consul doesn't
+    mark the keys that sessions hold, so delete those afterwards.
+
+    A lock's holder loses it, unless it has held it since the export, or its number is high enough
+    already. The import is refused if a key is a lock on one side and ordinary text on the other.
+
     The pauses of jobs are written first. An import never shortens or ends a pause.
     """
     contents = _load(file)

@@ -1,4 +1,18 @@
-"""Watches the boards that run a new version, and applies the rule of regressions.py to them."""
+"""Watches the boards that run a new version, and applies the rule of regressions.py to them.
+
+It judges only code that runs meanwhile. So it watches an updated board take an exclusive job over
+before the old holder's files are replaced, but never takes a lock from a working holder to try it.
+
+Once one board has passed the version's trial, the next is watched only for RUN_S. Its whole trial
+is awaited if it gets other files or jobs, or if the update changes the release, the cluster key or
+the capacity, because those take effect only afterwards.
+
+Some findings get only a warning:
+
+- A new reading that a task reports has no value. It is unknown which boards should have its sensor.
+- A sensor may take longer for its first sample than sensors.MAX_WAIT_S.
+- A board has become busy, but one was busy before, or the app is unchanged, as in an upgrade.
+"""
 
 import time
 from collections.abc import Callable, Iterable

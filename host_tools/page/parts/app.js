@@ -1,4 +1,4 @@
-// Keeps the page current, and sends changes. manual/protocol.md describes the rows.
+// Keeps the page current, and sends changes. raft_page/api.py describes the rows.
 
 import { boardLine } from "./boards.js";
 import { at, setChildren, setText } from "./dom.js";

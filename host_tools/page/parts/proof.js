@@ -1,4 +1,4 @@
-// Proves knowledge of the password (manual/protocol.md). Plain HTTP pages have no WebCrypto.
+// Proves knowledge of the password (raft_page/access.py). Plain HTTP pages have no WebCrypto.
 
 const KEY_ROUNDS = 20000; // as in ops/page.py
 const BLOCK = 64;

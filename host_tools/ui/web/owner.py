@@ -1,4 +1,4 @@
-"""Serves the owner's page in `raftctl view`, with the rows of manual/protocol.md."""
+"""Serves the owner's page in `raftctl view`, with the rows of firmware/raft_page/api.py."""
 
 import dataclasses
 import json

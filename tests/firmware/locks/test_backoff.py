@@ -1,4 +1,4 @@
-"""The pauses of a job that has failed, as manual/outputs.md lists them."""
+"""The pauses of a job that has failed, as raft/locks/backoff.py describes them."""
 
 from types import SimpleNamespace
 
