@@ -102,8 +102,8 @@ def first_app(raftctl, folder):
     with running([raftctl, *view[1:], "--no-browser", "--port", "0"], folder) as until:
         until("http://")
 
-    lines = block(text, "paused =").rstrip() + "\n"
-    app.write_text(re.sub(r"@node.schedule.*\nasync def.*\n", lines, source), "utf-8")
+    lines = block(text, "percent =")
+    app.write_text(re.sub(r"(?s)@node.schedule.*(?=node.run\(\))", lines, source), "utf-8")
     tests.write_text(tests.read_text("utf-8") + block(text, "def test_"), "utf-8")
     assert test == ["pytest"]
     run_test(raftctl, folder)
