@@ -14,12 +14,15 @@ GUIDE = (
     "readme", "first-app", "setup", "wiring", "schedules", "outputs", "settings", "page",
     "updates", "members", "troubleshooting",
 )  # fmt: skip
-REFERENCE = "apps", "library", "desk", "raftctl", "configuration", "limits", "security", "index"
+REFERENCE = (
+    "apps", "library", "desk", "raftctl", "configuration", "limits", "security", "upgrades",
+    "index",
+)  # fmt: skip
 DESIGN = "raft", "storage", "protocol", "esp32", "benchmarks"
 INTERNALS = "architecture", "tests"
 PARTS = {"Owner's guide": GUIDE, "Reference": REFERENCE, "Contributors": DESIGN + INTERNALS}
 # These pages mention many subjects that other pages explain, so a search lists those first.
-OVERVIEWS = "readme", "first-app", "updates"
+OVERVIEWS = "readme", "first-app", "updates", "upgrades"
 READMES = {"readme": "README.md", "tests": "tests/README.md"}
 # Name -> path in the repository
 PAGES = {

@@ -117,7 +117,7 @@ def test_the_words_that_newcomers_bring_find_their_page(words, page):
         ("exit code", "raftctl"),
         ("battery", "apps"),
         ("thermostat", "settings"),
-        ("downgrade", "updates"),
+        ("downgrade", "upgrades"),
     ],
 )
 def test_the_page_on_a_subject_comes_before_those_that_mention_it(words, page):

@@ -1,4 +1,4 @@
-"""The systemd unit of manual/members.md."""
+"""The systemd unit of manual/raftctl.md."""
 
 import re
 import shutil
@@ -19,7 +19,7 @@ PATIENCE_S = 60.0
 @pytest.fixture
 def unit(tmp_path: Path) -> str:
     """With this installation, and folders of the test."""
-    page = manual.markdown("members", "as-a-service")
+    page = manual.markdown("raftctl", "as-a-service")
     (text,) = re.findall(r"```ini\n(.*?)```", page, re.S)
     text = text.replace("/opt/raft/bin", str(Path(sys.executable).parent))
     return re.sub("/etc/raft|/var/lib/raft", str(tmp_path), text)

@@ -23,7 +23,7 @@ from tests.host_tools.cli.running import answers_status, run
 from tests.host_tools.ops.test_verdict import HOLDS, members, record
 from tests.support.clusters import free_cluster
 
-PAGE = MANUAL_FOLDER / "troubleshooting.md"
+PAGE = MANUAL_FOLDER / "raftctl.md"
 HEAD = "| Subject | Type | Sentence |\n|---|---|---|\n"
 PUMP = {"jobs": {"pump": HOLDS}}
 # By type: the fields of each node that isn't sound, or None if it sends no status
