@@ -1,7 +1,9 @@
 """Code in flash: MicroPython's ROMFS, read-only files that run without a copy in the heap.
 
 Only a MicroPython that was built with it knows it. That mounts the partition `romfs` at /rom, and
-imports from there what it doesn't find beside main.py.
+imports from there what it doesn't find beside main.py. If the table has no such partition, raftctl
+creates one from the last 128 KB of the application partition, provided they are unused. Rarely used
+code that doesn't fit there stays in files.
 """
 
 import hashlib
