@@ -29,6 +29,9 @@ Rules for firmware code:
 - Such a module must load in pieces of at most 256 bytes: short functions, at most 27 globals, and
   about 110 names (2 bytes each, and 4 for each constant).
   `tests/boards/on_boards/test_fragmented.py` checks that.
+- The core's parts are merged into their owners, so use one only as `owner.part.member`. The names
+  of the parts and of the aliases of `Message` must be no other class's attributes. Which of the
+  core's methods are loaded on demand stands in toolchain/firmware/core_layout.py.
 - A module that loads another one, and is then imported again, calls `keep` first, or there would be
   two copies of it.
 - `getattr` with a computed name preserves every attribute named by any string or keyword in the
@@ -57,18 +60,21 @@ from host_tools.toolchain.linker import emit, lost_members, origins, verify
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.parser import LinkError
 from host_tools.toolchain.linker.passes import (
+    aliases,
     comprehensions,
     constants,
     dead_code,
     defaults,
     devirtualize,
     direct_imports,
+    embed,
     error_codes,
     flatten,
     inline,
     inline_expr,
     inline_small,
     loop_imports,
+    overlays,
     private_names,
     relocate,
     shared_names,
@@ -80,7 +86,7 @@ from host_tools.toolchain.linker.passes.mangle import Names, kept_attributes, wi
 from host_tools.toolchain.linker.passes.references import Namesakes
 from host_tools.toolchain.linker.program import Program
 
-__all__ = ["LinkError", "Linked", "Outside", "firmware_names", "link"]
+__all__ = ["Layout", "LinkError", "Linked", "Outside", "firmware_names", "link"]
 
 MICROPYTHON = {
     "sys.implementation.name": "micropython",
@@ -102,6 +108,19 @@ class Linked:
     raised: Sequence[str]
     origins: Mapping[str, Sequence[Origin]]
     positional: frozenset[Origin]
+
+
+@dataclass(frozen=True)
+class Layout:
+    """How code that is written for its readers is laid out for a small heap.
+
+    alias: see aliases.py. owners: see embed.py. overlays, keep: see overlays.py.
+    """
+
+    alias: str
+    owners: Collection[str]
+    overlays: overlays.Table
+    keep: str
 
 
 @cache
@@ -127,6 +146,7 @@ def link(
     at_start: Container[str] = (),
     freed: Mapping[str, str] | None = None,
     on_demand: Iterable[str] = (),
+    layout: Layout | None = None,
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
@@ -143,6 +163,10 @@ def link(
     )
     roots = {*roots, *map(program.symbol, outside.roots)}
     asked = outside.attributes
+    if layout:
+        aliases.resolve(program, layout.alias)
+        embed.embed(program, layout.owners)
+        overlays.split(program, layout.overlays, layout.keep)
     error_codes.keep(program, told)
     constants.inline(program)
     rom = firmware_names() if names is None else frozenset(names)

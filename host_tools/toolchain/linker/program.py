@@ -106,6 +106,13 @@ class Program:
         for name in modules:
             self.modules[name].changed()
 
+    def add_lazy_module(self, name: str) -> Module:
+        """An empty module, as a piece of its own that functions import."""
+        self._trees[name] = ast.Module([], [])
+        self._add_piece(Piece(name, is_lazy=True), [name])
+        self.modules[name] = self._bound(name)
+        return self.modules[name]
+
     def _free(self, tables: Mapping[str, str], on_demand: Iterable[str]) -> None:
         pieces = {name: p.name for p in self.pieces if not p.is_lazy for name in p.modules}
         freed: set[str] = set()
