@@ -12,7 +12,7 @@ sys.path.insert(0, str(FIRMWARE))
 from board.ota import excuses
 from raft import interpreter, kv, limits, loader, members, requests, shared, verdict, version
 from raft.capacity import table as capacity
-from raft.consensus.core import ROLES
+from raft.consensus.state import ROLES
 from raft.daytime import clock, spelling, timetable
 from raft.fsm import expiry, machines, sessions
 from raft.fsm.machines import EXPIRING, Machines

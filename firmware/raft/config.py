@@ -44,7 +44,7 @@ import json
 import os
 from binascii import unhexlify
 
-from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS
+from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
 from raft.fsm.sessions import SESSION_S
 from raft.members import LEARNER, MAX_MEMBERS, VOTER, Members, record
 from raft.wire.seal import KEY_BYTES, keys_of

@@ -8,6 +8,8 @@ Firmware loads code with a plain import inside a function. The tables below say 
 - A module *on demand* leaves `sys.modules` at the node's next tick, or at the next load if the heap
   is short. The garbage collector frees its code when no object or coroutine uses it any more. Such
   a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
+  Those of raft.consensus have no source file: the linker makes them of the core's methods, as
+  host_tools/toolchain/firmware/core_layout.py lists them. Unlinked, the whole core is resident.
 - A function or method that only a start needs is set to None afterwards, in a heap of any size.
 
 A large heap keeps modules. Each table is one string, with a space after each name, because a
@@ -108,7 +110,7 @@ CLIENT_START_CODE = "board.stages:open_client "
 NODE_START_CODE = (
     "board.stages:open_node board.stages:_open_log board.stages:_limit_pauses "
     "raft.node:Node.__init__ raft.node:Node.open raft.node:Node._use_blobs "
-    "raft.consensus.core:Raft.__init__ raft.consensus.core:Ready.__init__ "
+    "raft.consensus.raft:Raft.__init__ raft.consensus.state:Ready.__init__ "
     "raft.fsm.machines:Machines.__init__ raft.fsm.machines:Machines.max_bytes "
     "raft.fsm.sessions:Sessions.__init__ raft.fsm.sessions:Sessions.max_bytes "
     "raft.capacity.capacities:Capacities.__init__ raft.kv:KeyValue.__init__ "

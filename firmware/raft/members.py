@@ -14,7 +14,7 @@ little endian:
 
 A majority is a strict majority of *all* voters: a dead one counts in the total and never as a
 vote, or else two halves of a cluster could each elect a leader. It counts no more once it is
-no voter any more, which takes a majority that is alive: see consensus/upkeep.py.
+no voter any more, which takes a majority that is alive: see consensus/membership.py.
 """
 
 import struct

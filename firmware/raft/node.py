@@ -17,7 +17,7 @@ import asyncio
 # These come first, because deeply nested imports overflow MicroPython's stack.
 # isort: off
 from raft.wire import seal, messages, udp  # noqa: F401
-from raft.consensus.core import Raft  # noqa: F401
+from raft.consensus import leader, raft  # noqa: F401
 from raft.storage import ring  # noqa: F401
 from raft.server.service import Service  # noqa: F401
 from raft.runtime import wiring, housekeeping  # noqa: F401
@@ -28,8 +28,13 @@ from raft.interpreter import SMALL_HEAP, ticks_diff, ticks_ms
 from raft.kv import TABLE
 from raft.limits import APPLY_BYTES
 from raft.runtime.lifecycle import Lifecycle
-from raft.runtime.pacing import AWAKE_MS, AWAKE_TURNS
+from raft.runtime.pacing import AWAKE_TURNS
 from raft.wire.messages import APPEND, EMPTY_BYTES
+
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.consensus.rpc import Message
+    from raft.consensus.state import Ready
 
 MAX_BURST = 16  # datagrams taken in before anything else has its turn
 APPLY_BURST = 16  # entries applied before anything else has its turn
@@ -85,7 +90,7 @@ class Node(Lifecycle):
             except Exception as e:
                 self.failed("program", e)
 
-    # Take in and step
+    # 1. Take in
 
     def pass_time(self):
         """Read the clock. Call it after each receive, so a stalled node uses no expired lease."""
@@ -94,93 +99,96 @@ class Node(Lifecycle):
             self.core.pass_time(ticks_diff(now, self.now))
             self.now = now
 
-    def _take_in(self, hurries=False):
+    def _take_in(self, hurries: bool = False) -> bool:
         """Step the core with the peers' messages. Returns whether `_drive` may have work.
 
         hurries: return as soon as a client can be answered. A tick must not hurry, or the election
         timeout could expire while a heartbeat waits in the socket.
         """
-        # Handle all frames of the last read, because sending reuses their buffer.
-        m = self._message
         taken = 0
-        is_stirred = False
+        has_work = False
+        # One read may give several frames. All are handled, because sending reuses their buffer.
         while taken < MAX_BURST or not self.endpoint.is_empty():
-            if hurries and taken and self.endpoint.joins and self.endpoint.is_empty():
-                break  # that read took all that waited, and an empty one costs as much
             frame = self.endpoint.receive()
+            if frame is not None or not taken:
+                self.pass_time()
             if frame is None:
-                if not taken:
-                    self.pass_time()
                 break
-            self.pass_time()
             taken += 1
-            if self.codec.decode(frame, m):
-                if m.kind == APPEND:
-                    self._is_batched = len(m.entries) > 1
-                    if self.core.silence_ms < AWAKE_MS:
-                        self._awake = AWAKE_TURNS  # too soon for a heartbeat: read upon read
-                    if len(frame) == EMPTY_BYTES and self.core.hears_again(m):
-                        self._answer(frame, m)
-                        continue
-                elif m.kind <= messages.VOTE and m.kind != messages.PRE_VOTE_REPLY:
-                    self._reporter.on_vote_request(m)
-                if SMALL_HEAP and m.kind == messages.SNAPSHOT and not self.core.log.coming:
-                    self.make_room()
-                if self.core.step(m) or self.applied < self.core.commit:
-                    is_stirred = True
-                    if SMALL_HEAP and (self.store.blobs.is_borrowed or self.core.log.chunks):
-                        taken = MAX_BURST  # another read would overwrite them
-                    if hurries and self._has_answer() and self.endpoint.is_empty():
-                        break  # what is left in the socket comes next
-            else:
-                self.dropped += 1
-                self.endpoint.refuse()
-                if self.codec.stranger:
-                    self.greeter.meet(self.codec.stranger)
-                    self.codec.stranger = 0
-        return is_stirred or self.applied < self.core.commit
+            if self._step(frame):
+                has_work = True
+                if SMALL_HEAP and self._is_buffer_in_use():
+                    taken = MAX_BURST
+                if hurries and self._can_answer_client():
+                    break
+            if hurries and self._has_drained_socket():
+                break
+        return has_work or self.applied < self.core.commit
 
-    def _has_answer(self):
-        return self.applied < self.core.commit or self.core.reads
+    def _is_buffer_in_use(self) -> object:
+        """Whether the core has a command or a chunk that another read would overwrite."""
+        return self.store.blobs.is_borrowed or self.core.log.chunks
 
-    def _answer(self, frame, m):
-        """Answer a heartbeat that says nothing new, in the very bytes that it came in."""
+    def _can_answer_client(self) -> object:
+        has_answer = self.applied < self.core.commit or self.core.outbox.reads
+        return has_answer and self.endpoint.is_empty()
+
+    def _has_drained_socket(self) -> bool:
+        """Whether the last read took all that waited. An empty read would cost as much again."""
+        return self.endpoint.joins and self.endpoint.is_empty()
+
+    # 2. Step
+
+    def _step(self, frame: memoryview) -> bool:
+        """Step the core with one frame. Returns whether `_drive` may have work."""
+        m = self._message
+        if not self.codec.decode(frame, m):
+            self._drop_frame()
+            return False
+        if m.kind == APPEND:
+            self._pace_by_append(len(m.entries))
+            if len(frame) == EMPTY_BYTES and self.core.step_idle_heartbeat(m):
+                self._echo_heartbeat(frame, m)
+                return False
+        elif m.kind <= messages.VOTE and m.kind != messages.PRE_VOTE_REPLY:
+            self._reporter.on_vote_request(m)
+        elif SMALL_HEAP and m.kind == messages.SNAPSHOT and not self.core.log.coming:
+            self.make_room()
+        return self.core.step(m) or self.applied < self.core.commit
+
+    def _drop_frame(self) -> None:
+        self.dropped += 1
+        self.endpoint.refuse()
+        if self.codec.stranger:
+            self.greeter.meet(self.codec.stranger)
+            self.codec.stranger = 0
+
+    def _echo_heartbeat(self, frame: memoryview, m: "Message") -> None:
+        """Reply to a heartbeat that changes nothing, by rewriting the bytes that it came in."""
         address = self.addresses.get(m.src)
         if address:
             self.codec.answer(frame, m)
             self.endpoint.send(frame, address)
 
-    # Persist and send
+    # 3. Persist, and 4. send
 
-    def _drive(self):
-        """Do what the core wants done, in the order that Ready names."""
+    def _drive(self) -> None:
+        """Carry out each Ready of the core, and then apply and reply."""
         core = self.core
         has_written = False
         while True:
-            if not self.applied <= core.commit <= core.log.last or core.term < self.store.term:
-                raise RuntimeError(
-                    "the commit index is beyond the log or behind what was applied, or the term "
-                    "has fallen: this is a bug, please report it"
-                )
+            self._check_invariants()
             ready = core.ready()
             if ready is None:
                 break
-            if self.applied < core.commit and not (ready.save or ready.entries or ready.chunks):
-                self._apply()  # reply to clients before sending the new commit index
-            # A leader's entries travel while it writes them itself. Its term, if new, goes
-            # to flash before anybody hears of it, and so does a command in the datagrams' buffer.
-            writes_first = ready.save or SMALL_HEAP and self.store.blobs.is_borrowed
-            if ready.early and not writes_first:
-                self._send(ready.early)
             if ready.save or ready.entries or ready.chunks:
-                self.store.write(ready)
-                self.appended += len(ready.entries)
-                if ready.installed:
-                    self.compaction.restored = False
-                    core.overfull_sectors = core.delay_ms = 0
+                self._persist(ready)
                 has_written = True
-            if ready.early and writes_first:
-                self._send(ready.early)
+            else:
+                if self.applied < core.commit:
+                    self._apply()  # Clients get their replies before peers get the commit index.
+                if ready.early:
+                    self._send(ready.early)
             if ready.after:
                 self._send(ready.after)
             if ready.reads:
@@ -188,19 +196,36 @@ class Node(Lifecycle):
             if not core.advance():
                 break
         self._reporter.on_core_stepped()
-        if self.applied < core.commit:
-            self._apply()
-        if self.service.pending:
-            self.service.settle()
-        if self.service.confirmed_reads:
-            self.service.answer_reads()
-        if self.service.watching:
-            self.service.watching.look()
+        self._apply_and_reply()
         if has_written:
             self._keep_pace()
             self._reporter.on_flash_written()
-        if core.log.durable < core.log.last:  # commands that were pending have been proposed
+        if core.log.durable < core.log.last:  # Commands that were pending have been proposed.
             self._drive()
+
+    def _check_invariants(self) -> None:
+        core = self.core
+        if not self.applied <= core.commit <= core.log.last or core.term < self.store.term:
+            raise RuntimeError(
+                "the commit index is beyond the log or behind what was applied, or the term "
+                "has fallen: this is a bug, please report it"
+            )
+
+    def _persist(self, ready: "Ready") -> None:
+        """Write the Ready to the flash. A leader's new entries travel meanwhile.
+
+        They wait only for a new term, and for a command that lies in the datagrams' buffer.
+        """
+        writes_first = ready.save or SMALL_HEAP and self.store.blobs.is_borrowed
+        if ready.early and not writes_first:
+            self._send(ready.early)
+        self.store.write(ready)
+        self.appended += len(ready.entries)
+        if ready.installed:
+            self.compaction.restored = False
+            self.core.overfull_sectors = self.core.delay_ms = 0
+        if ready.early and writes_first:
+            self._send(ready.early)
 
     def _send(self, letters):
         self.codec.held = None
@@ -209,9 +234,7 @@ class Node(Lifecycle):
 
     def _send_one(self, m):
         if SMALL_HEAP and m.kind == messages.SNAPSHOT:
-            from raft.consensus.snapshot_out import fill  # which has made this message
-
-            fill(m, self.core.log)
+            self.core.snapshots.fill(m)
         address = self.addresses.get(m.dst)
         n = self.codec.encode(m) if address else 0
         if n:
@@ -219,9 +242,20 @@ class Node(Lifecycle):
         else:
             self.greeter.meet(m.dst)
 
-    # Apply
+    # 5. Apply
+
+    def _apply_and_reply(self) -> None:
+        if self.applied < self.core.commit:
+            self._apply()
+        if self.service.pending:
+            self.service.settle()
+        if self.service.confirmed_reads:
+            self.service.answer_reads()
+        if self.service.watching:
+            self.service.watching.look()
 
     def _apply(self):
+        """All servers: if commitIndex > lastApplied, apply the next entries (Figure 2)."""
         core = self.core
         if core.overfull_sectors:
             return

@@ -75,7 +75,7 @@ def proof_key(password: str, salt: str) -> str:
 
 
 def _current_s(described: Cluster, member: Member) -> int:
-    """A healthy follower counts its copy as two checks of the quorum old (`Raft.age_ms`)."""
+    """A healthy follower counts its copy as two checks of the quorum old (`Core.age_ms`)."""
     lag_s = math.ceil((2 * described.election_ms[1] + 3 * described.heartbeat_ms) / 1000)
     return GRACE_S + max(lag_s, CACHE_LAG_S * member.is_client)
 

@@ -1,6 +1,6 @@
 """What a board's tracebacks mean: on boards, functions have other names, and errors numbers.
 
-    File "raft.node", line 1, in AUTH_WPA3_PSK  ->  File "raft/consensus/core.py", in Raft._campaign
+    File "raft.node", line 1, in AUTH_WPA3_PSK  ->  File "raft/consensus/raft.py", in Raft._campaign
     StoreError: ~7|5~                           ->  StoreError: sector 5 holds no record
 
 Whoever deploys a board keeps its symbols beside cluster.toml, a file for each node; a board tells

@@ -195,10 +195,10 @@ class Teller:
         if core.leading:
             self._begun = None
             return None
-        begun = self._node.now - core._elapsed
+        begun = self._node.now - core.election_elapsed
         if begun != self._begun or self._state.get("timer") is None:
             self._begun = begun
-            return [core._elapsed, core._patience(), begun]
+            return [core.election_elapsed, core.timeout_ms(), begun]
         return self._state["timer"]
 
     # The log

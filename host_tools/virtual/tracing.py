@@ -210,7 +210,7 @@ class _Tap:
                 self._teller.forget()
             if "timer" in order:
                 core = self._node.core
-                core._timeout = core._elapsed + order["timer"]
+                core.election_timeout = core.election_elapsed + order["timer"]
                 self._teller.forget_timer()
             if order.get("do") == "timeout":
                 self._node.do(self._time_out)
@@ -218,5 +218,5 @@ class _Tap:
     def _time_out(self):
         core = self._node.core
         if not core.leading:
-            core._elapsed = core._patience()
+            core.election_elapsed = core.timeout_ms()
             core.tick()

@@ -205,11 +205,11 @@ class SimNode(Node):
         self.core.pass_time(now - self.now)
         self.now = now
 
-    def _answer(self, frame: memoryview, m: Message) -> None:
-        said = self.core.new([], APPEND_REPLY, m.src)
+    def _echo_heartbeat(self, frame: memoryview, m: Message) -> None:
+        said = self.core.outbox.new([], APPEND_REPLY, m.src)
         said.index, said.ctx = m.index, m.ctx
         self.board.life.sends(said)  # type: ignore[union-attr]
-        super()._answer(frame, m)
+        super()._echo_heartbeat(frame, m)
 
     def _send_one(self, m: Message) -> None:
         self.board.life.sends(m)  # type: ignore[union-attr]

@@ -75,7 +75,7 @@ class Life:
         self.reads: dict[object, tuple[int, int]] = {}
         self.asked: dict[tuple[int, int], int] = {}  # (node, question) -> when it was asked
         self._step, self.core.step = self.core.step, self._watched_step
-        self._stand, self.core._stand = self.core._stand, self._watched_stand
+        self._stand, self.core._start_election = self.core._start_election, self._watched_stand
         self._read, self.core.read = self.core.read, self._watched_read
         self._confirmed = node.service.on_confirmed
         node.service.on_confirmed = self._watched_confirmed
@@ -121,14 +121,14 @@ class Life:
         self.look()
         return is_stirred
 
-    def _watched_stand(self, role: int, is_sent: bool = False) -> None:
+    def _watched_stand(self, is_transfer: bool) -> None:
         core = self.core
         voters = core.members.voters
         if self.configurations[-1][0] > core.commit and len(self.configurations) > 1:
             voters += Members(self.configurations[-2][1]).voters
         if core.is_out or core.node not in voters:
             raise Violation("node %d stands, and is out or has no vote" % core.node)
-        self._stand(role, is_sent)
+        self._stand(is_transfer)
 
     def _watched_read(self, token: object) -> None:
         self._read(token)
@@ -180,7 +180,7 @@ class Life:
                 raise Violation("node %d has another configuration than its log" % core.node)
 
     def tells_its_age(self, message_us: int) -> None:
-        """What it says of how old its copy is (`Raft.age_ms`), must be true; but for the time that
+        """What it says of how old its copy is (`Core.age_ms`), must be true; but for the time that
         a message takes at most, and for which a leader stood still."""
         core, watch = self.core, self.watch
         age_ms = core.age_ms()
@@ -256,7 +256,7 @@ class Life:
         watch.count("elections")
         if watch.leaders.setdefault(core.term, core.node) != core.node:
             raise Violation("Election Safety: term %d has two leaders" % core.term)
-        if core._is_sent:
+        if core._is_transfer:
             watch.count("handed over")
         votes = int(core.node in core.members.voters)  # its own
         for voter in core.members.voters:

@@ -16,7 +16,7 @@ from binascii import crc32
 from heapq import heappop, heappush
 
 from raft.consensus.core import LEADER
-from raft.consensus.replication import OTHERS_PACE_MS
+from raft.consensus.non_voters import OTHERS_PACE_MS
 from raft.storage.ring import StoreError
 from raft.wire.messages import MAX_DATAGRAM
 from tests.cluster.board import US, Board
@@ -276,7 +276,7 @@ class World:
         assert board.node
         due = max(1, min(board.node.core.due_ms(), board.node._heartbeat_ms))
         leading = board.node.core.leading
-        if leading and leading.others_wait:
+        if leading and leading.non_voters.are_waiting:
             due = min(due, OTHERS_PACE_MS)
         late = self.decides(board.name, "timer", TICK_US // 2, board.dice.below(TICK_US))
         time = self.now + due * US * 1000 // board.rate + late

@@ -7,7 +7,7 @@ import pytest
 
 from host_tools.client import NotCommitted, Refused
 from host_tools.config.cluster import flash_kb_needed, on_free_ports
-from raft.consensus.upkeep import STEADY
+from raft.consensus.membership import STEADY
 from tests.support.clusters import write
 from tests.support.versions import KB, Nodes, cluster_of
 from tests.support.waiting import until

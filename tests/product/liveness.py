@@ -59,7 +59,11 @@ def _unsettled(run):
     if not leader:
         return "no node leads"
     core = leader.node.core
-    if core.members.others or core.leading.successor or core.leading.changes():
+    if (
+        core.members.others
+        or core.leading.leadership_transfer.target
+        or core.leading.reconfiguration.is_pending()
+    ):
         return "the members keep changing"
     if core.members.priority(leader.id) < max(map(core.members.priority, core.members.voters)):
         return "the preferred node doesn't lead"

@@ -78,8 +78,8 @@ MUTANTS = {
     "overfull-node-preferred": Mutant(
         "is made leader again and again",
         (
-            ("raft.consensus.reconfig", " or peer.is_overfull", ""),
-            ("raft.consensus.election", " and not self.overfull_sectors", ""),
+            ("raft.consensus.transfer", " or peer.is_overfull", ""),
+            ("raft.consensus.transfer", " and not core.overfull_sectors", ""),
         ),
         needs="shrink",
     ),
@@ -87,9 +87,9 @@ MUTANTS = {
         "UNCOMMITTED_BYTES",
         (
             (
-                "raft.consensus.leader",
-                "self.propose(COMMAND, log.restamped(data, now))",
-                "self.successor or self.append(COMMAND, log.restamped(data, now))",
+                "raft.consensus.forwarding",
+                "leading.propose(COMMAND",
+                "leading.leadership_transfer.target or leading.append(COMMAND",
             ),
         ),
         needs="fill",
@@ -130,7 +130,7 @@ MUTANTS = {
     ),
     "stuck-leader-stays": Mutant(
         "beside a sick minority",
-        (("raft.server.stuck", "if leading.successor or", "if True or"),),
+        (("raft.server.stuck", "if leading.leadership_transfer.target or", "if True or"),),
         needs="has_a_full_log",
     ),
     "lagging-node-submits": Mutant(

@@ -80,7 +80,7 @@ def old_copy(run):
     image, last = bytes(board.flash.data), board.node.store.last
     events.attempt(run, run.admin.delete, WITNESS)
     run.wait(1)
-    if not leader or leader.node.core.durable_at(board.id)[1] <= last:
+    if not leader or leader.node.core.recovery.durable_at(board.id)[1] <= last:
         return
     board.cut_power()
     board.flash.data[:] = image

@@ -41,7 +41,7 @@ def test_a_vote_is_printed_after_it_is_stored_and_sent(tmp_path, seed):
             if " voted " in line:
                 store = board.node.store
                 is_stored = line.endswith(f"candidate={store.vote} term={store.term}")
-                checked.append(is_stored and not board.node.core.after)
+                checked.append(is_stored and not board.node.core.outbox.after)
 
         for board in others:
             board.on_line = read

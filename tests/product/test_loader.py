@@ -16,10 +16,11 @@ from host_tools.simulation.boot import Boot
 from host_tools.testing import Project
 from host_tools.testing.runs import Call
 from host_tools.toolchain import linker
+from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
 from host_tools.toolchain.firmware.linked_firmware import FREED
 from raft import loader
 
-ON_DEMAND = loader.ON_DEMAND.split()
+ON_DEMAND = [name for name in loader.ON_DEMAND.split() if name not in CORE_LAYOUT.overlays]
 FOR_START = (loader.BEFORE_NODE + loader.BEFORE_OPEN + loader.BEFORE_RUN).split()
 
 
@@ -32,11 +33,24 @@ def test_each_listed_module_exists_and_assigns_no_global():
 def test_no_resident_module_shares_its_last_name_with_a_listed_one():
     files = [*FIRMWARE.glob("raft/**/*.py"), *FIRMWARE.glob("board/**/*.py")]
     names = [".".join(file.relative_to(FIRMWARE).with_suffix("").parts) for file in files]
-    tables = " ".join(ON_DEMAND + FOR_START) + " "
+    tables = loader.ON_DEMAND + " ".join(FOR_START) + " "
 
     matched = {name for name in names if loader._is_listed(name.removesuffix(".__init__"), tables)}
 
     assert matched == {*ON_DEMAND, *FOR_START}
+
+
+def test_the_modules_that_the_linker_makes_of_the_core_are_unloaded():
+    assert CORE_LAYOUT.overlays.keys() <= set(loader.ON_DEMAND.split())
+
+
+def test_the_core_loads_nothing_by_itself():
+    for file in FIRMWARE.glob("raft/consensus/*.py"):
+        functions = [
+            n for n in ast.walk(ast.parse(file.read_bytes())) if type(n) is ast.FunctionDef
+        ]
+        inner = [node for function in functions for node in ast.walk(function)]
+        assert not any(isinstance(node, ast.Import | ast.ImportFrom) for node in inner), file
 
 
 def test_a_hello_nests_at_most_two_imports():

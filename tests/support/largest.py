@@ -27,7 +27,7 @@ def largest() -> Node:
     core = node.core
     core.term = MAX_NUMBER - 1
     core.role = CANDIDATE
-    core._lead()
+    core.become_leader()
     for silent in list(IDS)[MAX_MEMBERS // 2 + 1 :]:
         core.peers[silent].silent = MAX_NUMBER
     return node

@@ -29,7 +29,7 @@ def transfers_leadership(tasks: "Tasks") -> bool:
     if tries >= MAX_TRANSFERS:
         return False
     try:
-        if not core.leading.successor:
+        if not core.leading.leadership_transfer.target:
             core.transfer()
             tasks.transfers = core.term, tries + 1
     except Refused:

@@ -11,7 +11,7 @@ from raft.values.blobs import HEAD_BYTES
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Raft
+    from raft.consensus.raft import Raft
 
 # Beyond these bounds, the search would hold up the node or fill its heap.
 MAX_ENTRIES, MAX_KEYS = (128, 16) if SMALL_HEAP else (1024, 1024)

@@ -49,7 +49,7 @@ class Relief:
         if not SMALL_HEAP:  # else the driver reads it again as it leaves
             data = bytes(data)
         for member in needy:
-            m = core.new(core.after, SNAPSHOT, member)
+            m = core.send_to(member, SNAPSHOT)
             m.index = snapshot.index
             m.log_term = snapshot.term
             m.offset = self._offset
@@ -78,7 +78,7 @@ def wait(node: "Wiring", announce: "Callable[[], None]") -> int:
         capacities.led_ticks = 0
         if SMALL_HEAP:  # If it becomes the leader meanwhile, `on_tick` shortens the pause.
             pause = capacities.announce_at - capacities.overfull_ticks
-    elif not leading.successor:
+    elif not leading.leadership_transfer.target:
         capacities.led_ticks += 1
         capacities.offers += _offer(leading, capacities.led_ticks, capacities.offers)
     capacities.overfull_ticks += pause - 1
@@ -95,7 +95,7 @@ def _offer(leading: "Leading", led: int, offers: int) -> bool:
     if not fit or led > len(fit) and led % OFFER_TICKS:
         return False
     try:
-        leading.start_transfer(sorted(fit)[(offers + 1) % len(fit)])
+        leading.leadership_transfer.start(sorted(fit)[(offers + 1) % len(fit)])
     except Refused:
         pass  # the next tick tries the next voter
     return True

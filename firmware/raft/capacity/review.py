@@ -181,9 +181,9 @@ def _announce(node: "Wiring", flags: int) -> None:
     ]
     # Not by `Raft.submit`, which the linker leaves out of most boards' heaps.
     if core.leading:
-        core.leading.rescue(entries)
+        core.forwarding.forward(entries)
     else:
-        core.new(core.after, RESCUE, core.leader).entries = entries
+        core.send_to(core.leader, RESCUE).entries = entries
 
 
 def _help_overfull(node: "Wiring", rooms: dict, is_tick: bool, is_announcement: bool) -> int:

@@ -1,1 +1,1 @@
-"""The Raft algorithm, without input or output."""
+"""The Raft algorithm, without input or output. Start reading at raft.py."""

@@ -30,7 +30,7 @@ def check_turn(core: "Core") -> None:
 
 def open_ready(core: "Core") -> None:
     core.is_ready_open = True
-    for m in core.early:
+    for m in core.outbox.early:
         if m.kind == SNAPSHOT and not m.data:  # In a small heap the core leaves this to the driver.
             m.data = bytes(core.log.snapshot_chunk(m.offset))
 
@@ -40,8 +40,8 @@ def close_ready(core: "Core") -> None:
         raise OutOfTurn("no Ready is being carried out: call advance() once for each")
     core.is_ready_open = False
     # The driver may still have these messages in a queue, so the core must not reuse them.
-    core.early.clear()
-    core.after.clear()
+    core.outbox.early.clear()
+    core.outbox.after.clear()
 
 
 def check_time(elapsed_ms: int) -> None:
@@ -79,14 +79,14 @@ def checked_submission(core: "Core", data: "Buffer") -> bytes:
 def checked_change(core: "Core", data: "Buffer") -> bytes:
     """A new node can't vote until a leader has brought it up to date, so none may depend on it."""
     members = _checked_members(core, data)
-    leading = core._as_leader()
+    leading = core.as_leader()
     for node in members.voters:
         if node in core.members.voters or node == core.node:
             continue
         peer = leading.peers.get(node)
         if peer is None:
             raise Refused("add node %d as a STANDBY: it gets a vote when it has caught up" % node)
-        if peer.doubts or peer.match < max(leading.own_term_from, leading._settled):
+        if peer.doubts or peer.match < max(leading.own_term_from, leading.reconfiguration.settled):
             raise Busy("node %d can't vote before it has caught up: try again" % node)
     return members.data
 

@@ -1,118 +1,192 @@
-"""Linearizable reads: by a round that a majority answers, or by a lease.
+"""Linearizable reads (dissertation 6.4), leases, and the age of a stale read.
 
-Sections and figures as in core.py.
+A read must reflect every command that was committed before it began. The leader notes its commit
+index, the *read index*, and confirms that it still leads by a round that a majority acknowledges.
+The read is answered once that index is applied. Any other node asks the leader for a read index.
 """
 
-from raft.consensus.rpc import MAX_NUMBER, READ_REPLY
+from raft.consensus.rpc import MAX_NUMBER, READ_ASK, READ_REPLY
+from raft.consensus.state import NOBODY
 from raft.interpreter import MAY_LEASE
+from raft.refusals import NotLeader
 
-LEASE = 3, 4  # of the shortest election timeout: so long a majority's answers vouch for a leader
+TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
+if TYPE_CHECKING:
+    from raft.consensus.leader import Leading
+    from raft.consensus.raft import Raft
+    from raft.consensus.rpc import Message
+
+LEASE = 3, 4  # A lease's share of the minimum election timeout.
+
+# The places in a pending read. The origin is the node that has asked, or NOBODY for the leader's
+# own driver. The round is 0 until one is assigned, together with the read index.
+TOKEN, INDEX, ROUND, ORIGIN = 0, 1, 2, 3
 
 
-class Reads:
-    """What a leader knows of time, of its rounds of messages, and of who has answered them."""
+class ReadRequests:
+    """Any node's reads. A follower has at most one request under way, for all that have waited."""
 
-    def __init__(self, core):
+    def __init__(self, core: "Raft") -> None:
         self.core = core
-        self.log = core.log
-        self.peers = {}
-        self.round = 0
-        self.clock = 0
-        self.own_term_from = self.log.last + 1
-        self._must_send = True  # a heartbeat or a read wants a round
-        self._news = False  # that the commit index has moved is to be told
-        self._held_news = False  # it is, with the next append
-        self._reads = []  # [token, index, round, asking node or 0]; round 0: not sent yet
-        # The lease: a round on its way, when it was sent, and whether leases may be given
-        if MAY_LEASE:
-            self._probe = self._probe_at = self._lease_until = 0
-            self._has_lease = False
-        self._gives_leases = core.lease
+        self.waiting: list = []  # The tokens of the reads that no request covers yet.
+        self.sent: list = []  # Those that the request covers. It is empty without a leader.
+        self.last_id = 0  # The id of that request.
 
-    def _since(self, time):
-        """ms that have gone by since the clock stood there."""
-        return (self.clock - time) & MAX_NUMBER
+    def add(self, token: object) -> None:
+        if self.core.leading:
+            self.core.leading.read_queue.add(token, NOBODY)
+        elif self.core.leader == NOBODY:
+            raise NotLeader("node %d knows no leader" % self.core.node)
+        else:
+            self.waiting.append(token)
 
-    def _answered(self, node):
-        if node == self.core.node:
-            return self.round
-        peer = self.peers[node]
-        return 0 if peer.doubts else peer.round
+    def start_request(self) -> None:
+        if not self.sent and self.core.leader != NOBODY:
+            self.sent, self.waiting = self.waiting, []
+            # The ids start at random, because replies from before a restart may still arrive.
+            self.last_id = (self.last_id or self.core.draw(1, MAX_NUMBER)) % MAX_NUMBER + 1
+            self.request()
 
-    def read(self, token, asking=0):
-        """As `Raft.read`; asking: the node whose question it is, by the number `token`."""
+    def request(self) -> None:
+        self.core.request_elapsed = 0
+        self.core.send_to(self.core.leader, READ_ASK).read_id = self.last_id
+
+    def handle_reply(self, m: "Message") -> None:
+        if m.src == self.core.leader and m.read_id == self.last_id:
+            for token in self.sent:
+                self.core.outbox.reads.append((token, m.confirmed_index))
+            self.sent = []
+
+    def withdraw(self) -> None:
+        """The leader is lost, so the next one gets a new request."""
+        if self.sent:
+            self.waiting = self.sent + self.waiting
+            self.sent = []
+
+    def pass_to(self, leading: "Leading") -> None:
+        """The node has become the leader."""
+        for token in self.waiting:
+            leading.read_queue.add(token, NOBODY)
+        self.waiting.clear()
+
+    def drop(self) -> None:
+        self.waiting = []
+        self.sent = []
+
+    def age_ms(self) -> int:
+        """See `Core.age_ms`."""
         core = self.core
-        if MAY_LEASE and self.has_lease():
-            return self._answer_read(token, core.commit, asking)
-        if asking:
-            if [token, asking] in [[read[0], read[3]] for read in self._reads]:
-                return  # a copy of a question that is being answered
-            self._reads = [read for read in self._reads if read[3] != asking]  # an older one
-        self._reads.append([token, 0, 0, asking])
+        if core.leading:
+            return core.leading.read_queue.age_ms()
+        # A leader knows what is committed only once an entry of its own term is.
+        if core.leader_commit > core.commit or core.log.term(core.commit) != core.leader_term:
+            return MAX_NUMBER
+        # That leader may have been deposed, which it notices by its second check of the quorum.
+        return min(core.silence_ms + 2 * (core.election_high + core.heartbeat_ms), MAX_NUMBER)
 
-    def _answer_read(self, token, index, asking):
-        if not asking:
-            self.core.reads.append((token, index))
+
+class ReadQueue:
+    """The reads that wait for the leader's confirmation."""
+
+    def __init__(self, leading: "Leading") -> None:
+        self.leading = leading
+        self.pending: list[list] = []  # The oldest is first. Each other node has at most one.
+
+    def add(self, token: object, origin: int) -> None:
+        """The token of another node's read is the id of its request."""
+        if MAY_LEASE and self.leading.leases.is_held():
+            return self._reply(token, self.leading.core.commit, origin)
+        if origin:
+            if [token, origin] in [[read[TOKEN], read[ORIGIN]] for read in self.pending]:
+                return  # The node has repeated its request.
+            self.pending = [read for read in self.pending if read[ORIGIN] != origin]
+        self.pending.append([token, 0, 0, origin])
+
+    def assign_round(self) -> None:
+        """Give the new reads their read index, and make the next round confirm them."""
+        commit = self.leading.core.commit
+        # Until an entry of its own term is committed, a leader doesn't know the commit index.
+        if self.pending[-1][ROUND] == 0 and commit >= self.leading.own_term_from:
+            for read in self.pending:
+                if read[ROUND] == 0:
+                    read[INDEX] = commit
+                    read[ROUND] = self.leading.last_round + 1
+            self.leading.is_heartbeat_due = True
+
+    def confirm(self) -> None:
+        confirmed = self.leading.core.members.agreed(self.round_of)
+        while self.pending and 0 < self.pending[0][ROUND] <= confirmed:
+            token, index, _, origin = self.pending.pop(0)
+            self._reply(token, index, origin)
+
+    def round_of(self, node: int) -> int:
+        """The latest round that a voter has acknowledged, as far as its replies count."""
+        if node == self.leading.core.node:
+            return self.leading.last_round
+        peer = self.leading.peers[node]
+        return 0 if peer.doubts else peer.acked_round
+
+    def _reply(self, token: object, index: int, origin: int) -> None:
+        if not origin:
+            self.leading.core.outbox.reads.append((token, index))
             return
-        self._release_news()  # by which whoever asks comes to know of that index
-        m = self.core.new(self.core.after, READ_REPLY, asking)
-        m.index = index
-        m.ctx = token
+        self.leading.notices.release()  # That node has to learn that the index is committed.
+        m = self.leading.core.send_to(origin, READ_REPLY)
+        m.confirmed_index = index
+        m.read_id = token  # type: ignore[assignment]
 
-    def _release_news(self):
-        """It has waited long enough, or somebody needs it."""
-        if self._held_news:
-            self._held_news = False
-            self._news = True
+    def own_tokens(self) -> list:
+        return [read[TOKEN] for read in self.pending if not read[ORIGIN]]
 
-    def waiting_reads(self):
-        """The tokens of its own reads that aren't confirmed yet."""
-        return [read[0] for read in self._reads if not read[3]]
+    def age_ms(self) -> int:
+        leading = self.leading
+        if leading.core.commit < leading.own_term_from:
+            return MAX_NUMBER
+        if MAY_LEASE and leading.leases.is_held() or not leading.other_voters:
+            return 0
+        return leading.ms_since(leading.quorum_check.last_at) + leading.quorum_check.interval_ms
 
-    def _number_reads(self):
-        """Reads that are new go with the next round."""
-        # Before an entry of its term is committed, a leader can't know the commit index (6.4).
-        commit = self.core.commit
-        if self._reads[-1][2] == 0 and commit >= self.own_term_from:
-            for read in self._reads:
-                if read[2] == 0:
-                    read[1] = commit
-                    read[2] = self.round + 1
-            self._must_send = True
 
-    def _confirm_reads(self):
-        confirmed = self.core.members.agreed(self._answered)
-        reads = self._reads
-        while reads and 0 < reads[0][2] <= confirmed:
-            token, index, _, asking = reads.pop(0)
-            self._answer_read(token, index, asking)
+class Leases:
+    """Lets the leader answer reads without a round (dissertation 6.4.1).
 
-    # Lease (dissertation 6.4.1): followers that have answered a round don't elect another leader
-    # for the shortest election timeout since they heard it. That the lease is shorter than that
-    # allows for clocks: the fastest may run by a third faster than the leader's.
+    A follower elects no other leader within the minimum election timeout after it has received a
+    round. A lease is shorter than that, so a follower's clock may run a third faster.
+    """
 
-    def has_lease(self):
+    def __init__(self, leading: "Leading") -> None:
+        self.leading = leading
+        self.are_on = leading.core.lease  # A transfer turns them off for the rest of the term.
+        if MAY_LEASE:
+            self._probe = 0  # The round whose acknowledgement will give the next lease, or 0.
+            self._probe_at = 0  # When that round left.
+            self._has_end = False  # Whether `_ends_at` is recent, and so hasn't wrapped.
+            self._ends_at = 0
+
+    def is_held(self) -> bool:
         """Whether no other node can lead just now, and the commit index is known."""
-        if not self._gives_leases or self.core.commit < self.own_term_from:
+        if not self.are_on or self.leading.core.commit < self.leading.own_term_from:
             return False
-        self._take_lease()
-        left = (self._lease_until - self.clock) & MAX_NUMBER
-        return self._has_lease and left <= self._lease_ms()
+        self._extend()
+        left_ms = (self._ends_at - self.leading.clock) & MAX_NUMBER
+        return self._has_end and left_ms <= self._length_ms()
 
-    def _lease_ms(self):
-        share, of = LEASE
-        return self.core.election_low * share // of
-
-    def _renew_lease(self):
-        self._take_lease()
-        if not self.has_lease():
-            self._has_lease = False
+    def renew(self) -> None:
+        """A heartbeat is about to leave."""
+        self._extend()
+        if not self.is_held():
+            self._has_end = False
         if not self._probe:
-            self._probe = self.round + 1
-            self._probe_at = self.clock
+            self._probe = self.leading.last_round + 1
+            self._probe_at = self.leading.clock
 
-    def _take_lease(self):
-        if self._probe and self.core.members.agreed(self._answered) >= self._probe:
+    def _extend(self) -> None:
+        leading = self.leading
+        if self._probe and leading.core.members.agreed(leading.read_queue.round_of) >= self._probe:
             self._probe = 0
-            self._has_lease = True
-            self._lease_until = (self._probe_at + self._lease_ms()) & MAX_NUMBER
+            self._has_end = True
+            self._ends_at = (self._probe_at + self._length_ms()) & MAX_NUMBER
+
+    def _length_ms(self) -> int:
+        share, of = LEASE
+        return self.leading.core.election_low * share // of

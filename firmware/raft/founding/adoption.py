@@ -86,7 +86,7 @@ def _join(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
     elif MET not in replies.values() and len(heard) + 1 >= members.quorum:
         _adopt(node, theirs, WRITTEN)
     elif theirs.stage == LEADING and (has_majority or replies[peer] == MET):
-        node.core.withhold_vote(True)
+        node.core.recovery.withhold_vote(True)
         _adopt(node, theirs, LATE)
 
 

@@ -61,7 +61,7 @@ def own_claim(node: "Wiring") -> Claim:
         claim.stage = LEADING if core.leading else WRITTEN
     elif core.doubt:
         claim.stage = LATE
-    elif core.term and claim.stage == FRESH and not core._is_new:
+    elif core.term and claim.stage == FRESH and not core.recovery.is_new:
         claim.stage = VOTING
     return claim
 
@@ -71,7 +71,7 @@ def packed_claim(node: "Wiring", peer: int) -> bytes:
     vouches = int(has_joined(node, own, peer))
     if vouches and not core.doubt and len(core.members.ids) == len(core.members.voters) == 2:
         vouches = PARTNER
-    head = struct.pack("<BII", vouches, *core.durable_at(peer))
+    head = struct.pack("<BII", vouches, *core.recovery.durable_at(peer))
     return head + record_of(own, own.stage)
 
 

@@ -41,13 +41,13 @@ def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
         note_present(node, own, peer, theirs)
         _check_age(node, peer, theirs)
         if node.core.doubt and _is_partner(node, peer, theirs):
-            node.core.partner = peer
+            node.core.recovery.partner = peer
     will_adopt = theirs.id in (UNMARKED, own.former) and has_joined(node, own, peer)
     is_foreign = theirs.stage >= WRITTEN and not (is_same or will_adopt)
     note_foreign(node, peer, theirs.stage if is_foreign else 0)
     review_vote(node, own_claim(node).stage)
     # A founder without a vote goes on asking, until it has one or has joined a leader.
-    return is_same and not (node.core._is_new and own.stage == FRESH)
+    return is_same and not (node.core.recovery.is_new and own.stage == FRESH)
 
 
 def note_present(node: "Wiring", own: Claim, peer: int, theirs: Claim) -> None:
@@ -93,5 +93,5 @@ def _check_age(node: "Wiring", peer: int, theirs: Claim) -> None:
         and not core.doubt
         and (core.term, core.log.last) < (theirs.term, theirs.index)
     ):
-        core.distrust_log()
+        core.recovery.distrust_log()
         node.events("old_copy", peer=peer, last=core.log.last)

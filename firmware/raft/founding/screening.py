@@ -35,7 +35,7 @@ def admit_earlier(node: "Node", key: "Key", peer: int, incarnation: bytes) -> bo
 
 def _probe(node: "Node", peer: int) -> None:
     """A new node is silent, but it answers a pre-vote, which changes nothing, in term 0."""
-    sessions, probe = node.seal.sessions, node.core.new([], PRE_VOTE, peer)
+    sessions, probe = node.seal.sessions, node.core.outbox.new([], PRE_VOTE, peer)
     screen = sessions[peer]
     probe.term, sessions[peer] = 1, screen.screened
     try:

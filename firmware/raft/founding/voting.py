@@ -45,4 +45,4 @@ def _no_vote_at(node: "Wiring", stage: int) -> str:
 def review_vote(node: "Wiring", stage: int) -> None:
     """Apply the rule to an empty log. The core applies it to all others."""
     if not (node.core.log.last or node.core.doubt):
-        node.core.withhold_vote(_no_vote_at(node, stage) != "")
+        node.core.recovery.withhold_vote(_no_vote_at(node, stage) != "")

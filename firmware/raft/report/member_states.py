@@ -4,7 +4,7 @@ import struct
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Raft
+    from raft.consensus.raft import Raft
 
 PEER_BYTES = 9
 LEADER_ITSELF = 255

@@ -37,7 +37,7 @@ def _trouble(node: "Node") -> dict:
         found["behind"] = core.goal() - core.commit
     if node.stuck and not node.store.has_room(MAX_DATA):
         found["log_full"] = True
-    if core._is_new:
+    if core.recovery.is_new:
         found["empty"] = True
     if core.role_name() in ("learner", "out"):
         from raft.founding.voting import no_vote

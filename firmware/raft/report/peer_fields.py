@@ -5,7 +5,7 @@ from raft.wire.udp import host_of
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Raft
+    from raft.consensus.raft import Raft
     from raft.node import Node
 
 

@@ -18,7 +18,7 @@ from raft.interpreter import HAS_PSRAM
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from raft.consensus.core import Raft
+    from raft.consensus.raft import Raft
     from raft.consensus.rpc import Message
     from raft.runtime.wiring import Wiring
 
@@ -39,7 +39,7 @@ class Reporter:
 
     def before_tick(self) -> None:
         """A tick that starts an election also resets the timer."""
-        self._waited_ms = self._node.core.waited_ms()
+        self._waited_ms = self._node.core.election_elapsed
 
     def on_vote_request(self, m: "Message") -> None:
         """Call it before the core's step. The report waits until the reply is durable and sent."""

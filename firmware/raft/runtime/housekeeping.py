@@ -1,9 +1,9 @@
 """What a node does regularly besides consensus."""
 
-from raft.consensus.core import Refused
 from raft.fsm.sessions import BY_LEADER, CHECKPOINT_S, NO_EFFECT, entry
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.loader import unload_idle
+from raft.refusals import Refused
 from raft.runtime.pacing import Pacing
 from raft.wire import messages
 from raft.wire.seal import version_in
@@ -33,7 +33,7 @@ class Housekeeping(Pacing):
 
     def _log_time(self) -> None:
         """Log the time when a lock expires in a quiet cluster, or the next leader revives it."""
-        time, now = self.sessions.time, self.core.leading.stamp()
+        time, now = self.sessions.time, self.core.leading.cluster_time.now()
         for until in self.own_kv.locks.values():
             is_due = time < until and min(until, time + CHECKPOINT_S) <= now
             if is_due and self.applied == self.core.log.last:
@@ -97,7 +97,7 @@ class Housekeeping(Pacing):
         """The log is full: finish the snapshot before elections use up the rest of the ring."""
         for _ in range(HURRIED_SLICES):
             if self.compaction.step(self.applied) or not self._pause_ms():
-                self.core.put_off_campaign(0)
+                self.core.election_elapsed = 0
 
     def greet(self):
         """Ask other nodes who and where they are, if it is time to. Keeps `stale_ms` up to date."""

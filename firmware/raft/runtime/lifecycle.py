@@ -3,8 +3,8 @@
 import asyncio
 
 from raft import interpreter
-from raft.consensus.core import Refused
 from raft.interpreter import sleep_ms
+from raft.refusals import Refused
 from raft.runtime.housekeeping import Housekeeping
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

@@ -5,7 +5,7 @@ Otherwise a write would be delayed three times: at its request, its append and i
 A follower that gets batches of entries doesn't stay awake, because it waits for its leader anyway.
 """
 
-from raft.consensus.replication import OTHERS_PACE_MS
+from raft.consensus.non_voters import OTHERS_PACE_MS
 from raft.interpreter import WAKES_LATE, sleep_ms, ticks_diff, ticks_ms
 from raft.runtime.wiring import Wiring
 
@@ -53,6 +53,12 @@ class Pacing(Wiring):
                 self._pass_tick()
                 self._is_amid = False
 
+    def _pace_by_append(self, entries: int) -> None:
+        """An APPEND with so many entries has arrived, and the core hasn't seen it yet."""
+        self._is_batched = entries > 1
+        if self.core.silence_ms < AWAKE_MS:  # It is too early for a heartbeat, so more may follow.
+            self._awake = AWAKE_TURNS
+
     def _reap(self) -> None:
         # A method of its own, because a variable of `_tick` would keep the code for ever.
         from raft.server.reaper import reap
@@ -63,7 +69,7 @@ class Pacing(Wiring):
         if self.applied < self.core.commit and not self.core.overfull_sectors:
             return 0  # a long log is being applied: others have their turn, and on it goes
         leading = self.core.leading
-        if leading and leading.others_wait:
+        if leading and leading.non_voters.are_waiting:
             return min(OTHERS_PACE_MS, max(1, leading.due_ms()))
         # At most a heartbeat's time: a follower may become leader meanwhile.
         return max(1, min(self.core.due_ms(), self._heartbeat_ms))

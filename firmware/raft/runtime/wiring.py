@@ -2,7 +2,8 @@
 
 from raft import interpreter, version
 from raft.capacity.capacities import Capacities
-from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, Raft
+from raft.consensus.raft import Raft
+from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
@@ -248,7 +249,7 @@ class Wiring:
         return self.own_kv.counted(self.own_flash_bytes)
 
     def age_ms(self):
-        """How old its copy of the state may be, in ms: see `Raft.age_ms`."""
+        """How old its copy of the state may be, in ms: see `Core.age_ms`."""
         if self.applied < self.core.commit:
             return messages.MAX_NUMBER
         return self.core.age_ms()

@@ -13,10 +13,10 @@ An order, behind the header of a client's ADMIN frame:
     COMPACT   u8 8: to any node: write a snapshot, so that a start replays no earlier state
 """
 
-from raft.consensus.core import HandingOver, NotLeader, Refused
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
 from raft.interpreter import WAKES_LATE
 from raft.members import DEAD, LEARNER, RECORD_BYTES, STANDBY, VOTER, Members, is_valid
+from raft.refusals import HandingOver, NotLeader, Refused
 from raft.server.request import TRANSFERRING
 from raft.wire.messages import BAD, BUSY, COMMAND, OK
 from raft.wire.udp import AUTO
@@ -76,7 +76,7 @@ def serve(service, core, request, order):
         _found_again(service.node, members != core.members.ids)
     if order[0] == ADD:
         service.node.capacities.on_member_added()
-    if core.leading and core.leading.successor:
+    if core.leading and core.leading.leadership_transfer.target:
         service.hold(request, TRANSFERRING)
     elif index <= service.node.applied:
         service.reply(request, OK)
@@ -106,7 +106,7 @@ def _found_again(node, has_left_out: bool) -> None:
 def execute(core, order):
     """Do what `order` (bytes) says; returns the index of the entry to wait for, or 0: none.
 
-    Raises Senseless, and what `Raft.change`, `transfer` and `recover` raise.
+    Raises Senseless, and what `Core.change`, `transfer` and `recover` raise.
     """
     op, rest = order[0] if order else 0, order[1:]
     if op == RECOVER and rest:

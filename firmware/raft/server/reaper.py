@@ -34,7 +34,7 @@ def reap(node) -> None:
     # A leader knows the cluster's time once its term's first entry is applied. It also waits for
     # its last deletions, or it would propose them again.
     if leading and node.applied >= max(leading.own_term_from, min(expiry.proposed, core.log.last)):
-        now = leading.stamp()
+        now = leading.cluster_time.now()
         if now != expiry.checked_at:
             _propose(core, expiry, now, now >= node.sessions.time + CHECKPOINT_S)
 

@@ -14,7 +14,7 @@ are computed in steps over several turns of the event loop, so that heartbeats s
 
 import struct
 
-from raft.consensus.core import LEADER, Busy, HandingOver, NotLeader, Refused, TooLong
+from raft.consensus.state import LEADER
 from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
 from raft.interpreter import (
     HAS_PSRAM,
@@ -30,7 +30,7 @@ from raft.limits import (
     MAX_WAITING_BYTES,
     MIN_STATUS_BYTES,
 )
-from raft.refusals import Full
+from raft.refusals import Busy, Full, HandingOver, NotLeader, Refused, TooLong
 from raft.server.memory import drop_history_for, has_room_for_status, make_room
 from raft.server.request import IN_DOUBT, UNPROPOSED, Request
 from raft.wakeup import wake_all
@@ -245,7 +245,7 @@ class Service:
         """The entry at `index` is applied: answer whoever waits for it."""
         core = self._core
         if core.leading and core.term == term:
-            core.leading.set_time(self._sessions.time)
+            core.leading.cluster_time.advance_to(self._sessions.time)
         if index in self.writes:
             self._answer_write(index, term, result)
         if self.sleepers:
@@ -304,7 +304,7 @@ class Service:
 
     def on_removed(self) -> None:
         """The node is no member any more, so no leader will confirm its reads or send entries."""
-        self._core.drop_reads()
+        self._core.read_requests.drop()
         for request in self._reads + self.confirmed_reads:
             self.reply(request, messages.NOT_LEADER)
         self._reads.clear()
@@ -329,7 +329,8 @@ class Service:
         """Serve the pending requests, if it is known by now which node leads."""
         core = self._core
         leading = core.leading
-        if leading and leading.successor or not (leading or core.leader or self._is_leaving()):
+        is_handing_over = leading and leading.leadership_transfer.target
+        if is_handing_over or not (leading or core.leader or self._is_leaving()):
             return
         pending, self.pending = self.pending, []
         for request in pending:
@@ -378,7 +379,7 @@ class Service:
         if result is not None:
             return self.reply(request, messages.OK, result)
         try:
-            now = leading.stamp()
+            now = leading.cluster_time.now()
             life = self._sessions.life(now, self.session_s) if data == OPEN else 1
             if len(self.writes) >= MAX_WAITING or not life:
                 return self.reply(request, messages.BUSY)

@@ -73,9 +73,7 @@ class Writer:
             store.append(True, store.term, store.vote, 0, (), max(store.doubt, log.last))
         store.end_snapshot(keeps)
         if not keeps:
-            from raft.consensus.snapshot_in import give_up
-
-            give_up(self._core, self._store.doubt)
+            self._core.recovery.lose_uncommitted(self._store.doubt)
 
     def _fill(self, slice: memoryview) -> int:
         """Put the next chunks there. Returns the bytes: fewer than it has at the end of all."""

@@ -15,35 +15,9 @@ Every datagram is one frame, little endian, of at most 1,400 bytes:
 
 A kind above 0x80 tells that what follows the fixed part of the body is hidden (`cipher.py`).
 
-All messages between nodes have one body of 20 bytes, and so a frame of 48 without entries:
-
-    kind             term       index         log term      commit     ctx
-    PRE_VOTE         would-be   last index    its term      own commit 0
-    PRE_VOTE_REPLY   see below  1 granted     0             own commit 0
-    VOTE             own        last index    its term      own commit 1 sent
-    VOTE_REPLY       own        1 granted     0             own commit 0
-    APPEND           own        prev index    prev term     own commit round
-    COMMIT           own        prev index    prev term     own commit round
-    APPEND_REPLY     own        match index   0             own commit its round
-    APPEND_REJECT    own        hint index    hint term     own commit its round
-    RESCUE           own        0             0             own commit 0
-    SNAPSHOT         own        its index     its term      own commit round
-    SNAPSHOT_REPLY   own        its index     bytes held    own commit its round
-    TRUST            own        index         0             own commit its doubt
-    DOUBT_REPLY      own        match index   0             its doubt  its round
-    DOUBT_REJECT     own        hint index    hint term     its doubt  its round
-    TRANSFER         own        0             0             own commit 0
-    READ_ASK         own        0             0             own commit question
-    READ_REPLY       own        read index    0             own commit question
-    OUT              own        see below     0             own commit 0
-
-DOUBT_REPLY and DOUBT_REJECT are APPEND_REPLY and APPEND_REJECT of a node that can't trust its
-flash: nothing may be counted on them. They carry a number that the node has drawn for this doubt
-when it started. TRUST tells it, for the doubt of that number, that it has all that it ever
-acknowledged once it holds that index. TRANSFER tells a voter to stand at once; it says so in its
-VOTE, which the others take notice of although they hear a leader. READ_ASK asks the leader for a
-read index. OUT tells whoever asks for a pre-vote, and is no member, the index of the committed
-configuration that it isn't in. SNAPSHOT carries a piece of the leader's snapshot up to
+All messages between nodes have one body of 20 bytes, and so a frame of 48 without entries. It has
+five u32: `term`, `index`, `log_term`, `commit` and `ctx`. consensus/rpc.py says what they mean in
+each kind; one that a kind doesn't use is 0. SNAPSHOT carries a piece of the leader's snapshot up to
 the seal:
 
     offset  size  what
@@ -52,10 +26,7 @@ the seal:
     8       4     30 bits of the CRC-32 of them
     12      n     the piece
 
-A round is the leader's own number for what it sent at one time; an answer gives it back. A
-granted PRE_VOTE_REPLY carries the would-be term it answers, a refused one the voter's own.
-APPEND without entries is the heartbeat. COMMIT is an APPEND without entries that wants no
-answer when it is accepted. APPEND and RESCUE are followed by entries up to the seal:
+APPEND and RESCUE are followed by entries up to the seal:
 
     offset  size  what
     0       4     term

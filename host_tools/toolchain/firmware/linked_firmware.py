@@ -13,6 +13,7 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import loader
 from host_tools.toolchain import linker
 from host_tools.toolchain.errors import BuildError
+from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
 from host_tools.toolchain.firmware.features import CLOCK, COUNTING_PARTS, PARTS, Features
 from host_tools.toolchain.firmware.module_names import file_of, flat
 from host_tools.toolchain.firmware.namesakes import NAMESAKES
@@ -75,8 +76,8 @@ CLIENT_LAZY = "raft.remote.cache", "raft.kv", "raft.fsm.changes", "raft.remote.a
 SELDOM = (
     START, "board.boot", "board.serial.console", "board.supervision.safe_mode", "raft.config",
     "raft.members", "raft.server.admin", "raft.storage.compaction", "raft.storage.recovery",
-    "raft.storage.store", "board.radio.health", "board.stages", "Leading._handle_answer",
-    "Following._rescue", "Service.hold", "Voting._stand", "Wiring._use_blobs",
+    "raft.storage.store", "board.radio.health", "board.stages", "Leading.step",
+    "Forwarding.rescue", "Service.hold", "Raft._start_election", "Wiring._use_blobs",
     # Not seldom, but what they call takes a piece of heap in any case
     "Endpoint.refuse", "Endpoint.receive_from", "Node._hear_clients",
 )  # fmt: skip
@@ -202,7 +203,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
         seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START, freed=FREED,
-        on_demand=loader.ON_DEMAND.split(),
+        on_demand=loader.ON_DEMAND.split(), layout=CORE_LAYOUT,
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)

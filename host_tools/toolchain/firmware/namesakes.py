@@ -11,7 +11,6 @@ NAMESAKES: Namesakes = {
     "raft.program:Node.nodes": (ASSIGNED, "key"),
     "raft.program:Node.schedule": ("job",),
     "raft.program:Node.serve": ("super", "board", "clients", "endpoint", "board.start:node"),
-    "raft.program:Node.set_time": ("leading",),
     "raft.program:Node.status": ("wlan",),
     "raft.program:Node.takings": (ASSIGNED,),
     "raft.client:Client.command": ("connection", "session"),
@@ -21,7 +20,7 @@ NAMESAKES: Namesakes = {
     "raft.lock:Lock.disarm": ("super", "taking", "raft.api.release:lock"),
     "raft.lock:Lock.left_ms": ("former", "job_taking", "taking"),
     "raft.shared:Counter.value": ("button", "pin", "reading"),
-    "raft.shared:Dict.changes": ("cache", "cached", "leading", "node"),
+    "raft.shared:Dict.changes": ("cache", "cached", "node"),
     "raft.shared:Dict.keys": (NOT_AWAITED, "node", "seal"),
     # Built-in dicts, sets, hashes and events have methods of these names.
     "raft.client:Client.add": (NOT_AWAITED, "changes"),

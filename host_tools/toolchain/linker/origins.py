@@ -11,7 +11,7 @@ Definition = Function | ast.ClassDef
 
 
 class Origin(NamedTuple):
-    """Such as `raft/consensus/core.py` and `Raft._campaign`."""
+    """Such as `raft/consensus/raft.py` and `Raft._campaign`."""
 
     file: str
     name: str

@@ -1,6 +1,6 @@
 """What the servers run: the shipped core, and for comparison Raft as in the paper's figure 2."""
 
-from raft.consensus.core import CANDIDATE, Raft
+from raft.consensus.core import Raft
 
 
 class Observed(Raft):
@@ -16,5 +16,5 @@ class Observed(Raft):
 class Plain(Observed):
     """Whose timeout passes begins a term and asks for votes: it asks no pre-votes first."""
 
-    def _stand(self, role: int, is_sent: bool = False) -> None:
-        super()._stand(CANDIDATE, is_sent)
+    def become_pre_candidate(self) -> None:
+        self.become_candidate()

@@ -60,7 +60,7 @@ class Bench:
         return memoryview(bytearray(codec.frame(codec.encode(m))))
 
     def answers(self, index, commit, ahead):
-        number = self.node.core.leading.round + ahead
+        number = self.node.core.leading.last_round + ahead
         kind = messages.APPEND_REPLY
         return [self.frame(peer, kind, index, 0, commit, number) for peer in (2, 3, 4, 5)]
 

@@ -58,7 +58,7 @@ class Node:
             self.id, config.founders(self.id, peers), MemoryLog(self.entries), state.term,
             state.vote, self.draw, doubt=state.doubt,
         )  # fmt: skip
-        self.core._is_new |= state.is_withheld
+        self.core.recovery.is_new |= state.is_withheld
         self.store = SimpleNamespace(founding=state.founding, save_founding=self._save)
         self.seal = SimpleNamespace(begin=self._end_sessions)
         self.greeter = SimpleNamespace(
@@ -106,7 +106,7 @@ class Node:
         )
         return State(
             self.id, self.project, core.term, core.vote, core.doubt, tuple(self.entries),
-            self.store.founding, core._is_new, frozenset(self.admitted), *heard,
+            self.store.founding, core.recovery.is_new, frozenset(self.admitted), *heard,
             greeter.left_ids * is_undecided,
         )  # fmt: skip
 

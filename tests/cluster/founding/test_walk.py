@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft.consensus.leader import Leading
+from raft.consensus.doubt import Recovery
 from raft.founding import adoption, meeting
 from tests.cluster.founding.search import LOST_WRITE, NO_LEADER, Broken
 from tests.cluster.founding.walk import NO_VOTE, SIZES, Walk, walks
@@ -53,20 +53,20 @@ def test_a_founder_that_joins_a_leader_without_a_majority_leaves_five_without_on
 
 
 def test_a_leader_that_waits_for_all_voters_leaves_a_minority_untrusted(monkeypatch):
-    vouch = Leading._vouch
+    vouch = Recovery._restore_vote
 
-    def vouch_for_one_alone(self, peer, m):
-        if sum(other.doubts for other in self.peers.values()) == 1:
-            vouch(self, peer, m)
+    def vouch_for_one_alone(self, leading, peer):
+        if sum(other.doubts for other in leading.peers.values()) == 1:
+            vouch(self, leading, peer)
 
-    monkeypatch.setattr(Leading, "_vouch", vouch_for_one_alone)
+    monkeypatch.setattr(Recovery, "_restore_vote", vouch_for_one_alone)
 
     with pytest.raises(Broken, match=NO_VOTE):
         walks(5, range(100))
 
 
 def test_a_deposed_leader_that_vouches_by_itself_loses_a_write(monkeypatch):
-    monkeypatch.setattr(Leading, "_vouch", TrustWithoutAskingTheOthers._vouch)
+    monkeypatch.setattr(Recovery, "_restore_vote", TrustWithoutAskingTheOthers._restore_vote)
 
     with pytest.raises(Broken, match=LOST_WRITE):
         walks(3, range(100))

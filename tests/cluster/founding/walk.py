@@ -213,7 +213,9 @@ class Walk:
         for beat in range(HEALING_BEATS):
             self._beat(sorted(running))
             nodes = [self.nodes[id] for id in running]
-            has_leader = any(n.core.leading and not n.core.leading.changes() for n in nodes)
+            has_leader = any(
+                n.core.leading and not n.core.leading.reconfiguration.is_pending() for n in nodes
+            )
             if has_leader and beat > 12 and not any(no_vote(node) for node in nodes):
                 return
         if len({own_claim(node).id for node in self.nodes.values() if node.entries}) > 1:

@@ -432,7 +432,7 @@ class Agreement:
 def _propose(node, commands: list[bytes], taken: list[int]) -> None:  # type: ignore[no-untyped-def]
     node.pass_time()
     for command in commands:
-        data = sessions.entry(node.core.leading.stamp(), command)
+        data = sessions.entry(node.core.leading.cluster_time.now(), command)
         try:
             taken.append(node.core.propose(COMMAND, data))
         except Refused:

@@ -6,7 +6,7 @@ found by looking at the objects, so that a new one can't be forgotten; but for
 - what is the same in all of them, such as the list of voters (FIXED);
 - time. Any timer may run out at any moment, so that the search shows more than real clocks can do;
   and whoever is asked for a vote may have heard its leader within the shortest election timeout, in
-  which it refuses (`Raft._hears_leader`), or not;
+  which it refuses (`Raft._has_leader`), or not;
 - whom a leader has heard of late: it may miss its quorum whenever it looks for it;
 - the number of a leader's round: see `number_rounds`;
 - what only the age of a read depends on.
@@ -15,7 +15,7 @@ The latter four are made ALIKE before a node is looked at.
 """
 
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from raft.consensus.core import (
@@ -50,27 +50,32 @@ from tests.support.driver import drive
 LOW_MS, HIGH_MS = ELECTION_MS
 REPLIES = (PRE_VOTE_REPLY, VOTE_REPLY, APPEND_REPLY, APPEND_REJECT)
 
+# The attribute of a part is named as "part.attribute".
 FIXED = {
-    "node", "log", "members", "_ready", "early", "after", "reads", "_pool", "_draw",
-    "heartbeat_ms", "election_low", "election_high", "uncommitted_bytes", "lease",
-    "remove_dead_ms", "least_voters", "peers", "leading", "core", "_voters", "_others",
+    "node", "log", "members", "draw", "heartbeat_ms", "election_low", "election_high", "lease",
+    "remove_dead_ms", "least_voters", "peers", "leading", "core", "other_voters", "non_voters.ids",
+    "outbox.ready", "outbox.early", "outbox.after", "outbox.reads", "outbox._pool",
 }  # fmt: skip
-APART = {"role", "commit", "_answers", "_known_commit"}  # fields of a Value by themselves
+APART = {"role", "commit", "_votes", "_voters_commit"}  # fields of a Value by themselves
 ALIKE_IN_CORES = {
-    "silence_ms": 0, "_elapsed": 0, "_timeout": HIGH_MS, "_since_ask": 0,
-    "_told_commit": 0, "_told_term": 0,
+    "silence_ms": 0, "election_elapsed": 0, "election_timeout": HIGH_MS, "request_elapsed": 0,
+    "leader_commit": 0, "leader_term": 0,
 }  # fmt: skip
 ALIKE_IN_LEADERS = {
-    "clock": 0, "_stamp": 0, "_stamped_at": 0, "_sent_at": 0, "_checked_at": 0,
-    "_checked_ms": 0, "_settled": 0, "_handing_since": 0, "_turn": 0, "round": 0,
-    "_moved_at": 0, "_stream": 0,  # news that leaves at once may arrive late all the same
+    "clock": 0, "heartbeat_at": 0, "last_round": 0, "cluster_time._seconds": 0,
+    "cluster_time._reached_at": 0, "quorum_check.last_at": 0, "quorum_check.interval_ms": 0,
+    "reconfiguration.settled": 0, "leadership_transfer._started_at": 0, "non_voters._turn": 0,
+    # A notice that leaves at once may arrive late all the same.
+    "notices._committed_at": 0, "notices.streak": 0,
 }  # fmt: skip
 ALIKE_IN_PEERS = {
-    "steady": 0, "sent_at": 0, "round": 0, "heard": False, "answered": False, "silent": 0,
+    "steady": 0, "sent_at": 0, "acked_round": 0, "heard": False, "answered": False, "silent": 0,
     "prev": -1, "prev_term": 0,  # what was looked up last, and can be again
 }  # fmt: skip
 LEFT_OUT = FIXED | APART | {*ALIKE_IN_CORES, *ALIKE_IN_LEADERS, *ALIKE_IN_PEERS}
-NAMES_A_NODE = {"vote", "leader", "successor", "_heard", "_saved_vote"}
+NAMES_A_NODE = {
+    "vote", "leader", "successor", "last_leader", "outbox.saved_vote", "leadership_transfer.target",
+}  # fmt: skip
 
 Facts = tuple[tuple[str, Any], ...]  # attributes and what they are, by name
 
@@ -138,6 +143,10 @@ class Species:
         self.pre_votes = pre_votes
         self.ids = tuple(range(1, nodes + 1))
         self.members = founders(self.ids)
+        sample = core_class(1, self.members, log_on(Disk(0, 0, ())), 0, 0, highest)
+        self._core_parts = {name: type(part) for name, part in parts_of(sample).items()}
+        sample.become_leader()
+        self._leader_parts = {name: type(part) for name, part in parts_of(sample.leading).items()}
 
     def newborn(self, node: int) -> Value:
         """A node with an empty flash."""
@@ -152,7 +161,7 @@ class Species:
     def hear(self, value: Value, letter: Letter) -> list[Outcome]:
         """Of who is asked for a vote: just after it has heard its leader, or a while later."""
         outcomes = self._outcomes(value, lambda core: core.step(message(letter)))
-        if letter.kind in (PRE_VOTE, VOTE) and value.fact("_heard") != NOBODY:
+        if letter.kind in (PRE_VOTE, VOTE) and value.fact("last_leader") != NOBODY:
             outcomes += self._outcomes(value, lambda core: hear_later(core, letter))
         return outcomes
 
@@ -185,7 +194,7 @@ class Species:
         disk = disk_of(value)
         floors = {node: peer.floor for node, peer in core.peers.items()}
         if core.leading:
-            core.leading.round = max(floors.values()) + 1
+            core.leading.last_round = max(floors.values()) + 1
         try:
             happens(core)
         except Refused:
@@ -213,44 +222,67 @@ class Species:
     # From a value to objects
 
     def thaw(self, value: Value) -> Raft:
-        core = self.core_class.__new__(self.core_class)
-        attributes = core.__dict__
-        attributes.update(ALIKE_IN_CORES)
-        attributes.update(value.facts)
+        core = blank(self.core_class, self._core_parts, "core")
+        assign(core, ALIKE_IN_CORES.items())
+        assign(core, value.facts)
         core.node, core.role, core.commit = value.node, value.role, value.commit
         core.log = log_on(disk_of(value))
         core.members = self.members
-        attributes["_before"] = (attributes["_before"], self.members)
-        core._ready = Ready()
-        core.early, core.after = core._ready.early, core._ready.after
-        core.reads = core._ready.reads
-        core._ready.commit = core.commit
-        core._pool = []
-        core._draw = highest
+        core.membership.previous = (core.membership.previous, self.members)
+        outbox = core.outbox
+        ready = outbox.ready = Ready()
+        outbox.early, outbox.after, outbox.reads = ready.early, ready.after, ready.reads
+        ready.commit = core.commit
+        outbox._pool = []
+        core.draw = highest
         core.heartbeat_ms = HEARTBEAT_MS
         core.election_low, core.election_high = ELECTION_MS
-        core.uncommitted_bytes = 1 << 20
         core.lease = False
         core.remove_dead_ms = 0
         core.least_voters = len(self.ids)
-        core._known_commit = value.answers[0]
-        core._answers = dict(value.answers[1:])
-        core._waiting, core._asked = [], []
+        core._voters_commit = value.answers[0]
+        core._votes = [node for node, _ in value.answers[1:]]
+        core.read_requests.waiting, core.read_requests.sent = [], []
         core.leading, core.peers = None, {}
         if value.leading:
             self._thaw_leading(core, *value.leading)
         return core
 
     def _thaw_leading(self, core: Raft, facts: Facts, peers: tuple[tuple[int, Facts], ...]) -> None:
-        leading = self.core_class.Leading.__new__(self.core_class.Leading)
-        leading.__dict__.update(ALIKE_IN_LEADERS)
-        leading.__dict__.update(facts)
+        leading = blank(self.core_class.leading_class, self._leader_parts, "leading")
+        assign(leading, ALIKE_IN_LEADERS.items())
+        assign(leading, facts)
         leading.core, leading.log = core, core.log
-        leading._voters = tuple([node for node in self.ids if node != core.node])  # type: ignore[assignment]
-        leading._others = ()
-        leading._reads = []
+        leading.other_voters = tuple([node for node in self.ids if node != core.node])
+        leading.non_voters.ids = ()
+        leading.read_queue.pending = []
         leading.peers = {node: thawed_peer(node, known) for node, known in peers}
         core.leading, core.peers = leading, leading.peers
+
+
+def parts_of(owner: Any) -> dict[str, Any]:
+    """The attributes that are objects of their own, and point back to the owner."""
+    return {
+        name: part
+        for name, part in vars(owner).items()
+        if name not in FIXED and owner in getattr(part, "__dict__", {}).values()
+    }
+
+
+def blank(owner_class: Any, parts: dict[str, type], back: str) -> Any:
+    """An owner with its parts, which know it as `back`, and without any other attribute."""
+    owner = owner_class.__new__(owner_class)
+    for name, part_class in parts.items():
+        part = owner.__dict__[name] = object.__new__(part_class)
+        part.__dict__[back] = owner
+    return owner
+
+
+def assign(owner: Any, facts: Iterable[tuple[str, Any]]) -> None:
+    attributes = owner.__dict__
+    for name, fact in facts:
+        part, _, own = name.rpartition(".")
+        (attributes[part].__dict__ if part else attributes)[own] = fact
 
 
 def highest(low: int, high: int) -> int:
@@ -263,13 +295,13 @@ def hear_later(core: Raft, letter: Letter) -> None:
 
 
 def campaign(core: Raft) -> None:
-    core.tick(core._patience())
+    core.tick(core.timeout_ms())
 
 
 def stand(core: Raft) -> None:
     """Campaign, and be granted all pre-votes at once."""
     campaign(core)
-    core._reuse(core.after)
+    core.outbox._reuse(core.outbox.after)
     for voter in core.members.voters:
         if core.role == PRE_CANDIDATE and voter != core.node:
             granted = Letter(PRE_VOTE_REPLY, voter, core.node, core.term + 1, 1, 0, 0, 0, ())
@@ -283,7 +315,7 @@ def number_rounds(core: Raft, peer: Progress, floor: int) -> None:
     later than the last rejection that counted.
     """
     peer.floor = floor + (peer.floor != floor)
-    for m in itertools.chain(core.early, core.after):
+    for m in itertools.chain(core.outbox.early, core.outbox.after):
         if m.dst == peer.node and m.kind in (APPEND, COMMIT):
             m.ctx = peer.floor + 1
 
@@ -320,17 +352,17 @@ def message(letter: Letter) -> Message:
 
 
 def freeze(core: Raft, disk: Disk) -> Value:
-    assert not (core.early or core.after or core.reads or core._waiting or core._asked)
-    assert core.log.durable == core.log.last and core._before[1].data == core.members.data
+    outbox, reads = core.outbox, core.read_requests
+    assert not (outbox.early or outbox.after or outbox.reads or reads.waiting or reads.sent)
+    assert core.log.durable == core.log.last
+    assert core.membership.previous[1].data == core.members.data
     leading = None
     if core.leading:
         peers = sorted(core.leading.peers.items())
         leading = facts_of(core.leading), tuple([(node, facts_of(peer)) for node, peer in peers])
     answers: tuple[Any, ...] = (0,)  # they matter no more
     if core.role in (PRE_CANDIDATE, CANDIDATE):
-        # A refusal is as good as no answer
-        granted = [(node, True) for node, answer in sorted(core._answers.items()) if answer]
-        answers = (core._known_commit, *granted)
+        answers = (core._voters_commit, *[(node, True) for node in sorted(core._votes)])
     return Value(
         core.node, core.role, core.commit, disk.term, disk.vote, tuple(core.log._entries),
         facts_of(core), answers, leading,
@@ -338,7 +370,11 @@ def freeze(core: Raft, disk: Disk) -> Value:
 
 
 def facts_of(thing: object) -> Facts:
-    return tuple(_facts(vars(thing)))
+    attributes = dict(vars(thing))
+    for slot, part in parts_of(thing).items():
+        del attributes[slot]
+        attributes |= {f"{slot}.{name}": v for name, v in vars(part).items() if v is not thing}
+    return tuple(_facts(attributes))
 
 
 def _facts(attributes: dict[str, Any]) -> Iterator[tuple[str, Any]]:
@@ -346,7 +382,7 @@ def _facts(attributes: dict[str, Any]) -> Iterator[tuple[str, Any]]:
         fact = attributes[name]
         if name in LEFT_OUT or fact == [] and name != "_in_flight":
             continue
-        if name == "_before":
+        if name == "membership.previous":
             fact = fact[0]  # its index
         elif isinstance(fact, list):
             fact = tuple(fact)

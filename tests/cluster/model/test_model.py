@@ -6,7 +6,7 @@ from raft.consensus.core import LEADER, Raft
 from raft.wire.messages import COMMAND, VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.disk import Disk, Entry
-from tests.cluster.model.node import REPLIES, Species, Value, is_dead
+from tests.cluster.model.node import REPLIES, Species, Value, assign, is_dead
 from tests.cluster.model.properties import (
     ELECTION_SAFETY,
     LEADER_COMPLETENESS,
@@ -104,9 +104,11 @@ def test_a_dead_letter_does_nothing(searched: Search) -> None:
 def test_what_is_left_out_of_a_node_changes_nothing_that_it_does(searched: Search) -> None:
     """Of what is put in its place when a node is made of a value, anything would do as well."""
     space = searched.space
-    cores = {"_told_commit": 7, "_told_term": 1, "_since_ask": 3, "_elapsed": 20, "silence_ms": 1}
-    leaders = {"clock": 5, "_stamp": 9, "_turn": 1, "_checked_ms": 300, "_settled": 1}
-    peers = {"steady": 3, "sent_at": 4, "answered": True, "round": 1}
+    cores = {"leader_commit": 7, "leader_term": 1, "request_elapsed": 3, "silence_ms": 1}
+    cores["election_elapsed"] = 20
+    leaders = {"clock": 5, "cluster_time._seconds": 9, "non_voters._turn": 1}
+    leaders |= {"quorum_check.interval_ms": 300, "reconfiguration.settled": 1}
+    peers = {"steady": 3, "sent_at": 4, "answered": True, "acked_round": 1}
     other = Altered(cores, leaders, peers)
     heard = 0
     for value in space.values.things[::5]:
@@ -129,7 +131,7 @@ class Altered(Species):
         cores, leaders, peers = self._others
         vars(core).update(cores)
         if core.leading:
-            vars(core.leading).update(leaders)
+            assign(core.leading, leaders.items())
             for peer in core.peers.values():
                 vars(peer).update(peers)
         return core
@@ -137,8 +139,8 @@ class Altered(Species):
 
 def test_an_attribute_that_nobody_has_thought_of_is_told() -> None:
     class More(Raft):
-        def _draw_timeout(self) -> None:
-            super()._draw_timeout()
+        def reset_election_timer(self) -> None:
+            super().reset_election_timer()
             self.notes = {"something": "else"}
 
     with pytest.raises(TypeError, match="notes"):

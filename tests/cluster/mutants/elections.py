@@ -1,6 +1,6 @@
 """Mistakes in who votes for whom, and who is elected by that."""
 
-from raft.consensus.core import CANDIDATE, FOLLOWER, NOBODY, PRE_CANDIDATE, Raft
+from raft.consensus.core import CANDIDATE, FOLLOWER, NOBODY, Raft
 from raft.wire.messages import PRE_VOTE_REPLY, VOTE_REPLY, Message
 from tests.cluster.mutants.mutant import Mutant
 
@@ -8,9 +8,9 @@ from tests.cluster.mutants.mutant import Mutant
 class VoteErasedAtStepDown(Raft):
     """Who ceases to stand or to lead forgets whom it has voted for in this term."""
 
-    def _follow(self, term: int, leader: int) -> None:
+    def become_follower(self, term: int, leader: int, keeps_timer: bool = False) -> None:
         was = self.role
-        super()._follow(term, leader)
+        super().become_follower(term, leader, keeps_timer)
         if was != FOLLOWER:
             self.vote = NOBODY
 
@@ -18,9 +18,9 @@ class VoteErasedAtStepDown(Raft):
 class TwoVotesInATerm(Raft):
     """A node votes for whoever asks, and may do so twice in a term."""
 
-    def _handle_vote(self, m: Message) -> None:
+    def _handle_request_vote(self, m: Message) -> None:
         first, self.vote = self.vote, NOBODY
-        super()._handle_vote(m)
+        super()._handle_request_vote(m)
         self.vote = self.vote or first  # Forgetting a vote is another mutant's mistake.
 
 
@@ -42,10 +42,9 @@ class PreVoteClearsTheVote(Raft):
     canonical/raft#196
     """
 
-    def _stand(self, role: int, is_sent: bool = False) -> None:
-        if role == PRE_CANDIDATE:
-            self.vote = NOBODY
-        super()._stand(role, is_sent)
+    def become_pre_candidate(self) -> None:
+        self.vote = NOBODY
+        super().become_pre_candidate()
 
 
 class LongerLogIsNewerLog(Raft):
@@ -54,19 +53,19 @@ class LongerLogIsNewerLog(Raft):
     openraft a48a3282
     """
 
-    def _up_to_date(self, m: Message) -> bool:
-        return bool(m.index >= self.log.last)
+    def _is_up_to_date(self, m: Message) -> bool:
+        return bool(m.last_log_index >= self.log.last)
 
 
 class HalfIsAMajority(Raft):
     """Half of the votes are enough to lead."""
 
-    def _count_votes(self) -> None:
-        granted = sum(self._answers.get(voter, False) for voter in self.members.voters)
+    def _count_votes(self) -> bool:
+        granted = sum(voter in self._votes for voter in self.members.voters)
         if self.role == CANDIDATE and granted * 2 >= len(self.members.voters):
-            self._lead()
-        else:
-            super()._count_votes()
+            self.become_leader(self._voters_commit)
+            return True
+        return super()._count_votes()
 
 
 class SilentToEarlierTerms(Raft):
@@ -75,7 +74,7 @@ class SilentToEarlierTerms(Raft):
     etcd-io/etcd#8501
     """
 
-    def _answer_old(self, m: Message) -> None:
+    def _reject_stale(self, m: Message) -> None:
         pass
 
 
@@ -85,10 +84,10 @@ class LaggingTermsAreNotRaised(Raft):
     canonical/raft#279
     """
 
-    def _heeds(self, m: Message) -> bool:
-        if m.kind == PRE_VOTE_REPLY and m.term > self.term and not m.index:
-            return False
-        return bool(super()._heeds(m))
+    def step(self, m: Message) -> bool:
+        if m.kind == PRE_VOTE_REPLY and m.term > self.term and not m.granted:
+            return True
+        return super().step(m)
 
 
 MUTANTS = [

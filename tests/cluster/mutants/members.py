@@ -3,10 +3,13 @@
 from functools import partial
 from typing import Any
 
-from raft.consensus.core import Raft
+from raft.consensus.doubt import Recovery
 from raft.consensus.leader import Leading
+from raft.consensus.membership import Membership, Reconfiguration
+from raft.consensus.reads import Leases
+from raft.consensus.transfer import Transfer
 from raft.members import Members
-from raft.wire.messages import Message
+from raft.wire.messages import OUT, Message
 from tests.cluster.board import Board
 from tests.cluster.churn import ChurnPlan, ChurnWorld
 from tests.cluster.mutants.mutant import Mutant
@@ -15,21 +18,21 @@ STEPS = 4000
 LONG = 12_000  # for what takes boards that were replaced several times
 
 
-class TwoChangesAtOnce(Leading):
+class TwoChangesAtOnce(Reconfiguration):
     """A change is taken while the one before isn't committed."""
 
-    def changes(self) -> bool:
-        return bool(self.core.commit < self.own_term_from)
+    def is_pending(self) -> bool:
+        return self.leading.core.commit < self.leading.own_term_from
 
 
-class ChangeBeforeAnEntryOfItsTerm(Leading):
+class ChangeBeforeAnEntryOfItsTerm(Reconfiguration):
     """A change is taken before an entry of the leader's own term is committed.
 
     Ongaro on raft-dev, 2015: two majorities that don't overlap
     """
 
-    def changes(self) -> bool:
-        return bool(self.core.commit < self.core.members_index)
+    def is_pending(self) -> bool:
+        return self.leading.core.commit < self.leading.core.members_index
 
 
 class RemovedLeaderCountsItself(Leading):
@@ -40,10 +43,10 @@ class RemovedLeaderCountsItself(Leading):
 
     def advance_commit(self) -> None:
         members = self.core.members
-        matches = sorted([self._match(node) for node in {*members.voters, self.core.node}])
+        matches = sorted([self._match_of(node) for node in {*members.voters, self.core.node}])
         agreed = matches[-members.quorum]
         if agreed > self.core.commit and agreed >= self.own_term_from:
-            self._set_commit(agreed)
+            self._commit_to(agreed)
 
 
 class LearnersCount(Leading):
@@ -52,68 +55,71 @@ class LearnersCount(Leading):
     def advance_commit(self) -> None:
         members = self.core.members
         ids = [node for node in members.ids if node == self.core.node or node in self.peers]
-        agreed = sorted([self._match(node) for node in ids])[-members.quorum]
+        agreed = sorted([self._match_of(node) for node in ids])[-members.quorum]
         if agreed > self.core.commit and agreed >= self.own_term_from:
-            self._set_commit(agreed)
+            self._commit_to(agreed)
 
 
-class ConfigurationStaysWhenItsEntryIsDropped(Raft):
+class ConfigurationStaysWhenItsEntryIsDropped(Membership):
     """A configuration outlives the entry that it came by."""
 
     def adopt(self, index: int, members: Members) -> None:
         super().adopt(index, members)
-        self._before = (index, members)
+        self.previous = (index, members)
 
 
-class ConfigurationOfASnapshotIgnored(Raft):
+class ConfigurationOfASnapshotIgnored(Membership):
     """Who is sent a snapshot doesn't take over the members in it."""
 
-    def _take_members(self) -> None:
+    def adopt_snapshot(self) -> None:
         pass
 
 
-class RemovedLeaderDoesNotStand(Raft):
+class RemovedLeaderDoesNotStand(Membership):
     """Those who lack a removed leader's last entry wait for it for ever.
 
     Dissertation 4.2.2, figure 4.6
     """
 
-    def _is_voter(self) -> bool:
-        return self.node in self.members.voters
+    def is_voter(self) -> bool:
+        return self.core.node in self.core.members.voters
 
 
-class BlankNodeVotes(Raft):
+class BlankNodeVotes(Recovery):
     """A node that has forgotten that it was a member before votes at once."""
 
-    def _has_vote(self) -> bool:
-        self._is_new = False
-        return not self.doubt
+    def has_vote(self) -> bool:
+        self.is_new = False
+        return not self.core.doubt
+
+    def may_vote_for(self, candidate: int) -> bool:
+        return self.has_vote() or super().may_vote_for(candidate)
 
 
-class LeaseOfTwoTimeouts(Leading):
+class LeaseOfTwoTimeouts(Leases):
     """A lease lasts longer than others wait before they elect."""
 
-    def _lease_ms(self) -> int:
-        return int(self.core.election_low * 2)
+    def _length_ms(self) -> int:
+        return self.leading.core.election_low * 2
 
 
-class LeaseAfterTheWordToStand(Leading):
+class LeaseAfterTheWordToStand(Transfer):
     """A leader that hands over still trusts its lease."""
 
-    def start_transfer(self, node: int = 0) -> None:
-        before = self._gives_leases, self._has_lease
-        super().start_transfer(node)
-        self._gives_leases, self._has_lease = before
+    def start(self, node: int) -> None:
+        were_on = self.leading.leases.are_on
+        super().start(node)
+        self.leading.leases.are_on = were_on
 
 
-class WhoIsOutStandsAllTheSame(Raft):
+class WhoIsOutStandsAllTheSame(Membership):
     """A node that was removed goes on to ask for votes.
 
     hashicorp/raft#524
     """
 
-    def _handle_out(self, m: Message) -> None:
-        pass
+    def intercepts(self, m: Message) -> bool:
+        return m.kind == OUT or super().intercepts(m)
 
 
 def with_leases(plan: ChurnPlan) -> None:

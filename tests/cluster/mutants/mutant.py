@@ -5,11 +5,29 @@ from dataclasses import dataclass
 from typing import Any
 
 from raft.consensus.core import Raft
+from raft.consensus.doubt import Recovery
 from raft.consensus.leader import Leading
+from raft.consensus.membership import Membership, Reconfiguration
+from raft.consensus.reads import Leases, ReadQueue, ReadRequests
+from raft.consensus.snapshots import Snapshots
+from raft.consensus.transfer import Transfer
 from raft.runtime import wiring
 from tests.cluster.simulator import World
 
 STEPS = 3000  # of one seed
+NODES_PARTS = Membership, ReadRequests, Recovery, Snapshots
+LEADERS_PARTS = Leases, ReadQueue, Reconfiguration, Transfer
+
+
+def with_part(owner: type, part: type) -> type:
+    """A subclass of the owner that has this part in place of the one that it is derived from."""
+
+    def __init__(self, *arguments, **keywords):
+        owner.__init__(self, *arguments, **keywords)
+        (real,) = [value for value in vars(self).values() if type(value) in part.__bases__]
+        real.__class__ = part
+
+    return type(part.__name__, (owner,), {"__init__": __init__})
 
 
 @dataclass(frozen=True)
@@ -40,9 +58,14 @@ class Mutant:
     @property
     def core(self) -> type[Raft] | None:
         """The core that makes the mistake; None if another part of the node does."""
-        if issubclass(self.made, Leading):
-            return type(self.name, (Raft,), {"Leading": self.made})
-        return self.made if issubclass(self.made, Raft) else None
+        made = self.made
+        if issubclass(made, LEADERS_PARTS):
+            made = with_part(Leading, made)
+        if issubclass(made, Leading):
+            return type(self.name, (Raft,), {"leading_class": made})
+        if issubclass(made, NODES_PARTS):
+            return with_part(Raft, made)
+        return made if issubclass(made, Raft) else None
 
     @property
     def parts(self) -> dict[str, type]:

@@ -3,6 +3,7 @@
 from typing import Any
 
 from raft.consensus.core import NOBODY, Raft, Ready
+from raft.consensus.doubt import Recovery
 from raft.consensus.leader import Leading
 from raft.consensus.progress import Progress
 from raft.storage.store import Store
@@ -32,7 +33,7 @@ class VoteNotSavedBeforeTheAnswer(Raft):
 
     def ready(self) -> Ready | None:
         ready: Ready | None = super().ready()
-        if ready and ready.term == self._saved_term:
+        if ready and ready.term == self.outbox.saved_term:
             ready.save = False
         return ready
 
@@ -58,7 +59,7 @@ class FirstTermNeverSaved(Raft):
 
     def ready(self) -> Ready | None:
         ready: Ready | None = super().ready()
-        if ready and not self._saved_term:
+        if ready and not self.outbox.saved_term:
             ready.save = False
         return ready
 
@@ -108,10 +109,10 @@ class AcknowledgedBeforeDurable(Raft):
     etcd-io/etcd#10166
     """
 
-    def _accept(self, m: Message, index: int) -> None:
-        super()._accept(m, index)
+    def acknowledge(self, m: Message, index: int) -> None:
+        super().acknowledge(m, index)
         if m.kind == APPEND:
-            self._ready.early.append(self._ready.after.pop())
+            self.outbox.early.append(self.outbox.after.pop())
 
 
 class _Cached:
@@ -184,19 +185,18 @@ class DamageIgnored(WatchedStore):
 class DoubtForgottenAtOnce(Raft):
     """A node that has lost entries votes and counts again once a leader is there."""
 
-    def _handle_append(self, m: Message) -> None:
-        super()._handle_append(m)
+    def _handle_append_entries(self, m: Message) -> None:
+        super()._handle_append_entries(m)
         self.doubt = 0
 
 
-class TrustWithoutAskingTheOthers(Leading):
+class TrustWithoutAskingTheOthers(Recovery):
     """A leader vouches for a node that has lost entries without having heard all voters."""
 
-    def _vouch(self, peer: Progress, m: Message) -> None:
-        if m.index >= peer.doubt_last:
-            trust = self.core.new(self.core.after, TRUST, m.src)
-            trust.index = peer.doubt_last
-            trust.ctx = peer.doubt_number
+    def _restore_vote(self, leading: Leading, peer: Progress) -> None:
+        trust = self.core.send_to(peer.node, TRUST)
+        trust.last_log_index = peer.doubt_last
+        trust.trusted_nonce = peer.doubt_number
 
 
 class ForgetfulWorld(World):
@@ -247,11 +247,11 @@ def with_old_leaders(plan: Plan) -> None:
 class DoubtfulAnswersCount(Leading):
     """A leader counts what a node says that has lost entries."""
 
-    def handle_append_reply(self, m: Message) -> bool:
+    def step(self, m: Message) -> None:
         if m.kind in (DOUBT_REPLY, DOUBT_REJECT):
             m.kind = APPEND_REPLY if m.kind == DOUBT_REPLY else APPEND_REJECT
             m.commit = 0  # where the number of its doubt was
-        return bool(super().handle_append_reply(m))
+        super().step(m)
 
 
 MUTANTS = [

@@ -13,9 +13,9 @@ class EarlierTermCommittedByCounting(Leading):
     """
 
     def advance_commit(self) -> None:
-        agreed = self.core.members.agreed(self._match)
+        agreed = self.core.members.agreed(self._match_of)
         if agreed > self.core.commit:
-            self._set_commit(agreed)
+            self._commit_to(agreed)
 
 
 class TruncatedAfterPrev(Raft):
@@ -24,29 +24,30 @@ class TruncatedAfterPrev(Raft):
     openraft 9540c904
     """
 
-    def _handle_append(self, m: Message) -> None:
+    def _handle_append_entries(self, m: Message) -> None:
         if m.entries and self.commit <= m.index < self.log.last:
             if self.log.matches(m.index, m.log_term):
                 self.log.truncate(m.index + 1)
-        super()._handle_append(m)
+        super()._handle_append_entries(m)
 
 
 class PrevNotCompared(Raft):
     """Entries are taken whatever the term of the entry before them is."""
 
-    def _handle_append(self, m: Message) -> None:
+    def _handle_append_entries(self, m: Message) -> None:
         if self.commit <= m.index <= self.log.last:
             m.log_term = self.log.term(m.index)
-        super()._handle_append(m)
+        super()._handle_append_entries(m)
 
 
 class EarlierTermsObeyed(Raft):
     """A leader of an earlier term is followed still."""
 
-    def _heeds(self, m: Message) -> bool:
-        if m.kind in (APPEND, COMMIT) and m.term < self.term and not self.leading:
-            return True
-        return bool(super()._heeds(m))
+    def _reject_stale(self, m: Message) -> None:
+        if m.kind in (APPEND, COMMIT) and not self.leading:
+            self._handle_append_entries(m)
+        else:
+            super()._reject_stale(m)
 
 
 class NewLeaderDropsWhatIsNotCommitted(Leading):
@@ -61,15 +62,15 @@ class NewLeaderDropsWhatIsNotCommitted(Leading):
 class AcknowledgesAllThatItHas(Raft):
     """A follower acknowledges its whole log, and not only what it knows to match."""
 
-    def _accept(self, m: Message, index: int) -> None:
-        super()._accept(m, self.log.last)
+    def acknowledge(self, m: Message, index: int) -> None:
+        super().acknowledge(m, self.log.last)
 
 
 class CommitBeyondWhatMatches(Raft):
     """A follower commits what the leader has, be its own entries others."""
 
-    def _handle_append(self, m: Message) -> None:
-        super()._handle_append(m)
+    def _handle_append_entries(self, m: Message) -> None:
+        super()._handle_append_entries(m)
         self.commit = max(self.commit, min(m.commit, self.log.last))
 
 
@@ -79,8 +80,8 @@ class CommitGoesBack(Raft):
     PySyncObj#166
     """
 
-    def _handle_append(self, m: Message) -> None:
-        super()._handle_append(m)
+    def _handle_append_entries(self, m: Message) -> None:
+        super()._handle_append_entries(m)
         if m.src == self.leader:
             self.commit = min(self.commit, m.commit)
 
@@ -96,7 +97,7 @@ class WhatWasSentIsCommitted(Leading):
         sent = [peer.next - 1 for peer in self.peers.values() if peer.votes]
         agreed = sorted([self.log.durable, *sent])[-core.members.quorum]
         if agreed > core.commit and agreed >= self.own_term_from:
-            self._set_commit(agreed)
+            self._commit_to(agreed)
 
 
 class RejectionsIgnored(Leading):

@@ -35,7 +35,7 @@ class TimeThatLeapsAtEachElection(Leading):
 
     def __init__(self, core: Raft, known_commit: int) -> None:
         super().__init__(core, known_commit)
-        self._stamp = 5 * core.term
+        self.cluster_time._seconds = 5 * core.term
 
 
 MUTANTS = [

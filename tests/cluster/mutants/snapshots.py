@@ -3,7 +3,7 @@
 from typing import Any
 
 from raft.consensus.core import Raft
-from raft.consensus.leader import Leading
+from raft.consensus.snapshots import Snapshots
 from raft.fsm.sessions import CLOCK_BYTES, Sessions
 from raft.storage.ring import Snapshot
 from raft.wire.messages import APPEND_REPLY, SNAPSHOT_REPLY, Message
@@ -22,15 +22,16 @@ class SnapshotKeepsConflictingEntries(WatchedLog):
         self.keeps = True
 
 
-class SnapshotCountsBeforeItIsDurable(Raft):
+class SnapshotCountsBeforeItIsDurable(Snapshots):
     """A follower's answer leaves before the piece that it acknowledges is durable."""
 
-    def _handle_snapshot(self, m: Message) -> None:
-        super()._handle_snapshot(m)
-        if self._ready.after and self._ready.after[-1].kind == SNAPSHOT_REPLY:
-            self._ready.early.append(self._ready.after.pop())
-        if self._ready.after and self._ready.after[-1].kind == APPEND_REPLY:
-            self._ready.early.append(self._ready.after.pop())
+    def handle_chunk(self, m: Message) -> None:
+        super().handle_chunk(m)
+        ready = self.core.outbox.ready
+        if ready.after and ready.after[-1].kind == SNAPSHOT_REPLY:
+            ready.early.append(ready.after.pop())
+        if ready.after and ready.after[-1].kind == APPEND_REPLY:
+            ready.early.append(ready.after.pop())
 
 
 class SnapshotOfWhatIsNotCommitted(EagerCompaction):
@@ -65,13 +66,13 @@ class SectorsErasedBeforeTheSnapshotIsWhole(WatchedStore):
         self.floor = self.newest
 
 
-class SnapshotNeverSent(Leading):
+class SnapshotNeverSent(Snapshots):
     """Who lacks what has left the leader's log is sent nothing at all.
 
     hashicorp/raft#212
     """
 
-    def _send_snapshot(self, peer: Any, number: int, must: bool) -> bool:
+    def send_to_peer(self, leading: Any, peer: Any, is_heartbeat: bool) -> bool:
         return False
 
 
@@ -81,11 +82,11 @@ class OldEntriesAppendedAgain(Raft):
     willemt/raft#118
     """
 
-    def _handle_append(self, m: Message) -> None:
+    def _handle_append_entries(self, m: Message) -> None:
         if m.entries and m.index + len(m.entries) <= self.log.snapshot().index:
             for entry in m.entries:
                 self.log.append(entry)
-        super()._handle_append(m)
+        super()._handle_append_entries(m)
 
 
 MUTANTS = [

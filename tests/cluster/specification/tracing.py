@@ -71,7 +71,7 @@ class Tracer:
         )  # fmt: skip
         # A heartbeat that is answered in place is heard and answered unseen. The core says the same
         # (messages/test_beats.py): so it is asked.
-        self._core.hears_again = lambda m: False
+        self._core.step_idle_heartbeat = lambda m: False
         for name in CALLS:
             setattr(self._core, name, self._listened(name, getattr(self._core, name)))
         # At a tick, a review may announce the node: a proposal past the calls above.
@@ -95,7 +95,7 @@ class Tracer:
                 matches.append((peer.node, 0 if peer.doubts else peer.match))
         return (
             core.term, core.role, core.vote, core.commit, log.last, log.last_term, log.durable,
-            core.doubt or int(core._is_new), core.members.voters, tuple(sorted(matches)),
+            core.doubt or int(core.recovery.is_new), core.members.voters, tuple(sorted(matches)),
         )  # fmt: skip
 
     def _listened(self, name: str, call):  # type: ignore[no-untyped-def]
@@ -107,7 +107,7 @@ class Tracer:
                 self._all_is_durable()
                 begun = (0, 0)  # what had been said leaves the lists
             else:
-                begun = (len(core.early), len(core.after))
+                begun = (len(core.outbox.early), len(core.outbox.after))
             done = False
             try:
                 result = call(*args, **more)
@@ -122,7 +122,9 @@ class Tracer:
 
     def _tell_of(self, name: str, heard: "Any", begun: "tuple[int, int]") -> None:
         core = self._core
-        made = [message_of(m) for m in core.early[begun[0] :] + core.after[begun[1] :]]
+        made = [
+            message_of(m) for m in core.outbox.early[begun[0] :] + core.outbox.after[begun[1] :]
+        ]
         state = self._state_now()
         if heard is None and not made and not self._log and state == self._state:
             return

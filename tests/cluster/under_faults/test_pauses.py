@@ -41,11 +41,15 @@ def leader_with_lease() -> Target:
     target = Target(LEADER, lease=True)
     core = target.node.core
     assert core.leading
-    target.hear(letter(APPEND_REPLY, 3, 1, TERM + 1, index=core.log.last, ctx=core.leading.round))
+    target.hear(
+        letter(APPEND_REPLY, 3, 1, TERM + 1, index=core.log.last, ctx=core.leading.last_round)
+    )
     core.tick(core.heartbeat_ms)
     target.node._drive()
-    target.hear(letter(APPEND_REPLY, 3, 1, TERM + 1, index=core.log.last, ctx=core.leading.round))
-    assert core.leading.has_lease()
+    target.hear(
+        letter(APPEND_REPLY, 3, 1, TERM + 1, index=core.log.last, ctx=core.leading.last_round)
+    )
+    assert core.leading.leases.is_held()
     return target
 
 

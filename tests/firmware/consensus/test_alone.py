@@ -13,10 +13,10 @@ from host_tools.folders import FIRMWARE, MANUAL_FOLDER
 from raft.wire import messages
 
 MANUAL = (MANUAL_FOLDER / "raft.md").read_text(encoding="utf-8")
-CONSENSUS = "core election follower guards leader progress reads reconfig replication rpc state"
+CONSENSUS = {file.stem for file in FIRMWARE.glob("raft/consensus/[a-z]*.py")} - {"memory_log"}
 LOADED = {
     "raft", "raft.interpreter", "raft.limits", "raft.members", "raft.refusals", "raft.consensus",
-    *(f"raft.consensus.{name}" for name in CONSENSUS.split()),
+    *(f"raft.consensus.{name}" for name in CONSENSUS),
 }  # fmt: skip
 COMMANDS = {"cpython": [sys.executable]} | {i.name: i.argv for i in micropython.interpreters()[:1]}
 each_interpreter = pytest.mark.parametrize("interpreter", COMMANDS)

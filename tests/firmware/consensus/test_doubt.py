@@ -423,7 +423,7 @@ def test_a_majority_vouches_only_by_committing_a_later_entry() -> None:
 
 def test_a_node_elects_only_its_partner_and_stays_in_doubt_until_it_has_caught_up() -> None:
     node = doubter(ALL, 1, 1)
-    node.core.partner = 2
+    node.core.recovery.partner = 2
 
     assert node.stand() == []
     assert node.hear(VOTE, 3, 3, index=900, log_term=2)[0].index == 0
@@ -713,7 +713,7 @@ def test_a_vote_that_was_lost_is_not_given_a_second_time() -> None:
 
 def test_a_wiped_node_that_joins_a_founding_catches_up_without_another_election():
     node = doubter(ALL)
-    node.core.withhold_vote(True)
+    node.core.recovery.withhold_vote(True)
 
     node.hear(APPEND, 2, 2)  # Its term and its doubt are durable already, so nothing is saved.
 

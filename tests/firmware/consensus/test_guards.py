@@ -43,14 +43,23 @@ def test_a_call_is_refused_while_a_ready_is_open(core: Core, name: str) -> None:
     assert core.leading and core.commit == core.log.last == 2
 
 
+QUERIES = {"as_leader", "due_ms", "goal", "may_campaign", "refusal", "role_name", "timeout_ms"}
+# The parts of the core and the node's own driver call these. No other driver may.
+FOR_PARTS = {
+    "become_follower", "become_pre_candidate", "become_candidate", "become_leader", "leading_class",
+    "accept_leader", "acknowledge", "commit_to", "request_vote", "reset_election_timer", "send_to",
+    "step_idle_heartbeat",
+}  # fmt: skip
+
+
 def test_each_call_is_either_guarded_or_harmless() -> None:
     public, guarded = (
         {name for name, f in vars(one).items() if name[0].islower() and callable(f)}
         for one in (Raft, Core)
     )
 
-    assert public - guarded == {"due_ms", "has_command", "drop_reads", "goal", "age_ms"}
-    assert guarded == {"pass_time", "advance", *CALLS}
+    assert public - guarded == QUERIES | FOR_PARTS
+    assert guarded == {"pass_time", "advance", "age_ms", "has_command", "drop_reads", *CALLS}
 
 
 @pytest.mark.parametrize(

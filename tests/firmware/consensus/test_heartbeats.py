@@ -68,7 +68,7 @@ def test_a_lease_is_renewed_however_many_writes_there_are():
 
     between_calls(node, write)
 
-    assert node.core.leading.has_lease()
+    assert node.core.leading.leases.is_held()
 
 
 def test_a_successor_is_told_again_however_many_reads_there_are():

@@ -133,7 +133,7 @@ def test_who_has_told_another_to_stand_has_no_lease_any_more() -> None:
     node.work()
     assert not reads_at_once(node)
 
-    while node.core.leading and node.core.leading.successor:
+    while node.core.leading and node.core.leading.leadership_transfer.target:
         renew(node)
     assert node.core.role == LEADER
     for _ in range(5):

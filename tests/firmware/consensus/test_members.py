@@ -1,9 +1,9 @@
 """Configurations, and how a leader changes from one to the next."""
 
 from raft.consensus.core import HEARTBEAT_MS, Busy, NotLeader, Refused
+from raft.consensus.non_voters import MAX_PACED, OTHERS_AT_ONCE
 from raft.consensus.progress import Progress
 from raft.consensus.state import OTHERS_BEATS
-from raft.consensus.upkeep import MAX_PACED, OTHERS_AT_ONCE
 from raft.members import (
     DEAD,
     LEARNER,
@@ -209,7 +209,7 @@ def test_a_learner_is_not_counted() -> None:
     node.work()
     node.take()
     assert node.core.leading
-    round = node.core.leading.round
+    round = node.core.leading.last_round
 
     for learner in (4, 5, 6):
         node.hear(APPEND_REPLY, learner, 1, index=last, ctx=round)
@@ -270,11 +270,11 @@ def test_members_without_a_vote_are_sent_to_a_few_at_a_time() -> None:
     node.take()
     node.replicate()
     leading = node.core.leading
-    assert leading and leading.others_wait
+    assert leading and leading.non_voters.are_waiting
 
     sent = []
     ticks = 0
-    while leading.others_wait:
+    while leading.non_voters.are_waiting:
         now = [m.dst for m in node.tick(0) if m.dst in learners]
         assert len(now) <= OTHERS_AT_ONCE
         sent += now
@@ -407,7 +407,7 @@ def test_a_learner_that_returns_gets_heartbeats_from_its_first_reply_on() -> Non
     pass_checks(node, 6, 2, 3)
     leading = node.core.leading
     assert leading
-    node.hear(APPEND_REJECT, 4, node.core.term, 2, node.core.term, ctx=leading.round)
+    node.hear(APPEND_REJECT, 4, node.core.term, 2, node.core.term, ctx=leading.last_round)
     node.tick(0)  # The probe is lost.
 
     assert [m.kind for m in node.tick(HEARTBEAT_MS) if m.dst == 4] == [APPEND]

@@ -1,7 +1,7 @@
 """Bugs that other projects had, or this one: members that come and go."""
 
 from raft.consensus.core import HEARTBEAT_MS, LEADER, NOBODY, Busy
-from raft.consensus.upkeep import STEADY
+from raft.consensus.membership import STEADY
 from raft.members import LEARNER, STANDBY, VOTER, Members, founders, record
 from raft.wire.messages import (
     APPEND,
@@ -208,9 +208,9 @@ def test_a_removed_nodes_vote_that_a_new_flash_gives_away_to_others_who_were_rem
     assert [m.dst for m in sent] == [4]
     for m in sent:
         blank.core.step(m)
-        (reply,) = blank.core.after
+        (reply,) = blank.core.outbox.after
         assert (reply.kind, reply.index) == (PRE_VOTE_REPLY, 0)
-        blank.core.after.clear()
+        blank.core.outbox.after.clear()
     (reply,) = blank.hear(VOTE, 1, 9, 1, 1)
     assert (reply.kind, reply.index) == (VOTE_REPLY, 0)
 
@@ -281,7 +281,7 @@ def test_a_leader_that_removed_itself_and_finds_no_successor_tries_again() -> No
         node.core.peers[peer].silent = HIGH_MS  # just now none of them was heard
         node.hear(APPEND_REPLY, peer, 1, index=index, ctx=3)
     assert node.core.commit == index
-    assert node.core.leading and node.core.leading.successor == 0
+    assert node.core.leading and node.core.leading.leadership_transfer.target == 0
 
     sent = []
     for _ in range(HIGH_MS // HEARTBEAT_MS + 1):
@@ -385,7 +385,7 @@ def test_the_configuration_is_found_again_after_a_restart() -> None:
     node.hear(APPEND, 1, 1, 4, 1, 4, entries=[(1, CONFIG, founders(THREE).data)])
     node.start()
     assert (node.core.members.voters, node.core.members_index) == (THREE, 5)
-    assert node.core.members_at(4) is not None
+    assert node.core.membership.at(4) is not None
 
 
 def test_a_power_cut_leaves_the_old_configuration_or_the_new_one() -> None:

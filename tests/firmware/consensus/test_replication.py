@@ -1,8 +1,8 @@
 """Replication over datagrams: batches, flow control, losses, fast back-up, news of commits."""
 
 from raft.consensus.core import HEARTBEAT_MS
+from raft.consensus.notices import NEWS_MS, STREAM
 from raft.consensus.progress import MAX_IN_FLIGHT, PROBE, REPLICATE
-from raft.consensus.replication import NEWS_MS, STREAM
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,
@@ -93,7 +93,7 @@ def in_a_stream(node: Member) -> list[Message]:
     """Commands come just after the commit of the one before; what the last commit sends."""
     for i in range(STREAM):
         propose(node, b"command")
-        round = node.core.leading.round
+        round = node.core.leading.last_round
         sent = [m for peer in (2, 3) for m in node.hear(APPEND_REPLY, peer, 1, 2 + i, ctx=round)]
     return sent
 
@@ -127,7 +127,7 @@ def test_when_a_stream_ends_its_last_news_leaves_soon() -> None:
     # and the next command after a while is no stream
     node.tick(NEWS_MS)
     propose(node, b"a")
-    sent = node.hear(APPEND_REPLY, 2, 1, index=2 + STREAM, ctx=node.core.leading.round)
+    sent = node.hear(APPEND_REPLY, 2, 1, index=2 + STREAM, ctx=node.core.leading.last_round)
     assert [(m.kind, m.dst) for m in sent] == [(COMMIT, 2), (COMMIT, 3)]
 
 

@@ -51,10 +51,10 @@ def test_a_heartbeat_behind_the_last_piece_is_not_answered_before_that_is_durabl
     beat = letter(APPEND, 2, 1, 5, 3, 1, commit=3)
 
     node.core.step(last)
-    assert node.log.installed and not node.core.hears_again(beat)
+    assert node.log.installed and not node.core.step_idle_heartbeat(beat)
 
     node.hear(APPEND, 2, 5, 3, 1, commit=3)
-    assert node.core.hears_again(beat)
+    assert node.core.step_idle_heartbeat(beat)
 
 
 # Losses

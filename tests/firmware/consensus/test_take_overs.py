@@ -324,7 +324,7 @@ def test_a_rescued_command_has_the_time_of_the_leader_that_rescues_it() -> None:
     node.lead()
     node.replicate()
     assert node.core.leading
-    node.core.leading.set_time(1000)
+    node.core.leading.cluster_time.advance_to(1000)
     command_of_7_s = entry(7, command(5, 1, b"held"))
 
     node.hear(RESCUE, 2, node.core.term, entries=[(1, COMMAND, command_of_7_s)])

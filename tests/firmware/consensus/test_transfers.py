@@ -1,7 +1,7 @@
 """Leadership is handed over (dissertation 3.10): when asked for, and to whoever should lead."""
 
 from raft.consensus.core import FOLLOWER, HEARTBEAT_MS, LEADER, Busy, HandingOver, Refused
-from raft.consensus.upkeep import STEADY
+from raft.consensus.membership import STEADY
 from raft.members import LEARNER, VOTER, Members, record
 from raft.wire.messages import APPEND, APPEND_REPLY, COMMAND, TRANSFER, VOTE, VOTE_REPLY, Message
 from tests.firmware.consensus.group import (
@@ -169,7 +169,7 @@ def test_leadership_goes_only_to_a_voter_that_is_heard() -> None:
         beat(node, 2)
     assert "isn't fit" in str(raises(Refused, node.core.transfer, 3))
     node.core.transfer()
-    assert node.core.leading and node.core.leading.successor == 2
+    assert node.core.leading and node.core.leading.leadership_transfer.target == 2
 
 
 def test_a_single_node_has_nobody_to_hand_over_to() -> None:
@@ -196,7 +196,7 @@ def test_reads_that_wait_are_asked_for_again_by_the_next_leader() -> None:
 def test_whoever_has_a_higher_priority_leads_as_soon_as_it_has_been_steady() -> None:
     node = preferring({1: 1, 2: 0, 3: 9})
     checks = 0
-    while not node.core.leading.successor:  # type: ignore[union-attr]
+    while not node.core.leading.leadership_transfer.target:  # type: ignore[union-attr]
         for _ in range(CHECK_MS // HEARTBEAT_MS):
             sent = beat(node, 2, 3)
         checks += 1
@@ -235,8 +235,8 @@ def test_a_successor_is_not_tried_again_at_once() -> None:
     node = preferring({1: 1, 2: 0, 3: 9})
     tries = 0
     for _ in range(3 * (STEADY + 2) * CHECK_MS // HEARTBEAT_MS):
-        before = node.core.leading.successor  # type: ignore[union-attr]
+        before = node.core.leading.leadership_transfer.target  # type: ignore[union-attr]
         beat(node, 2, 3)
-        tries += node.core.leading.successor > before  # type: ignore[union-attr]
+        tries += node.core.leading.leadership_transfer.target > before  # type: ignore[union-attr]
 
     assert 1 <= tries <= 3

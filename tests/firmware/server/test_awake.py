@@ -125,7 +125,7 @@ def test_the_collector_has_its_turns_and_is_told_whether_anybody_waits(waits, mo
     stop_clock(monkeypatch)  # so it never misses its followers
     node = of_three()
     node.core.term = 1
-    node.core._lead()
+    node.core.become_leader()
     node._drive()
     node.core.step(letter(messages.APPEND_REPLY, 2, 1, 1, 1))
     assert node.core.commit == 1

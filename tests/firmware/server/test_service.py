@@ -1,7 +1,7 @@
 """What a node answers to clients when the members change around it, and when others come."""
 
 from raft import requests
-from raft.consensus.replication import STREAM
+from raft.consensus.notices import STREAM
 from raft.fsm import sessions
 from raft.node import Node
 from raft.refusals import Refused
@@ -64,7 +64,7 @@ def second_of_three() -> Node:
     config = {"id": 2, "cluster": CLUSTER, "keys": [SECRET], "nodes": nodes}
     node = Node(config, events=lambda what, **facts: None)
     node.open(RamFlash(SECTORS))
-    node.core.put_off_campaign(0)  # Its peers send no hellos, so it would wait for them.
+    node.core.election_elapsed = 0  # Its peers send no hellos, so it would wait for them.
     offline(node)
     return node
 
@@ -212,7 +212,7 @@ def test_a_read_waits_until_the_entry_at_its_index_is_applied() -> None:
     receive(node, letter(APPEND, 1, 2, 1))
     replies = send(node, client, READ, 7, bytes((ANY,)) + requests.get_query(b"k"))
 
-    receive(node, letter(READ_REPLY, 1, 2, 1, index=1, ctx=node.core._question))
+    receive(node, letter(READ_REPLY, 1, 2, 1, index=1, ctx=node.core.read_requests.last_id))
     assert replies == []
     receive(node, letter(APPEND, 1, 2, 1, commit=1, entries=entries))
 

@@ -175,17 +175,17 @@ def test_a_change_whose_value_was_erased_is_lost_and_one_that_is_current_is_not(
 
 
 def test_a_follower_rescues_a_long_command_only_if_it_was_written(monkeypatch):
-    monkeypatch.setattr("raft.consensus.follower.SMALL_HEAP", True)
+    monkeypatch.setattr("raft.consensus.forwarding.SMALL_HEAP", True)
     board = Board()
     node, log = board.node, board.node.core.log
     node.core.give_way()
     first, rescued = log.last + 1, []
-    node.core._hand_on = rescued.extend
+    node.core.forwarding.forward = rescued.extend
     commands = [sessions.entry(0, sessions.command(9, number, bytes(500))) for number in (1, 2)]
     log.append((log.last_term, COMMAND, commands[0]))
     node._drive()
     log.append((log.last_term, COMMAND, memoryview(bytearray(commands[1]))))
 
-    node.core._rescue(first)
+    node.core.forwarding.rescue(first)
 
     assert [node.store.blobs.load(data) for _, _, data in rescued] == commands[:1]

@@ -11,11 +11,11 @@ def answer(target: Target, in_place: bool, **says: int) -> list[object]:
     core = target.node.core
     seen = []
 
-    def hears_again(m):  # type: ignore[no-untyped-def]
-        seen.append(in_place and type(core).hears_again(core, m))
+    def step_idle_heartbeat(m):  # type: ignore[no-untyped-def]
+        seen.append(in_place and type(core).step_idle_heartbeat(core, m))
         return seen[-1]
 
-    core.hears_again = hears_again
+    core.step_idle_heartbeat = step_idle_heartbeat
     target.peers.sent.clear()
     target.hear(letter(APPEND, 2, 1, TERM, **({"index": 6, "log_term": TERM, "commit": 3} | says)))
     assert seen == [in_place]
@@ -49,7 +49,7 @@ def test_what_says_more_is_no_such_heartbeat() -> None:
     said = {"index": 6, "log_term": TERM, "commit": 3}
 
     def is_one(src: int = 2, term: int = TERM, **other: int) -> bool:
-        return bool(core.hears_again(letter(APPEND, src, 1, term, **(said | other))))
+        return bool(core.step_idle_heartbeat(letter(APPEND, src, 1, term, **(said | other))))
 
     assert is_one()
     for other in ({"commit": 4}, {"index": 5}, {"index": 7}, {"log_term": TERM - 1}, {"src": 3}):

@@ -79,8 +79,8 @@ def nonsense(rng: random.Random, core: Any) -> Any:
     index = max(0, core.log.last + rng.choice((-3, -2, -1, 0, 0, 0, 1, 2)))
     log_term = min(term, rng.choice((core.log.last_term, term, term - 1)))
     commit = max(0, core.commit + rng.choice((-1, 0, 0, 0, 1, 2)))
-    latest = core.leading.round if core.leading else 3
-    ctx = rng.choice((0, 1, latest, core._question, core._doubt_number))
+    latest = core.leading.last_round if core.leading else 3
+    ctx = rng.choice((0, 1, latest, core.read_requests.last_id, core.recovery.own_nonce))
     entries: list[tuple[int, int, bytes]] = []
     if kind in (APPEND, RESCUE):
         entries = some_entries(rng, log_term if kind == APPEND else 1, term)

@@ -183,7 +183,7 @@ def test_a_wiped_node_is_no_spare_voter(tmp_path, monkeypatch, is_busy):
             project.boards[node].cut_power()
         project._simulation.boards[wiped].flash.wipe()
         # A leader of 0.6.0 doesn't restore that node's vote while another voter is dead.
-        project.leader._inner.node.core.leading._vouch = lambda *_: None
+        project.leader._inner.node.core.recovery._restore_vote = lambda *_: None
         project.boards[wiped].restore_power()
         project.run(seconds=10)
         starve(project, [wiped] * is_busy)

@@ -19,7 +19,7 @@ from tests.boards.apps.running import BOARD
 from tests.support.pty_board import PtyBoard, text_of, watched
 
 SYMBOLS = Symbols(
-    {"raft.node": {"GIL": [Origin("raft/consensus/core.py", "Raft._campaign")]}},
+    {"raft.node": {"GIL": [Origin("raft/consensus/raft.py", "Raft._campaign")]}},
     ["short", "sector %d holds no record"],
 )
 TRACEBACK = [
@@ -32,7 +32,7 @@ TRACEBACK = [
 READ = [
     "Traceback (most recent call last):",
     '  File "asyncio/core.py", line 1, in GIL',
-    '  File "raft/consensus/core.py", in Raft._campaign',
+    '  File "raft/consensus/raft.py", in Raft._campaign',
     '  File "raft.node", line 1, in <module>',
     "StoreError: sector 5 holds no record",
 ]

@@ -14,6 +14,7 @@ from host_tools import micropython
 from host_tools.raftlib import FIRMWARE
 from host_tools.toolchain import linker
 from host_tools.toolchain.firmware import linked_firmware
+from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
 from host_tools.toolchain.firmware.linked_firmware import EXPORTS, INTERPRETER, NODE, Public
 from host_tools.toolchain.linker import LinkError
 from host_tools.toolchain.mpy import compiler, peephole
@@ -48,7 +49,7 @@ def link(tests: Collection[str]) -> linker.Linked:
     heads = {name: [name] for name in (INTERPRETER, NODE, *modules)}
     return linker.link(
         [FIRMWARE, ROOT], heads, tests, Kept(tests), told=All(), exports=EXPORTS,
-        names=linker.firmware_names() | UNIX,
+        names=linker.firmware_names() | UNIX, layout=CORE_LAYOUT,
     )  # fmt: skip
 
 

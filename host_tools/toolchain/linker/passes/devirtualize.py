@@ -1,6 +1,6 @@
 """Tells methods of one name apart that different classes have, where it is known who is asked.
 
-`core.age_ms()` asks a Raft and `leading.age_ms()` a Leading: then each is a function with a name of
+`core.due_ms()` asks a Raft and `leading.due_ms()` a Leading: then each is a function with a name of
 its own, which can be put where it is called (inline.py).
 """
 
@@ -14,7 +14,7 @@ from host_tools.toolchain.linker.program import Program
 
 
 def tell_apart(program: Program, kept: Container[str], others: Container[str]) -> None:
-    """Give such methods the names of their classes: `age_ms@raft.consensus.core.Raft`.
+    """Give such methods the names of their classes: `due_ms@raft.consensus.raft.Raft`.
 
     kept: names that stay. others: those that objects of other classes may have. This comes behind
     `private_names.tell_apart`, which knows what is private.
