@@ -43,8 +43,9 @@ TURNS, TURNS_MS = 10, 5  # of an event loop that has nothing to do, and how long
 # read of the log take more, for its records are then checked one by one.
 READ_US, BYTE_US, RECORD_BYTE_US = 250, 1, 7
 SHORT_READ_BYTES = 256
-# What an import from the archive takes beside those reads, in us. The sum is fitted to the imports
-# of a node with a short heap on emulated chips (manual/benchmarks.md).
+# What an import from the archive takes beside those reads, in us. The sum is fitted to a running
+# node with a short heap, where an import takes 11 to 18 ms on emulated chips. On an idle chip it
+# takes 2.6 ms, and 3.7 us for each byte.
 IMPORT_US = 10000
 ARCHIVE, OPEN = "/.raft", 5  # where board/archive.py mounts a tuple of functions; one of those
 OWED_US = 4000  # are paid at a time
