@@ -329,7 +329,7 @@ class Recovery:
             known.pop()
         if kind == CONFIG:
             known.append(index)
-            del known[:-2]
+            del known[:-3]  # The core needs two, and a later entry may replace the last one.
         sector = sequence % store.sectors
         if index < store.low[sector]:
             store.low[sector] = index

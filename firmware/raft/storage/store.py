@@ -75,7 +75,7 @@ class Store(Ring):
     programs, pages, bytes, erases: counted since start; late_erases: those on the way of a
     program, which should be none. bad: sectors left out; faults: how often one was.
     snapshot_sectors: how many a snapshot may take; commands may not use them.
-    configurations: indexes of the last two configurations in the log, as found at this start.
+    configurations: indexes of the last three configurations in the log, as found at this start.
     founding: the record of the log's founding (founding/claims.py), or empty. It is written with
     the first vote or entry, and again with each snapshot, so that a needed sector always has it.
     on_write: None, or called with the store when a `write` is durable (note_file.py).

@@ -388,6 +388,21 @@ def test_the_configuration_is_found_again_after_a_restart() -> None:
     assert node.core.membership.at(4) is not None
 
 
+def test_a_start_finds_the_last_two_configurations_after_a_later_one_was_truncated() -> None:
+    node = Member(2, (1, 2, 3, 4, 5))
+    changes = (1, 2, 3, 4, 5), FOUR, (1, 3, 4), (1, 3), (1,)
+    log = [(1, CONFIG, founders(voters).data) for voters in changes]
+    node.hear(APPEND, 1, 1, entries=log)
+    node.hear(APPEND, 3, 2, 4, 1, entries=[(2, NOOP, b"")])
+
+    node.start()
+
+    assert node.core.members.voters == (1, 3)
+    assert node.core.membership.at(3)[1].voters == (1, 3, 4)
+    assert node.core.membership.at(2) is None  # A snapshot there must not get the founders.
+    assert not node.core.may_campaign()
+
+
 def test_a_power_cut_leaves_the_old_configuration_or_the_new_one() -> None:
     for power in range(0, 300, 20):
         node = Member(2, THREE)
