@@ -113,7 +113,7 @@ class Journal:
             self._device.writeblocks(sector, bytes(4), 0)
             self._device.ioctl(ERASE, sector)
         except OSError:
-            pass  # the next write to it is read back
+            pass  # the next write to it finds out
         header = self._read(sector, 0, HEADER_BYTES)
         if is_sealed(header):
             self._is_sound = False
@@ -126,10 +126,12 @@ class Journal:
         return data
 
     def _write(self, sector: int, at: int, data) -> None:
-        """After one write has failed, none follows."""
+        """After one write has failed, none follows. One fails if its place wasn't erased."""
         try:
             for i in range(0, len(data), PIECE_BYTES):
                 piece = data[i : i + PIECE_BYTES]
+                if self._read(sector, at + i, len(piece)) != BLANK * len(piece):
+                    self._is_sound = False
                 if self._is_sound:
                     self._device.writeblocks(sector, piece, at + i)
                     self._is_sound = self._read(sector, at + i, len(piece)) == piece
