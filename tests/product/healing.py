@@ -13,6 +13,7 @@ HEAL_S = 30  # a board that has lost its link tries again after up to ten second
 OVERFULL_S = 20  # two rounds of a leader that waits until a preferred node is steady
 LATE_S = 4  # by which a key or a lock may outlast its time: an election
 MARKER = calls.PREFIX + b"end"
+MARKER_BYTES = 100  # that it counts in the store, at most
 
 
 def check(run):
@@ -93,7 +94,11 @@ def _cure_overfull_nodes(run):
                 return f"node {board.id} stays overfull, although the state fits"
 
     run.expect(liveness.SETTLE_S, what_is_missing)
-    for board in _overfull(run):
+    _give_room_back(run, _overfull(run))
+
+
+def _give_room_back(run, boards):
+    for board in boards:
         run.note(f"node {board.id} gets its former room")
         run.room_kb[board.id] = run.plan.room_kb[board.id]
         run.install(board)
@@ -159,10 +164,21 @@ def _has_no_room_for_a_lock(run):
     return is_new and all(board.id in run.waits_for_room for board in _workers(run))
 
 
+def _lacks_room_for_a_marker(run):
+    leader = run.leader()
+    if leader and leader.node.own_kv.used + MARKER_BYTES > leader.node.own_kv.max_bytes:
+        return "the store has no room for the marker"
+
+
 def _copies_agree(run):
-    watchers = run.watchers + [probe.watcher for probe in _probes(run, "watch")]
     if min(run.room_kb.values()) < 6:  # its keys that expire may not fit, nor a marker beside them
         _delete_values(run)
+        if _lacks_room_for_a_marker(run):  # The records of locks and schedules fill the store.
+            shrunk = [b for b in run.nodes() if run.room_kb[b.id] == events.SHRUNK_KB]
+            _give_room_back(run, shrunk)
+            run.expect(HEAL_S, lambda: _all_run(run))
+            run.expect(HEAL_S, lambda: _leadership(run) or _lacks_room_for_a_marker(run))
+    watchers = run.watchers + [probe.watcher for probe in _probes(run, "watch")]
     # A watch that is told of missed changes may miss a marker, too.
     for number in range(HEAL_S):
         _must(run, run.admin.put, MARKER, b"%d" % number)
