@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 STEADY = 10  # The checks of the quorum for which a preferred voter must reply before it leads.
 
 # Only a member may send these. Any other kind may come from a member that this node doesn't know
-# yet (4.1).
+# yet, and such a candidate may be the only one that can win (4.1).
 _FROM_MEMBERS = (
     1 << rpc.PRE_VOTE_REPLY | 1 << rpc.VOTE_REPLY | 1 << rpc.APPEND_REPLY | 1 << rpc.APPEND_REJECT
     | 1 << rpc.SNAPSHOT_REPLY | 1 << rpc.DOUBT_REPLY | 1 << rpc.DOUBT_REJECT | 1 << rpc.READ_ASK
