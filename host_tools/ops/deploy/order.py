@@ -12,7 +12,8 @@ from host_tools.ops.quorum import Voters
 
 LOOK_S = 0.3
 HEARD_S = 5.0  # until a leader has heard a node that has come up
-CATCH_UP_S = 120.0  # until that node has what was written meanwhile
+RESTART_S = 25.0  # on top, for a voter that ran earlier: its old app may hang until the watchdog
+CATCH_UP_S = 120.0  # until a node has what was written meanwhile
 
 
 def one_by_one(
@@ -85,7 +86,9 @@ class Majority:
         began = time.monotonic()
         while not (voters := self.voters()).can_spare(node):
             late = voters.late - {node}
-            if time.monotonic() > began + (CATCH_UP_S if late else HEARD_S):
+            missing = self.seen - self.down - voters.standing - {node}
+            heard_s = HEARD_S + RESTART_S if missing else HEARD_S
+            if time.monotonic() > began + (CATCH_UP_S if late else heard_s):
                 others = len(voters.standing - voters.late - {node})
                 raise NotUp(
                     f"it was left as it is: without it {others} of {voters.total} voters run"
@@ -94,4 +97,6 @@ class Majority:
                 )
             if late:
                 report(f"waiting for node {min(late)} to catch up", None)
+            elif missing:
+                report(f"waiting for node {min(missing)} to return", None)
             time.sleep(LOOK_S)

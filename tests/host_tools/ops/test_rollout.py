@@ -88,6 +88,7 @@ def roll_out(tmp_path, monkeypatch, unlinked):
     def run(boards: Boards, nodes: int, at_once: bool = False, app: str = "") -> list[Job]:
         monkeypatch.setattr(cable, "deploy", boards.deploy)
         monkeypatch.setattr(order, "HEARD_S", boards.patience_s)
+        monkeypatch.setattr(order, "RESTART_S", 0)
         members = [
             Member(i, "auto", 7100, 7200, mac(i), "esp32_generic") for i in range(1, nodes + 1)
         ]
