@@ -55,16 +55,16 @@ class Figures:
         return self.result.is_good and not self.problem
 
     def lines(self) -> Iterator[str]:
-        """Markdown. The last column repeats the emulated figures of the benchmarks."""
+        """Markdown. The last column's times are the emulated figures of the benchmarks."""
 
         def median(values: list[float], unit: str, scale: float = 1, digits: int = 0) -> str:
             return f"{statistics.median(values) * scale:.{digits}f} {unit}" if values else UNTOLD
 
         result = self.result
         rows = (
-            ("write latency, median", median(self.latencies_s, "ms", 1000), "59 ms"),
+            ("write latency, median", median(self.latencies_s, "ms", 1000), "42 ms"),
             ("failover, median", median(result.fail_overs_ms, "s", 0.001, 1), "0.7 s"),
-            ("reset to follower, median", median(self.starts_s, "s", 1, 1), "3.6 s"),
+            ("reset to follower, median", median(self.starts_s, "s", 1, 1), "3.3 s"),
             ("Python's free heap, lowest", self.heap_free and size(self.heap_free), "22 KB"),
             ("ESP-IDF's free heap, lowest", self.radio_free and size(self.radio_free), "22 KB"),
         )
