@@ -34,7 +34,9 @@ class Journal:
         self._is_sound = True
 
     def begin(self) -> None:
-        self._erase(self._spare)
+        """Give up if the spare can't be erased, since the log is still untouched."""
+        if not self._erase(self._spare):
+            self._is_sound = False
 
     def add(self, data) -> None:
         """Add the target's next bytes, behind its header."""
@@ -107,18 +109,21 @@ class Journal:
                 except OSError:
                     pass  # the node is untrusted then, which is safe
 
-    def _erase(self, sector: int) -> None:
+    def _erase(self, sector: int) -> bool:
+        """Returns False if the flash has reported an error."""
+        is_done = True
         try:
             # An erase that is cut may leave a sound header before records that are gone.
             self._device.writeblocks(sector, bytes(4), 0)
             self._device.ioctl(ERASE, sector)
         except OSError:
-            pass  # the next write to it finds out
+            is_done = False  # A target is written all the same, and read back.
         header = self._read(sector, 0, HEADER_BYTES)
         if is_sealed(header):
             self._is_sound = False
             if _sequences_in(header)[0] >= self._store.safe:  # else it is of an earlier lap
                 raise StoreError("the flash is damaged: sector %d can't be erased" % sector)
+        return is_done
 
     def _read(self, sector: int, at: int, size: int = PIECE_BYTES) -> bytearray:
         data = bytearray(size)
@@ -126,12 +131,10 @@ class Journal:
         return data
 
     def _write(self, sector: int, at: int, data) -> None:
-        """After one write has failed, none follows. One fails if its place wasn't erased."""
+        """After one write has failed, none follows."""
         try:
             for i in range(0, len(data), PIECE_BYTES):
                 piece = data[i : i + PIECE_BYTES]
-                if self._read(sector, at + i, len(piece)) != BLANK * len(piece):
-                    self._is_sound = False
                 if self._is_sound:
                     self._device.writeblocks(sector, piece, at + i)
                     self._is_sound = self._read(sector, at + i, len(piece)) == piece

@@ -247,31 +247,14 @@ def test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently():
             assert store.doubt or contents(store) == expected, seed
 
 
-class RefusingZeros:
-    """A flash that refuses the program by which the chosen erase of a journal begins."""
+def test_a_reclaim_gives_up_if_it_cannot_erase_its_spare():
+    flash = wasted_ring(Dice(1))
+    expected = contents(Store(flash, 1))
+    flash.failures = 1  # The erase begins with a program.
 
-    def __init__(self, flash, number):
-        self.readblocks, self.ioctl = flash.readblocks, flash.ioctl
-        self._flash = flash
-        self.left = number
+    store = started(flash)  # The flash would raise NotErased for a program into that sector.
 
-    def writeblocks(self, block, data, offset):
-        if data == bytes(4) and offset == 0:
-            self.left -= 1
-            self._flash.failures = int(self.left == 0)
-        self._flash.writeblocks(block, data, offset)
-
-
-def test_a_reclaim_programs_nothing_into_a_sector_that_it_has_failed_to_erase():
-    before = wasted_ring(Dice(1))
-    for number in 1, 2:  # the spare, and the target
-        flash = before.copy()
-        device = RefusingZeros(flash, number)
-
-        store = started(device)  # The flash raises NotErased for such a program.
-
-        assert device.left <= 0
-        assert store.doubt or contents(store) == contents(Store(before, 1))
+    assert not flash.failures and not store.doubt and contents(store) == expected
 
 
 def test_records_that_a_reclaim_cannot_erase_are_no_damage():
