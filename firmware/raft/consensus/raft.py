@@ -539,6 +539,9 @@ class Raft:
     def age_ms(self) -> int:
         return self.read_requests.age_ms()
 
+    def members_at(self, index: int) -> "tuple[int, Members] | None":
+        return self.membership.at(index)
+
     def role_name(self) -> str:
         """One of ROLES, or "learner" for a node without a vote, or "out" for a removed one."""
         if self.is_out:

@@ -188,7 +188,7 @@ class Compaction:
         core = self._core
         if not (self.is_allowed and self.restored and self._may_free(applied)):
             return None
-        members = core.membership.at(applied)
+        members = core.members_at(applied)
         if members is None:
             return None  # later ones are committed: soon they will be applied
         if self.make_room:

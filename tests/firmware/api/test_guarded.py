@@ -203,17 +203,17 @@ def test_checksums_of_other_machines_or_releases_have_another_scope() -> None:
 
 def test_a_status_takes_a_large_snapshot_only_once_and_on_trial() -> None:
     class Large(Notes):
-        max_bytes, snapshots = 100000, 0
+        max_bytes, taken = 100000, 0
 
         def snapshot(self):
-            self.snapshots += 1
+            self.taken += 1
             return [b"state"]
 
     large = Large()
     host = Host(large)
     for expected in 0, 1, 1:
         machine_fields(host)
-        assert large.snapshots == expected
+        assert large.taken == expected
         host.about["trial"] = True
 
 

@@ -43,7 +43,10 @@ def test_a_call_is_refused_while_a_ready_is_open(core: Core, name: str) -> None:
     assert core.leading and core.commit == core.log.last == 2
 
 
-QUERIES = {"as_leader", "due_ms", "goal", "may_campaign", "refusal", "role_name", "timeout_ms"}
+QUERIES = {
+    "as_leader", "due_ms", "goal", "may_campaign", "members_at", "refusal", "role_name",
+    "timeout_ms",
+}  # fmt: skip
 # The parts of the core and the node's own driver call these. No other driver may.
 FOR_PARTS = {
     "become_follower", "become_pre_candidate", "become_candidate", "become_leader", "leading_class",

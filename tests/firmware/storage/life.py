@@ -192,7 +192,7 @@ class Life:
         self.arriving: Taken | None = None
         self.arrived = self.arrives = 0
         self.commit = 0
-        self.log = self.membership = self  # what Compaction wants of a core
+        self.log = self  # what Compaction wants of a core
         self.peers: dict[int, object] = {}
         self.coming: Taken | None = None
         self._fails = False  # the program that has just been told of
@@ -240,7 +240,7 @@ class Life:
             self._fails = True
             self.happens("faults")
 
-    def at(self, index: int) -> tuple[int, Members]:
+    def members_at(self, index: int) -> tuple[int, Members]:
         return 0, MEMBERS
 
     def begins_snapshot(self, index: int, size: int) -> None:

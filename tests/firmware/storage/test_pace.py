@@ -22,7 +22,7 @@ class Busy(Solo):
 
     def __init__(self, sectors: int, slice_ms: int = 0) -> None:
         super().__init__(RamFlash(sectors))
-        self.slices = self.snapshots = self._unread_ms = 0
+        self.slices = self.written = self._unread_ms = 0
         self._slice_ms = slice_ms
         node = self.node
         self._step = node.compaction.step
@@ -42,7 +42,7 @@ class Busy(Solo):
         has_written = bool(self._step(applied))
         if has_written:
             self.slices += 1
-            self.snapshots += self.node.compaction.writer is None
+            self.written += self.node.compaction.writer is None
             self._unread_ms += self._slice_ms
         return has_written
 
@@ -61,7 +61,7 @@ def smallest_ring() -> int:
 def test_batches_never_fill_the_smallest_ring() -> None:
     busy = Busy(smallest_ring())
 
-    while busy.snapshots < 5:
+    while busy.written < 5:
         busy.turn()  # A command without room would raise.
 
         assert busy.slices <= MAX_PACE_SLICES
@@ -70,7 +70,7 @@ def test_batches_never_fill_the_smallest_ring() -> None:
 def test_a_slow_disk_gets_one_slice_a_turn_and_the_writers_wait_for_the_rest() -> None:
     busy = Busy(SECTORS, slice_ms=50)
 
-    while busy.snapshots < 2:
+    while busy.written < 2:
         busy.turn()
 
         assert busy.slices <= 1 and busy.node.store.has_room(MAX_DATA)

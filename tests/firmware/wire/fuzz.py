@@ -85,7 +85,7 @@ class Air:
 
     def __init__(self) -> None:
         self.inbox: list[tuple[bytes, Address]] = []
-        self.outbox: list[tuple[bytes, Address]] = []
+        self.sent: list[tuple[bytes, Address]] = []
 
     def readinto(self, buf: bytearray) -> "int | None":
         n = 0
@@ -111,7 +111,7 @@ class Air:
         return data[:most], sender
 
     def sendto(self, data: memoryview, address: "Address") -> None:
-        self.outbox.append((bytes(data), address))
+        self.sent.append((bytes(data), address))
 
     def close(self) -> None:
         """It stays as it is."""
@@ -186,15 +186,15 @@ class Victim:
         while clients.inbox or self.node.service.unfinished:
             self.node._hear_clients()
         for air in self.ports:
-            self.said += [data for data, _ in air.outbox]
-            air.outbox.clear()
+            self.said += [data for data, _ in air.sent]
+            air.sent.clear()
 
     def meet(self, peer: Peer) -> None:
         """Hellos, as between two that have just started."""
         greeter = self.node.greeter
         greeter.look()
         greeter.step(0)
-        questions = [data for data, _ in self.ports[1].outbox if data[3] in (peer.id, 0)]
+        questions = [data for data, _ in self.ports[1].sent if data[3] in (peer.id, 0)]
         self.hear(1, peer.hello(1, bytes(8), questions[-1][16:24]), peer.address)
         self.hear(1, peer.hello(1, b"question", bytes(8)), peer.address)
         peer.meet(1, self.node.seal.incarnation)
@@ -255,7 +255,7 @@ class Victim:
         self.ports[1].inbox.append((asked, self.peers[2].address))
         while self.ports[1].inbox or self.node.service.unfinished:
             self.node._hear_clients()
-        answers = [self.client.read(data) for data, _ in self.ports[1].outbox]
+        answers = [self.client.read(data) for data, _ in self.ports[1].sent]
         return self.node.core.term == MAX_NUMBER and [a[1] for a in answers if a] == [5]
 
 
