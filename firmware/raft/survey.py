@@ -92,6 +92,7 @@ async def survey(node) -> dict:
         for name in schedule_names(summaries):
             runs[name] = await _last_run(node, name)
     if SMALL_HEAP and not IS_CLIENT:
+        await sleep_ms(0)  # The node's own status has just taken most of a heartbeat.
         make_room(node, CLIENT_CODE_BYTES)
     from raft.verdict import judge
 

@@ -101,6 +101,8 @@ def _publish(node: "Wiring", is_tick: bool) -> int:
         return NEVER
     if not is_tick or node.applied < core.leading.own_term_from:
         return EACH_TICK
+    if SMALL_HEAP and node.applied < core.commit:
+        return EACH_TICK  # Those entries may need this code, which would be loaded twice in a turn.
     from raft.capacity.publisher import publish
 
     return NEVER if publish(node) else SOON
