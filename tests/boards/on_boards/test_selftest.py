@@ -60,16 +60,18 @@ def test_it_cleans_up_after_ctrl_c(desk):
 
 
 def test_boards_whose_flash_drops_writes_fail(desk):
-    log = boards.load("esp32c3_generic").partition("raft")
+    # With the note in NVS intact, the boards would notice the loss and refuse to serve.
+    parts = [boards.load("esp32c3_generic").partition(name) for name in ("raft", "nvs")]
 
     def drop_writes(board):
         """What it writes from now on is gone once no board has it in RAM any more."""
-        kept, take = board.flash.read(log.offset, log.size), board.loader.take
+        kept, take = [board.flash.read(one.offset, one.size) for one in parts], board.loader.take
 
         def dropping(data):
             if is_last_reset():
-                board.flash.erase(log.offset, log.size)
-                board.flash.program(log.offset, kept)
+                for part, contents in zip(parts, kept, strict=True):
+                    board.flash.erase(part.offset, part.size)
+                    board.flash.program(part.offset, contents)
             return take(data)
 
         board.loader.take = dropping

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from host_tools.client import Client
+from host_tools.client import Client, NotCommitted
 from host_tools.client.status import NO_STATUS
 from host_tools.ops import board_plan
 from host_tools.ops.deploy import network, runs
@@ -103,6 +103,15 @@ def test_a_full_store_with_the_capacity_of_0_5_0_leaves_room_for_updates(request
     assert [(job.cut, job.missed) for job in jobs_of(house)] == [(0, 0)]
 
 
+def leads(client, node):
+    try:
+        client.transfer(node)
+    except NotCommitted as e:
+        assert "isn't fit to lead" in str(e)
+        return False
+    return True
+
+
 def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: Greenhouse) -> None:
     node = jobs_of(house)[0].holder
 
@@ -111,7 +120,8 @@ def test_a_board_hands_over_by_itself_and_returns_when_the_host_is_gone(house: G
             client.transfer(node)
             asks.order(node, board_requests.BEGIN)
             assert not client.get("water").partition(b" ")[2].startswith(b"%d-" % node)
-            client.transfer(node)  # as a higher priority would
+            while not leads(client, node):  # as a higher priority would, once it has restarted
+                callers.sleep(500)
             asks.order(node, board_requests.BEGIN)
             status = asks.statuses([node])[node].fields
             assert status["role"] == "follower" and "jobs" not in status
