@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
+from unittest.mock import patch
 
 from raft.consensus.core import Raft
 from raft.consensus.doubt import Recovery
@@ -23,9 +24,8 @@ def with_part(owner: type, part: type) -> type:
     """A subclass of the owner that has this part in place of the one that it is derived from."""
 
     def __init__(self, *arguments, **keywords):
-        owner.__init__(self, *arguments, **keywords)
-        (real,) = [value for value in vars(self).values() if type(value) in part.__bases__]
-        real.__class__ = part
+        with patch(f"{owner.__module__}.{part.__base__.__name__}", part):
+            owner.__init__(self, *arguments, **keywords)
 
     return type(part.__name__, (owner,), {"__init__": __init__})
 
