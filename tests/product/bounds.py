@@ -103,7 +103,8 @@ def watch(board, node, fail, count):
     def after_step(_):
         for name, measure in AFTER_A_STEP.items():
             check(name, measure(node))
-        if getattr(core.leading, "_paced", ()):  # Versions up to 0.7.0 lack it.
+        non_voters = getattr(core.leading, "non_voters", None)  # Versions up to 0.7.0 lack it.
+        if non_voters and non_voters.paced:
             count("non-voters paced by their replies")
 
     def after_pace(has_paid, _):
