@@ -10,6 +10,7 @@ Firmware loads code with a plain import inside a function. The tables below say 
   a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
   Those of raft.consensus have no source file: the linker makes them of the core's methods, as
   host_tools/toolchain/firmware/core_layout.py lists them. Unlinked, the whole core is resident.
+  The linker also makes raft.api.mistakes, of the messages for an app's mistakes.
 - A function or method that only a start needs is set to None afterwards, in a heap of any size.
 
 A large heap keeps modules. Each table is one string, with a space after each name, because a
@@ -56,7 +57,7 @@ ON_DEMAND = (
     "board.storage.replay "
     "board.supervision.blocked board.supervision.halt board.supervision.reboot "
     "board.supervision.dead_tasks board.supervision.self_restart "
-    "raft.api.opening raft.api.session raft.api.unapplied "
+    "raft.api.mistakes raft.api.opening raft.api.session raft.api.unapplied "
     "raft.capacity.overfull raft.capacity.publisher raft.capacity.review raft.capacity.table "
     "raft.consensus.conf_change raft.consensus.snapshot_in raft.consensus.snapshot_out "
     "raft.consensus.trust raft.consensus.upkeep "

@@ -17,10 +17,11 @@ from host_tools.testing import Project
 from host_tools.testing.runs import Call
 from host_tools.toolchain import linker
 from host_tools.toolchain.firmware.core_layout import CORE_LAYOUT
-from host_tools.toolchain.firmware.linked_firmware import FREED
+from host_tools.toolchain.firmware.linked_firmware import FREED, MISTAKES
 from raft import loader
 
-ON_DEMAND = [name for name in loader.ON_DEMAND.split() if name not in CORE_LAYOUT.overlays]
+WITHOUT_SOURCE = {*CORE_LAYOUT.overlays, MISTAKES}
+ON_DEMAND = [name for name in loader.ON_DEMAND.split() if name not in WITHOUT_SOURCE]
 FOR_START = (loader.BEFORE_NODE + loader.BEFORE_OPEN + loader.BEFORE_RUN).split()
 
 
@@ -40,8 +41,8 @@ def test_no_resident_module_shares_its_last_name_with_a_listed_one():
     assert matched == {*ON_DEMAND, *FOR_START}
 
 
-def test_the_modules_that_the_linker_makes_of_the_core_are_unloaded():
-    assert CORE_LAYOUT.overlays.keys() <= set(loader.ON_DEMAND.split())
+def test_the_modules_that_the_linker_makes_are_unloaded():
+    assert set(loader.ON_DEMAND.split()) >= WITHOUT_SOURCE
 
 
 def test_the_core_loads_nothing_by_itself():

@@ -67,6 +67,7 @@ READABLE = (
     "raft.survey", "raft.guarded", "raft.report.machine_fields", "raft.fsm.contract",
     "raft.values.json_text",
 )  # fmt: skip
+MISTAKES = "raft.api.mistakes"  # The linker makes this on-demand module of some of those texts.
 FOLLOWING = {"changes", "on_change"}  # methods of a dict, and the modules that they load
 FEED = "raft.api.feed", "raft.fsm.changes"
 WORKER = "raft.api.worker"
@@ -203,7 +204,7 @@ def link(features: Features | None, board: Target) -> linker.Linked:
     linked = linker.link(
         [FIRMWARE], heads(features, board), roots, Public(), namesakes, readable, EXPORTS, known,
         seldom=SELDOM, outside=outside, joining=JOINING, at_start=AT_START, freed=FREED,
-        on_demand=loader.ON_DEMAND.split(), layout=CORE_LAYOUT,
+        on_demand=loader.ON_DEMAND.split(), layout=CORE_LAYOUT, mistakes=MISTAKES,
     )  # fmt: skip
     refusals = {i: text for i, text in enumerate(linked.texts) if linked.raised[i] == REFUSED}
     sources = dict(linked.sources)

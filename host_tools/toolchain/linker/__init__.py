@@ -69,6 +69,7 @@ from host_tools.toolchain.linker.passes import (
     direct_imports,
     embed,
     error_codes,
+    error_texts,
     flatten,
     inline,
     inline_expr,
@@ -147,6 +148,7 @@ def link(
     freed: Mapping[str, str] | None = None,
     on_demand: Iterable[str] = (),
     layout: Layout | None = None,
+    mistakes: str = "",
 ) -> Linked:
     """Link the program whose modules lie in these folders.
 
@@ -155,7 +157,7 @@ def link(
     references.py. told: modules whose errors keep their texts. names: in the firmware's ROM.
     seldom: modules, and methods ("Class.name"), whose calls may take a piece of heap.
     outside: what code that isn't linked uses of it. at_start: see `relocate.relocate`.
-    freed, on_demand: see `program.Program`. Raises LinkError.
+    freed, on_demand: see `program.Program`. mistakes: see error_texts.py. Raises LinkError.
     """
     outside = outside or Outside()
     program = Program(
@@ -194,6 +196,7 @@ def link(
     lost_members.check_methods(program, methods)
     defaults.move_to_calls(program, staying)
     errors, raised = error_codes.take_out(program)
+    error_texts.shrink(program, mistakes)
     loop_imports.clear(program)
     slots.share(program)
     tail_calls.shorten(program, staying)

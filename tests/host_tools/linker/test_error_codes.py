@@ -6,8 +6,6 @@ from pathlib import Path
 
 from host_tools.toolchain import linker
 from host_tools.toolchain.linker.passes import error_codes
-from host_tools.toolchain.mpy.bytecode import Module
-from host_tools.toolchain.mpy.compiler import compiled
 from tests.host_tools.linker import running
 
 PROGRAM = """
@@ -44,10 +42,3 @@ def test_errors_are_read_as_they_were_written(tmp_path: Path) -> None:
         "2 of them are here, not more",
         "3 of them have left, not more",
     ]
-
-
-def test_texts_that_stay_become_one_constant(tmp_path: Path) -> None:
-    said, linked = running.compare(tmp_path, {"main": PROGRAM}, told=["main"])
-
-    assert said.splitlines()[1] == "only 1 of them are there"
-    assert len(Module(compiled("main", linked.sources["main"])).texts) == 1

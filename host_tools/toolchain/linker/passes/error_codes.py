@@ -1,19 +1,17 @@
 """Takes the texts of errors out of a program, which then says their numbers.
 
-`raise Full("sector %d is full" % 5)` says `~7|5~` then, and `read` makes the text of that. Messages
-that have to stay become slices of one text.
+`raise Full("sector %d is full" % 5)` says `~7|5~` then, and `read` makes the text of that.
+error_texts.py deals with the messages that have to stay.
 """
 
 import ast
 import builtins
 import re
 from collections.abc import Container, Sequence
-from typing import TypeGuard
 
 from host_tools.toolchain.linker.passes.mangle import exceptions, is_exception
 from host_tools.toolchain.linker.program import Program
-from host_tools.toolchain.linker.scopes import Function
-from host_tools.toolchain.linker.traversal import STATEMENTS, Transformer, walk
+from host_tools.toolchain.linker.traversal import Transformer
 
 SHORTEST = 20  # characters; a number takes half of that
 CONVERSION = re.compile(r"%[-#0 +]*\d*(?:\.\d+)?[a-zA-Z]")
@@ -33,42 +31,8 @@ def take_out(program: Program) -> tuple[list[str], list[str]]:
     taker = _Taker(program)
     for module in program.modules.values():
         taker.visit(module.tree)
-    for piece in program.pieces:
-        if not piece.is_lazy:  # whose constants have to be short
-            _join(program.statements(piece))
     program.changed(program.modules)
     return taker.texts, taker.raised
-
-
-def _join(statements: list[ast.stmt]) -> None:
-    """Beside its characters, each text takes a board about 28 bytes, and a slice takes 9."""
-    functions = [n for top in statements for n in walk(top, STATEMENTS) if isinstance(n, Function)]
-    nodes = (node for function in functions for node in walk(function))
-    messages = {str(node.value) for node in nodes if _is_message(node)}
-    slicer = _Slicer("".join(sorted(messages)))
-    for function in functions if len(messages) > 1 else ():
-        function.body = [slicer.visit(statement) for statement in function.body]
-
-
-def _is_message(node: ast.AST) -> TypeGuard[ast.Constant]:
-    if not isinstance(node, ast.Constant) or not isinstance(node.value, str):
-        return False
-    return hasattr(node, "stays") and len(node.value) >= SHORTEST and " " in node.value
-
-
-class _Slicer(Transformer):
-    def __init__(self, joined: str) -> None:
-        self._joined = joined
-
-    def visit_Constant(self, node: ast.Constant) -> ast.AST:
-        if not _is_message(node):
-            return node
-        start = self._joined.index(str(node.value))
-        part = ast.Slice(ast.Constant(start), ast.Constant(start + len(str(node.value))))
-        return ast.Subscript(ast.Constant(self._joined), part, ast.Load())
-
-    def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
-        return node
 
 
 def read(text: str, texts: Sequence[str]) -> str:
