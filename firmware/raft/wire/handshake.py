@@ -126,9 +126,9 @@ class Greeter:
         for peer in self._addresses if is_alone else ():
             self.asked[peer] = NOTHING  # who has answered may have moved since
         if not (SMALL_HEAP and self._node.should_defer()):
-            from raft.wire import hellos
+            from raft.wire import questions
 
-            hellos.send(self)
+            questions.send(self)
         self._quiet_ms = 0
         self._left_ms = self._pause_ms
         self._pause_ms = min(2 * self._pause_ms, LAST_PAUSE_MS)

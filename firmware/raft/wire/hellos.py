@@ -1,7 +1,7 @@
-"""The entry points of the handshake's rare work (handshake.py): no hello is sent while all is well.
+"""Receives a hello (handshake.py). That is rare work: no hello is sent while all is well.
 
-The linker moves the methods of `Greeter` that only these functions call into this module. It is
-kept while they run, because they load further code, and hellos come in bursts.
+The linker moves the methods of `Greeter` that only this function calls into this module. It is
+kept while it runs, because it loads further code, and hellos come in bursts.
 """
 
 from raft.loader import keep
@@ -11,12 +11,6 @@ if TYPE_CHECKING:
     from raft._hints import Address
     from raft.wire.handshake import Greeter
     from raft.wire.seal import Key
-
-
-def send(greeter: "Greeter") -> None:
-    keep(__name__)
-    greeter._ask_peers()
-    keep(__name__, False)
 
 
 def receive(greeter: "Greeter", key: "Key", frame: bytes, sender: "Address") -> None:
