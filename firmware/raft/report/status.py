@@ -10,14 +10,14 @@ all computes the rest without a pause.
 """
 
 from raft import interpreter
-from raft.interpreter import MAY_ADD_MACHINE, WAKES_LATE, sleep_ms, ticks_diff
+from raft.interpreter import MAY_ADD_MACHINE, sleep_ms, ticks_diff
 from raft.limits import BESIDE_STATUS_BYTES, KEEP_STATUS_BYTES, RESUME_STATUS_BYTES
 from raft.loader import keep_status_code, lacks_heap, on_short_heap
 from raft.wire.messages import OK, STATUS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Callable, Iterator
+    from typing import Callable, Generator, Iterator
 
     from raft.node import Node
     from raft.server.request import Request
@@ -26,24 +26,18 @@ ATTEMPTS = 3  # of a node at its own status
 LAST_CHECKSUM = b"\3"  # the position of `uncompared` in pages.ORDER, as the third byte of a cursor
 
 
-def reply_steps(
+def first_steps(
     node: "Node", request: "Request", kind: int, cursor: bytes, reply: "Callable"
-) -> "Iterator":
-    """See `Service.report`. It yields at the end of each turn."""
+) -> "Generator":
+    """See `Service.report`. It yields at the end of each turn, and returns the remaining steps."""
     if kind != STATUS:
         reply(request, OK, _members(node))
-        return
+        return ()
     parts: list = []
     yield from _in_turns(node, parts, cursor[2:] <= LAST_CHECKSUM)
     from raft.report.page_reply import last_steps
 
-    steps = last_steps(node, request, parts, cursor, reply)
-    next(steps)
-    if interpreter.SMALL_HEAP or WAKES_LATE:  # The rest gets a new turn, and this code is freed.
-        request.steps = steps
-        yield
-    else:
-        yield from steps
+    return last_steps(node, parts, cursor)
 
 
 def status(node):

@@ -225,9 +225,17 @@ class Service:
                 return  # The client sends its request again.
             if not drop_history_for(node, MIN_STATUS_BYTES):
                 return reply(request, messages.BUSY, self.short_status())
-        from raft.report.status import reply_steps
+        from raft.report.status import first_steps
 
-        yield from reply_steps(node, request, kind, cursor, reply)
+        # Each module is freed when the next one takes over, so no variable may keep it.
+        stage = first_steps(node, request, kind, cursor, reply)
+        del first_steps
+        stage = yield from stage  # status.py returns the steps of page_reply.py,
+        stage = yield from stage  # and those return the arguments for pages.py, or None.
+        if stage:
+            from raft.report.pages import packed
+
+            reply(request, messages.OK, packed(*stage))
 
     def short_status(self) -> bytes:
         node, core = self.node, self._core

@@ -141,7 +141,6 @@ def test_the_machines_checksum_belongs_to_the_applied_index_of_its_status(clock,
 
 @pytest.mark.parametrize("due_ms, waits", [(10, True), (40, False)])
 def test_the_last_step_lets_a_heartbeat_go_first(clock, monkeypatch, due_ms, waits):
-    monkeypatch.setattr(status, "WAKES_LATE", True)
     monkeypatch.setattr(page_reply, "WAKES_LATE", True)
     target = target_at(clock, LEADER)
     monkeypatch.setattr(target.node.core, "due_ms", lambda: due_ms)
@@ -159,7 +158,7 @@ def test_the_last_step_lets_a_heartbeat_go_first(clock, monkeypatch, due_ms, wai
 @pytest.mark.parametrize("loads_code", [False, True])
 @pytest.mark.parametrize("part_ms", [0, HALF_A_HEARTBEAT_MS], ids=["last pause", "first pause"])
 def test_a_paused_status_gives_its_heap_away(clock, monkeypatch, part_ms, loads_code, lacking):
-    monkeypatch.setattr(status, "WAKES_LATE", True)
+    monkeypatch.setattr(page_reply, "WAKES_LATE", True)
     target, clock.part_ms = target_at(clock, FOLLOWER), part_ms
     send(target, STATUS, 1)
     target.node._hear_clients()
