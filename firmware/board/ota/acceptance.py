@@ -13,8 +13,8 @@ if TYPE_CHECKING:
     from raft.node import Node
 
 # An update needs about 5,000 free bytes to start, including the code of the cipher.
-# The end of the trial frees 2,000 of them.
-MIN_FREE_BYTES = 3000
+# The end of the trial frees 1,600 of them.
+MIN_FREE_BYTES = 3400
 
 
 def try_accept(tasks: "Tasks", node: "Node", folder: str, is_lenient: bool) -> str:

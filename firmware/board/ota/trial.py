@@ -8,7 +8,7 @@ nearly full.
 
 import sys
 
-from board.ota.excuses import SHORT_HEAP, counts_against
+from board.ota.excuses import SHORT_HEAP
 from board.supervision import safe_mode
 from raft.interpreter import IS_CLIENT, ticks_diff, ticks_ms
 
@@ -49,6 +49,10 @@ class Trial:
         is_outage = getattr(error, "is_outage", False)
         if is_outage:
             self._was_well = False  # The trial starts again, as it does without a leader.
+        try:
+            from board.ota.excuses import counts_against
+        except MemoryError:  # which always counts against a version
+            return False
         return not counts_against(task, repr(error), is_outage, self._excused)
 
     def step(self):
