@@ -30,7 +30,7 @@ from raft.capacity.table import (
     shown_version,
     table_of,
 )
-from raft.consensus.rpc import COMMAND, RESCUE
+from raft.consensus.rpc import COMMAND
 from raft.fsm.sessions import IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap
 from raft.kv import SLACK_BYTES
@@ -177,15 +177,9 @@ def _announce_own(node: "Wiring", rooms: dict, is_tick: bool) -> int:
 def _announce(node: "Wiring", flags: int) -> None:
     """Hand the node's own announcement to whoever leads."""
     own_flags, room = _own(node)
-    core = node.core
-    entries = [
-        (core.term, COMMAND, announcement(node.draw(0, 65535), flags | own_flags, node.id, room))
-    ]
+    data = announcement(node.draw(0, 65535), flags | own_flags, node.id, room)
     # Not by `Raft.submit`, which the linker leaves out of most boards' heaps.
-    if core.leading:
-        core.forwarding.forward(entries)
-    else:
-        core.send_to(core.leader, RESCUE).entries = entries
+    node.core.forwarding.forward([(node.core.term, COMMAND, data)])
 
 
 def _help_overfull(node: "Wiring", rooms: dict, is_tick: bool, is_announcement: bool) -> int:
