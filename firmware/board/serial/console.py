@@ -13,7 +13,6 @@ here.
 """
 
 import gc
-import select
 import sys
 
 from raft.interpreter import IS_CLIENT
@@ -34,6 +33,8 @@ class Console:
     EVERY = 2  # steps: a quarter of a second
 
     def __init__(self, events, deployed, wifi, counts, tasks):
+        import select  # Only this method needs the name, and it is freed after the start.
+
         self.node = None
         self.writer = None
         self._tasks = tasks

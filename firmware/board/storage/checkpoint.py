@@ -11,7 +11,7 @@ stays old if an app has filled NVS.
 
 import struct
 
-from esp32 import NVS
+import esp32
 
 from board.record import COMMIT_KEY, COMMIT_RECORD, NAMESPACE
 
@@ -25,7 +25,7 @@ def save_checkpoints(node, tasks):
     """
     core, store = node.core, node.store
     commit, voted_in, pause_s = core.commit, 0, 0
-    nvs = NVS(NAMESPACE)  # only once: MicroPython never closes a handle
+    nvs = esp32.NVS(NAMESPACE)  # only once: MicroPython never closes a handle
     while True:
         pause_s -= pause_s > 0
         has_voted = store.vote and store.term != voted_in

@@ -7,7 +7,7 @@ from board.record import OWN
 from raft.interpreter import IS_CPYTHON, WAKES_LATE, forgotten, ticks_diff, ticks_ms
 
 # Allowed for a step in which the node may have loaded code for the task. A computer compiles it.
-LOADING_MS = 50 if WAKES_LATE else 250
+LOADING_MS, COMPILING_MS = 50, 250
 
 
 class Watched:
@@ -36,7 +36,8 @@ class Watched:
             ms = ticks_diff(ticks_ms(), began) - tasks.excused_ms
             tasks.lives.note_running(b"")
             try:
-                self._check(ms, 0 if len(sys.modules) + forgotten[0] == modules else LOADING_MS)
+                loading_ms = LOADING_MS if WAKES_LATE else COMPILING_MS
+                self._check(ms, 0 if len(sys.modules) + forgotten[0] == modules else loading_ms)
                 if scale:
                     scale.after(self._mark)
             except Exception:

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 # By the resource that then grows: a file, a text in it, and its replacement
 FAULTS = {
-    "nvs_handles": ("board/storage/checkpoint.py", "nvs.commit()", "NVS(NAMESPACE).commit()"),
+    "nvs_handles": ("board/storage/checkpoint.py", "nvs.commit()", "esp32.NVS(NAMESPACE).commit()"),
     "timer_starts": (
         "board/app/guard.py",
         "await super().take()",
