@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 LATE_MS = 10  # by which a tick may be late
 
 
-def last_steps(node: "Node", parts: list, cursor: bytes) -> "Generator":
+def last_steps(node: "Node", parts: list, cursor: bytes) -> "Generator[None, None, tuple | None]":
     """Wait for a new turn, and give way meanwhile as status.py does.
 
     Returns the arguments for `pages.packed`; None if the client has to send its request again.

@@ -17,7 +17,7 @@ from raft.wire.messages import OK, STATUS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
-    from typing import Callable, Generator, Iterator
+    from typing import Callable, Generator, Iterable, Iterator
 
     from raft.node import Node
     from raft.server.request import Request
@@ -28,7 +28,7 @@ LAST_CHECKSUM = b"\3"  # the position of `uncompared` in pages.ORDER, as the thi
 
 def first_steps(
     node: "Node", request: "Request", kind: int, cursor: bytes, reply: "Callable"
-) -> "Generator":
+) -> "Generator[None, None, Iterable]":
     """See `Service.report`. It yields at the end of each turn, and returns the remaining steps."""
     if kind != STATUS:
         reply(request, OK, _members(node))

@@ -227,11 +227,12 @@ class Service:
                 return reply(request, messages.BUSY, self.short_status())
         from raft.report.status import first_steps
 
-        # Each module is freed when the next one takes over, so no variable may keep it.
-        stage = first_steps(node, request, kind, cursor, reply)
+        # Each module is freed when the next one takes over, so no variable may keep it. status.py
+        # returns the steps of page_reply.py, and those return the arguments for pages.py, or None.
+        stage: Iterable = first_steps(node, request, kind, cursor, reply)
         del first_steps
-        stage = yield from stage  # status.py returns the steps of page_reply.py,
-        stage = yield from stage  # and those return the arguments for pages.py, or None.
+        stage = yield from stage  # type: ignore[assignment, func-returns-value]
+        stage = yield from stage  # type: ignore[assignment, func-returns-value]
         if stage:
             from raft.report.pages import packed
 
