@@ -228,7 +228,8 @@ def test_a_program_that_ends_or_fails_leaves_the_board_at_the_repl(
 
 
 def test_the_watchdog_outlives_ctrl_c_and_a_soft_reset(board: Board, tmp_path: Path) -> None:
-    install(board, tmp_path, "import machine, time\nw = machine.WDT(timeout=1000)\n"
+    # The timeout leaves mpremote the time for a command, also on a loaded computer.
+    install(board, tmp_path, "import machine, time\nw = machine.WDT(timeout=5000)\n"
                              "print('watched')\n"
                              "while True: time.sleep(0.1); w.feed()")  # fmt: skip
     board.press_reset()
@@ -240,7 +241,7 @@ def test_the_watchdog_outlives_ctrl_c_and_a_soft_reset(board: Board, tmp_path: P
     board.until_printed("rst:0x8 (TG1WDT_SYS_RESET)")
     # and a longer timeout, the only way to have time, is heeded
     told(board, "resume", "exec", "import machine; machine.WDT(timeout=60000)")
-    told(board, "resume", "exec", "import time; time.sleep(1.2)")
+    told(board, "resume", "exec", "import time; time.sleep(5.5)")
     assert board.text.count("TG1WDT") == 1
 
 
