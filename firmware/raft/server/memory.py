@@ -8,7 +8,7 @@ import gc
 import sys
 
 from raft.interpreter import SMALL_HEAP, free_heap
-from raft.limits import STATUS_BYTES
+from raft.limits import RESUME_STATUS_BYTES, STATUS_BYTES
 from raft.loader import keep_status_code, unload_cipher, unload_idle
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -22,10 +22,15 @@ def make_room(node, size: int) -> bool:
 
 
 def has_room_for_status(node) -> bool:
-    """Whether its code is loaded, or can be. peer_fields.py is the first part of every page."""
+    """Whether its code can be loaded, or is loaded and has room for the rest of a status.
+
+    peer_fields.py is the first part of every page.
+    """
     return (
-        not SMALL_HEAP or "raft.report.peer_fields" in sys.modules or _evict_for(node, STATUS_BYTES)
-    )
+        not SMALL_HEAP
+        or "raft.report.peer_fields" in sys.modules and free_heap() >= RESUME_STATUS_BYTES
+        or _evict_for(node, STATUS_BYTES)
+    )  # fmt: skip
 
 
 def _evict_for(node: "Wiring", size: int) -> bool:

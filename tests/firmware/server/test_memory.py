@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from raft.limits import MIN_STATUS_BYTES, SHORT_BYTES, STATUS_BYTES
+from raft.limits import MIN_STATUS_BYTES, RESUME_STATUS_BYTES, SHORT_BYTES, STATUS_BYTES
 from raft.runtime.wiring import MAX_DEFERRALS
 from raft.server import memory
 from raft.server.request import Request
@@ -76,3 +76,15 @@ def test_a_report_waits_until_a_shortage_ends_or_proves_to_last(node, monkeypatc
     assert replies(1000, left) == replies(1000 + SHORTAGE_MS - 1, left) == []
     assert node.changes is not None
     assert replies(1000 + SHORTAGE_MS, left) == replies(60_000, left) == [reply]
+
+
+@pytest.mark.parametrize("lacking", [0, 1])
+def test_kept_status_code_gives_way_if_the_heap_has_filled_beside_it(node, monkeypatch, lacking):
+    kept = []
+    monkeypatch.setitem(sys.modules, "raft.report.peer_fields", None)
+    monkeypatch.setattr(memory, "SMALL_HEAP", True)
+    monkeypatch.setattr(memory, "free_heap", lambda: RESUME_STATUS_BYTES - lacking)
+    monkeypatch.setattr(memory, "keep_status_code", kept.append)
+
+    assert memory.has_room_for_status(node) != lacking
+    assert kept == [False] * lacking
