@@ -6,6 +6,10 @@ from raft.settings.entry import entered, stored
 from raft.settings.rules import DEFAULT, NAME, PREFIX, described, fitting
 from raft.shared import decoded
 
+# It omits the allowed values, whose code an app that only reads would have to load. Its name keeps
+# it in the heap (the linker's error_texts.py), because each read may raise it.
+BAD_VALUE = "settings/%s has a bad value: see `raftctl settings`"
+
 
 class Setting:
     """See `Node.setting`. row: its declaration (rules.py)."""
@@ -65,6 +69,5 @@ class Setting:
         row = self.row
         value = row[DEFAULT] if seen is None else fitting(row, decoded(seen))
         if value is None:
-            # Without the allowed values, whose code an app that only reads would have to load
-            raise ValueError("settings/%s has a bad value: see `raftctl settings`" % row[NAME])
+            raise ValueError(BAD_VALUE % row[NAME])
         return value

@@ -170,6 +170,7 @@ def link(
         embed.embed(program, layout.owners)
         overlays.split(program, layout.overlays, layout.keep)
     error_codes.keep(program, told)
+    named_texts = error_texts.named(program)
     constants.inline(program)
     rom = firmware_names() if names is None else frozenset(names)
     namesakes = namesakes or {}
@@ -196,7 +197,7 @@ def link(
     lost_members.check_methods(program, methods)
     defaults.move_to_calls(program, staying)
     errors, raised = error_codes.take_out(program)
-    error_texts.shrink(program, mistakes)
+    error_texts.shrink(program, mistakes, named_texts)
     loop_imports.clear(program)
     slots.share(program)
     tail_calls.shorten(program, staying)

@@ -64,6 +64,23 @@ def test_the_texts_of_mistakes_are_loaded_only_for_their_raise(tmp_path):
     assert "at most" not in linked.sources["main"]
 
 
+def test_a_message_with_a_name_stays_resident(tmp_path):
+    source = """
+        import sys
+        BAD = "the stored value is not %s"
+        def read():
+            raise ValueError(BAD % "a number")
+        try:
+            read()
+        except ValueError as e:
+            print(e, "mistakes" in sys.modules)
+        """
+
+    said, _ = running.compare(tmp_path, {"main": source}, told=["main"], mistakes="mistakes")
+
+    assert said == "the stored value is not a number False\n"
+
+
 def test_a_program_without_such_texts_gets_no_module_for_them(tmp_path):
     _, linked = running.compare(tmp_path, {"main": "print(1)"}, told=["main"], mistakes="mistakes")
 

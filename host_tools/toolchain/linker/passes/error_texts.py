@@ -2,11 +2,12 @@
 
 A built-in exception that resident code raises reports a caller's mistake, which a working program
 doesn't make. Its message therefore moves to a module that is only loaded for the `raise`. The other
-messages, such as those of an outage, stay in the heap as slices of one text.
+messages, such as those of an outage, stay in the heap as slices of one text. So does a message that
+has a global name: give it one if stored data can make a working program raise it again and again.
 """
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import TypeGuard
 
 from host_tools.toolchain.linker.passes.error_codes import SHORTEST
@@ -18,9 +19,16 @@ MISTAKES = "AttributeError", "KeyError", "RuntimeError", "TypeError", "ValueErro
 LOCAL = "texts__"
 
 
-def shrink(program: Program, module: str) -> None:
-    """module: the name of the module to make for the mistakes; if empty, they stay resident."""
-    mover = _Mover(module)
+def named(program: Program) -> set[object]:
+    """The constants that have global names. Call this before they are inlined."""
+    statements = (node for module in program.modules.values() for node in module.tree.body)
+    values = (node.value for node in statements if isinstance(node, ast.Assign))
+    return {value.value for value in values if isinstance(value, ast.Constant)}
+
+
+def shrink(program: Program, module: str, resident: Container[object]) -> None:
+    """Make a module of that name for the mistakes, unless it is empty. resident: see `named`."""
+    mover = _Mover(module, resident)
     for piece in program.pieces:
         if piece.is_lazy:
             continue  # Its texts leave the heap with it, and its constants have to be short.
@@ -60,14 +68,18 @@ class _Mover(Transformer):
 
     fields = STATEMENTS
 
-    def __init__(self, module: str) -> None:
+    def __init__(self, module: str, resident: Container[object]) -> None:
         self._module = module
+        self._resident = resident
         self.symbol = f"{module}:TEXTS"
         self.texts: list[str] = []
 
     def visit_Raise(self, node: ast.Raise) -> ast.AST | list[ast.stmt]:
+        messages = [inner.value for inner in walk(node) if _is_message(inner)]
+        if not messages or any(message in self._resident for message in messages):
+            return node
         match node.exc:
-            case ast.Call(ast.Name(name)) if name in MISTAKES and any(map(_is_message, walk(node))):
+            case ast.Call(ast.Name(name)) if name in MISTAKES:
                 load = ast.ImportFrom(self._module, [ast.alias(self.symbol, LOCAL)], 0)
                 return [load, _Replacer(self._item).visit(node)]
         return node
