@@ -12,7 +12,7 @@ all computes the rest without a pause.
 from raft import interpreter
 from raft.interpreter import MAY_ADD_MACHINE, sleep_ms, ticks_diff
 from raft.limits import BESIDE_STATUS_BYTES, KEEP_STATUS_BYTES, RESUME_STATUS_BYTES
-from raft.loader import keep_status_code, lacks_heap, on_short_heap
+from raft.loader import keep_status_code, lacks_heap, on_short_heap, unload_idle
 from raft.wire.messages import OK, STATUS
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -90,6 +90,7 @@ def _in_turns(node: "Node", parts: list, has_checksums: bool) -> "Iterator":
 
 def _pause(node: "Node", parts: list) -> "Iterator":
     """End the turn, unless the heap has no room for other work beside the status."""
+    unload_idle()  # The code of the latest part would otherwise count as in use.
     if lacks_heap(RESUME_STATUS_BYTES):
         return
 
