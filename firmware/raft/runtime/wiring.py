@@ -6,7 +6,7 @@ from raft.consensus.raft import Raft
 from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import SESSION_S, Sessions
-from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_ms
+from raft.interpreter import HAS_PSRAM, SMALL_HEAP, ticks_diff, ticks_ms
 from raft.kv import KeyValue
 from raft.limits import SHORT_BYTES, SMALL_STATE_KB, SNAPSHOT_BYTES, STATE_KB, WATCH_KB
 from raft.loader import BEFORE_FOUNDING, end_stage
@@ -34,7 +34,7 @@ MAX_FLASH_KB = 120
 REPORT_MS = 2000  # between two `stat` events
 DEAD_S = 600  # without a word from a voter: it is taken for dead
 LEAST_VOTERS = 3  # that are left when the dead are removed
-MAX_DEFERRALS = 4  # in a row; see `should_defer`
+DEFER_MS = 1000  # see `should_defer`
 
 
 class Wiring:
@@ -58,7 +58,7 @@ class Wiring:
     core: "Raft" = None  # type: ignore[assignment] # until it is opened
     is_offline = False  # it is open, and its board's first attempt to join is under way
     own_flash_bytes = 0
-    _deferrals = 0  # since the heap last had room
+    _short_since = None  # the ticks of the first deferral since the heap last had room
 
     def __init__(self, config, machine=None, events=None):
         found = config.get("checked")
@@ -235,14 +235,15 @@ class Wiring:
     def should_defer(self) -> bool:
         """Whether work that will be retried, and that loads code, should wait for more heap.
 
-        A large write takes several KB for a moment. If the heap stays short, the work goes on.
+        A large write, or a job that records a run, takes several KB for up to DEFER_MS. If the heap
+        stays short for longer, the work goes on.
         """
         if self.make_room(SHORT_BYTES):
-            self._deferrals = 0
-        elif self._deferrals < MAX_DEFERRALS:
-            self._deferrals += 1
-            return True
-        return False
+            self._short_since = None
+            return False
+        if self._short_since is None:
+            self._short_since = self.now
+        return 0 <= ticks_diff(self.now, self._short_since) < DEFER_MS
 
     def counted(self) -> int:
         """What the store's contents take of `own_max_bytes`."""

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from raft.limits import MIN_STATUS_BYTES, RESUME_STATUS_BYTES, SHORT_BYTES, STATUS_BYTES
-from raft.runtime.wiring import MAX_DEFERRALS
+from raft.runtime.wiring import DEFER_MS
 from raft.server import memory
 from raft.server.request import Request
 from raft.server.service import SHORTAGE_MS
@@ -48,14 +48,18 @@ def test_the_cipher_stays_while_a_session_uses_it(node, monkeypatch, use):
 
 
 @pytest.mark.slow
-def test_work_is_deferred_only_a_few_times_for_each_shortage(node, monkeypatch):
+def test_work_is_deferred_only_for_the_start_of_each_shortage(node, monkeypatch):
     def replies(free):
         monkeypatch.setattr(memory, "free_heap", lambda: free)
-        return [node.should_defer() for _ in range(MAX_DEFERRALS + 2)]
+        found = []
+        for passed_ms in 0, 0, 0, 0, 0, DEFER_MS - 1, 1, 60_000:
+            node.now += passed_ms
+            found.append(node.should_defer())
+        return found
 
     for _ in range(2):
         assert not any(replies(SHORT_BYTES))
-        assert replies(SHORT_BYTES - 1) == [True] * MAX_DEFERRALS + [False] * 2
+        assert replies(SHORT_BYTES - 1) == [True] * 6 + [False] * 2
 
 
 @pytest.mark.slow
