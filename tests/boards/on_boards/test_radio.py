@@ -149,7 +149,8 @@ def test_a_crowd_is_paced_and_neither_probes_nor_broadcasts_much(house, sent, mo
 
     of_many = crowd(house, 3 * CLIENTS, sent)
 
-    assert sent["broadcast"] + sent["read"] < of_many / 4  # the reads are probes
+    # The reads are probes. By the seed, there are 0.17 to 0.31 for each write; without a pace, 2.7.
+    assert sent["broadcast"] + sent["read"] < of_many / 2
     assert of_many > 0.7 * crowd(house, CLIENTS, sent)
 
 
