@@ -29,7 +29,8 @@ class Screen:
     def until(self, *wanted):
         """Wait until all of these texts are visible at the same time."""
         deadline = time.monotonic() + PATIENCE_S
-        while not all(text in self.text for text in wanted):
+        # A port's path before a text decides where the screen wraps it.
+        while not all(text in self.text.replace("\n", "") for text in wanted):
             assert self._read() and time.monotonic() < deadline, self.text
 
     def until_redrawn(self):
