@@ -10,7 +10,7 @@ Firmware loads code with a plain import inside a function. The tables below say 
   a module must keep no state in its globals. One that is imported at short intervals calls `keep`.
   Those of raft.consensus have no source file: the linker makes them of the core's methods, as
   host_tools/toolchain/firmware/core_layout.py lists them. Unlinked, the whole core is resident.
-  The linker also makes raft.api.mistakes, of the messages for an app's mistakes.
+  raft.api.mistakes has no source either: the linker moves the messages of an app's errors there.
 - A function or method that only a start needs is set to None afterwards, in a heap of any size.
 
 A large heap keeps modules. Each table is one string, with a space after each name, because a

@@ -33,7 +33,7 @@ class Console:
     EVERY = 2  # steps: a quarter of a second
 
     def __init__(self, events, deployed, wifi, counts, tasks):
-        import select  # Only this method needs the name, and it is freed after the start.
+        import select  # A global name would take heap for good, and only the start needs it.
 
         self.node = None
         self.writer = None

@@ -235,8 +235,8 @@ class Wiring:
     def should_defer(self) -> bool:
         """Whether work that will be retried, and that loads code, should wait for more heap.
 
-        A large write, or a job that records a run, takes several KB for up to DEFER_MS. If the heap
-        stays short for longer, the work goes on.
+        A large write, or a job that records a run, takes several KB until it is committed. If the
+        heap stays short for longer than DEFER_MS, the work goes on.
         """
         if self.make_room(SHORT_BYTES):
             self._short_since = None
