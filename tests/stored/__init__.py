@@ -1,0 +1,1 @@
+"""What each release has stored, and the tests that open it. See README.md."""
