@@ -2,7 +2,8 @@
 
 from collections import deque
 
-from raft.consensus.core import LEADER, Raft
+from raft.consensus.raft import Raft
+from raft.consensus.state import LEADER
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store

@@ -12,8 +12,10 @@ What nobody may do who wants to keep what was committed: erase the flash of a bo
 removal is committed, or give it back its place sooner than any of its datagrams is long lost.
 """
 
-from raft.consensus.core import LEADER, Raft, Refused
+from raft.consensus.raft import Raft
+from raft.consensus.state import LEADER
 from raft.members import LEARNER, ROLES, STANDBY, Members, founders, record
+from raft.refusals import Refused
 from raft.server import admin
 from raft.storage.compaction import Compaction
 from tests.cluster.board import US, Board

@@ -7,7 +7,7 @@ of one index and term that agree, and whose predecessors' terms agree, carry Log
 This file checks the cluster as a whole; `life.py` checks each node.
 """
 
-from raft.consensus.core import LEADER
+from raft.consensus.state import LEADER
 from raft.fsm.machines import Machines
 from raft.fsm.sessions import (
     BY_LEADER,

@@ -1,6 +1,6 @@
 """The node with the longest status there can be; portable."""
 
-from raft.consensus.core import CANDIDATE
+from raft.consensus.state import CANDIDATE
 from raft.members import MAX_MEMBERS
 from raft.node import Node
 from raft.report.events import Events

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from raft.consensus.core import FOLLOWER, LEADER
+from raft.consensus.state import FOLLOWER, LEADER
 from raft.node import Node
 from raft.report.events import Events
 from raft.wire.messages import (

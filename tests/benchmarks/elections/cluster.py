@@ -10,7 +10,7 @@ from copy import copy
 from functools import cache, partial
 from heapq import heappop, heappush
 
-from raft.consensus.core import LEADER
+from raft.consensus.state import LEADER
 from raft.members import founders
 from raft.storage.log import Log
 from raft.storage.store import Store

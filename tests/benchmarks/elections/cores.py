@@ -1,6 +1,6 @@
 """What the servers run: the shipped core, and for comparison Raft as in the paper's figure 2."""
 
-from raft.consensus.core import Raft
+from raft.consensus.raft import Raft
 
 
 class Observed(Raft):

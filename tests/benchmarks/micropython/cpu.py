@@ -12,8 +12,7 @@ import json
 import struct
 import time
 
-from raft.consensus.core import LEADER
-from raft.consensus.state import ENTRY_ROOM
+from raft.consensus.state import ENTRY_ROOM, LEADER
 from raft.node import Node
 from raft.wire import messages
 from raft.wire.messages import EMPTY_BYTES, ENTRIES_BYTES, MAX_DATAGRAM, PEER_BYTES, Message

@@ -414,7 +414,7 @@ API = {
         """
         from apps.helper import Votes
         from .other import WORD
-        from raft.shared import Machine
+        from raft.custom import Machine
         class Mine(Node):
             def greeting(self):
                 self.pixels = self.freq = WORD
@@ -503,7 +503,7 @@ API = {
         True
         """,
     ),
-    "calls that wait, the copy's age, and names of 0.2.0": (
+    "calls that wait, and the copy's age": (
         """
         from raft.custom import Machine
         cars, lane, lock = node.counter("cars"), node.dict("lane"), node.lock("gate")

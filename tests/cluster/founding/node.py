@@ -4,8 +4,8 @@ from types import SimpleNamespace
 from typing import NamedTuple
 
 from raft import config
-from raft.consensus.core import Raft
 from raft.consensus.memory_log import MemoryLog
+from raft.consensus.raft import Raft
 from raft.founding import first_id, meeting, voting
 from raft.founding.claims import MAX_ID, claim_in, is_familiar, own_claim, packed_claim
 

@@ -15,8 +15,9 @@ differs:
 import sys
 
 from raft import requests
-from raft.consensus.core import LEADER, Refused
+from raft.consensus.state import LEADER
 from raft.fsm import sessions
+from raft.refusals import Refused
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

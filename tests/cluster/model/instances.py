@@ -1,6 +1,6 @@
 """What is searched from beginning to end, by name."""
 
-from raft.consensus.core import Raft
+from raft.consensus.raft import Raft
 from tests.cluster.model.bounds import Bounds
 from tests.cluster.model.search import Result, Search
 

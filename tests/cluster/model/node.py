@@ -18,17 +18,17 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
-from raft.consensus.core import (
+from raft.consensus.progress import Progress
+from raft.consensus.raft import Raft
+from raft.consensus.state import (
     CANDIDATE,
     ELECTION_MS,
     HEARTBEAT_MS,
     LEADER,
     NOBODY,
     PRE_CANDIDATE,
-    Raft,
     Ready,
 )
-from raft.consensus.progress import Progress
 from raft.members import founders
 from raft.refusals import Refused
 from raft.storage.log import Log

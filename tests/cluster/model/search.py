@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from raft.consensus.core import Raft
+from raft.consensus.raft import Raft
 from tests.cluster.model.bounds import Bounds
 from tests.cluster.model.space import Space, State
 from tests.cluster.model.symmetry import Symmetry

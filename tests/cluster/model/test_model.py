@@ -2,7 +2,8 @@
 
 import pytest
 
-from raft.consensus.core import LEADER, Raft
+from raft.consensus.raft import Raft
+from raft.consensus.state import LEADER
 from raft.wire.messages import COMMAND, VOTE
 from tests.cluster.model.bounds import Bounds, Past
 from tests.cluster.model.disk import Disk, Entry

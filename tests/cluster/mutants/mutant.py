@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from typing import Any
 from unittest.mock import patch
 
-from raft.consensus.core import Raft
 from raft.consensus.doubt import Recovery
 from raft.consensus.leader import Leading
 from raft.consensus.membership import Membership, Reconfiguration
+from raft.consensus.raft import Raft
 from raft.consensus.reads import Leases, ReadQueue, ReadRequests
 from raft.consensus.snapshots import Snapshots
 from raft.consensus.transfer import Transfer

@@ -1,7 +1,7 @@
 """Mistakes in what makes a read the latest there is."""
 
-from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
+from raft.consensus.raft import Raft
 from raft.consensus.reads import ReadQueue, ReadRequests
 from raft.wire.messages import APPEND, APPEND_REJECT, COMMIT, Message
 from tests.cluster.mutants.mutant import Mutant

@@ -1,7 +1,7 @@
 """Mistakes in how logs become the same, and in what is committed."""
 
-from raft.consensus.core import Raft
 from raft.consensus.leader import Leading
+from raft.consensus.raft import Raft
 from raft.wire.messages import APPEND, APPEND_REJECT, COMMIT, Message
 from tests.cluster.mutants.mutant import Mutant
 

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from raft.consensus.core import Raft
+from raft.consensus.raft import Raft
 from raft.consensus.snapshots import Snapshots
 from raft.fsm.sessions import CLOCK_BYTES, Sessions
 from raft.storage.ring import Snapshot

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from raft.consensus.core import Raft
+from raft.consensus.raft import Raft
 from tests.cluster import simulator
 from tests.cluster.endless import STEPS, live
 from tests.cluster.invariants import Violation
