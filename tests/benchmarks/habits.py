@@ -16,17 +16,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 from host_tools.client import Client
+from host_tools.local.launcher import CPYTHON
+from host_tools.local.supervisor import PROJECT, Processes
+from tests.support.clusters import free_cluster
 
-if Path("host_tools/desk.py").exists():  # the release, where these modules have other names
-    from host_tools.desk import CPYTHON
-    from host_tools.processes import PROJECT, Processes
-    from tests.clusters import free_cluster
-else:
-    from host_tools.local.launcher import CPYTHON
-    from host_tools.local.supervisor import PROJECT, Processes
-    from tests.support.clusters import free_cluster
-
-RELEASE = "a351110"
 NODES = 3
 WARM_UP, CALLS = 20, 200
 TIMEOUT_S = 20.0
@@ -34,11 +27,13 @@ PAUSE_S = 0.05, 0.1  # before a call that finds the nodes asleep, at any moment 
 
 
 def measure() -> dict[str, float]:
+    from tests.support.release import RELEASE_COMMIT  # The release's own tree may lack it.
+
     now = measured(PROJECT)
     figures = {f"habits.{name}_ms": ms for name, ms in now.items()}
-    archive = subprocess.run(["git", "archive", RELEASE], cwd=PROJECT, capture_output=True)
+    archive = subprocess.run(["git", "archive", RELEASE_COMMIT], cwd=PROJECT, capture_output=True)
     if archive.returncode:
-        print(f"habits: no commit {RELEASE} here to compare with", file=sys.stderr)
+        print(f"habits: no commit {RELEASE_COMMIT} here to compare with", file=sys.stderr)
         return figures
     with tempfile.TemporaryDirectory(prefix="raft-release-") as folder:
         subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)

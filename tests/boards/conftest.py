@@ -5,6 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.boards import callers
+from tests.support.release import release  # noqa: F401
 
 
 @pytest.fixture(autouse=True)

@@ -1,6 +1,8 @@
 """A cluster of two virtual boards and a computer, used through raftctl."""
 
+import os
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -18,7 +20,6 @@ from host_tools.config.secrets_file import Wifi
 from host_tools.local.supervisor import PROJECT
 from tests.boards.board import Board, several
 from tests.support.clusters import write
-from tests.support.release import release_command
 
 CHIP = "esp32c3"
 KIND = boards.load(f"{CHIP}_generic")
@@ -60,12 +61,14 @@ class Mixed:
         return result.stdout
 
     def start_computer(self, project: Path = PROJECT, node: int = COMPUTER) -> None:
-        """project: the folder of the version that it is to run."""
+        """project: the folder of the source that it is to run."""
         self.stop_computer()
-        command = [*release_command(project), "node", "--id", str(node)]
+        command = [sys.executable, "-m", "host_tools.cli", "node", "--id", str(node)]
+        command += ["--cluster", str(self.file)]
+        environment = os.environ | {"PYTHONPATH": str(project)}
         with self.file.with_name("computer.log").open("ab") as log:
             self._computer = subprocess.Popen(
-                [*command, "--cluster", str(self.file)], cwd=project, stdout=log, stderr=log
+                command, cwd=project, env=environment, stdout=log, stderr=log
             )
 
     def stop_computer(self) -> None:

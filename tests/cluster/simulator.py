@@ -76,7 +76,7 @@ class Plan:
         self.slow_flash = pick((1, 16))  # one in so many operations takes longer than typically
         self.session_s = pick((1, 2, 3600))
         self.watchers = 0
-        self.founds = True  # False: all logs are of one founding from the start, as before 0.5.0
+        self.founds = True  # False: all logs are of one founding from the start, which has id 0
         self.replayed: int | None = None  # per mille, by an outsider; None: it decides itself
 
 

@@ -1,27 +1,22 @@
 """Export and import of locks, whose numbers must never repeat, against real processes."""
 
 import json
-import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from host_tools.client import Client, Unknown, locks
 from host_tools.config import export_file
-from host_tools.local.supervisor import Processes
 from host_tools.ops.fencing import GAP
 from host_tools.ops.locked_command import LockedCommand
 from host_tools.ops.restore import Import
 from tests.processes.store import STATE_KB, Store, after_reading
 from tests.support.backups import values_in, values_of
 from tests.support.clusters import free_cluster
-from tests.support.release import checked_out, release_command
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
 
-WITHOUT_MARKS = "546fdb9"  # the last release that writes export file 1
 APP, OTHER_APP = "1-234567890", "2-345678901"  # owners as apps generate them
 LOOKALIKES = {
     b"plan": b"1 6-22 30",
@@ -263,33 +258,9 @@ def test_in_format_1_only_a_generated_owner_makes_a_lock(desk: Store) -> None:
     assert values_of(desk.client) == values_in(json.dumps(file).encode())
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder: Path = checked_out(tmp_path_factory.mktemp("release"), WITHOUT_MARKS)
-    return folder
-
-
-@pytest.fixture
-def old_desk(release: Path, tmp_path: Path) -> Iterator[Store]:
-    """One node of the release, with a held lock, a free one, and values that look like locks."""
-
-    class OldProcesses(Processes):
-        def command(self, node: int) -> list[str]:
-            return release_command(release) + super().command(node)[3:]
-
-    cluster = free_cluster(tmp_path / "cluster.toml", 1, STATE_KB)
-    with Store(cluster, supervisor=OldProcesses) as desk:
-        desk.start_all()
-        put_all(desk.client, LOOKALIKES)
-        use_lock(desk.client, "free")
-        desk.client.lock("held", APP, 60_000)
-        yield desk
-
-
-def test_an_export_of_the_release_imports(release: Path, old_desk: Store, desk: Store) -> None:
-    command = [*release_command(release), "export", "--cluster", str(old_desk.cluster.path)]
-    export = subprocess.run(command, capture_output=True, check=True).stdout
-    assert json.loads(export)["raftctl_export"] == 1 and old_desk.export() == export
+def test_in_format_1_a_free_lock_is_raised_only_if_it_is_named(desk: Store) -> None:
+    values = {key.decode(): value.decode() for key, value in LOOKALIKES.items()}
+    export = format_1(values | {"free": "1", "held": f"1 {APP} 60000"})
 
     assert "--lock KEY" in desk.load(export).stderr
     raised = b"%d" % (GAP + 1)
@@ -298,16 +269,3 @@ def test_an_export_of_the_release_imports(release: Path, old_desk: Store, desk: 
     desk.load(export, "--lock=free")
     assert values_of(desk.client) == LOOKALIKES | {b"free": raised, b"held": raised}
     assert locks.marked(desk.client, b"") == {b"free", b"held"}
-
-
-def test_a_leader_of_the_release_keeps_its_held_locks(old_desk: Store) -> None:
-    client = old_desk.client
-    assert "0 changed" in old_desk.load(old_desk.export()).stdout
-    assert "held is a lock" in old_desk.load({"held": "on"}, status=2).stderr
-
-    old_desk.load({"raftctl_export": 2, "locks": ["free"], "keys": {"free": "1"}}, "--prune")
-    assert client.keys() == ["free", "held"] and use_lock(client, "free") == GAP + 2
-
-    old_desk.load({"held": 0})
-    assert client.lock("held", OTHER_APP, 600)[0] == 0
-    assert client.lock("held", APP, 600)[0] == GAP

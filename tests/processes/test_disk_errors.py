@@ -7,7 +7,7 @@ import pytest
 
 from host_tools.client import Client, ClusterError
 from tests.support.backups import values_of
-from tests.support.versions import CURRENT, Nodes, cluster_of
+from tests.support.versions import Nodes, cluster_of
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -24,27 +24,24 @@ os.fsync = fsync
 """
 
 
-@pytest.mark.parametrize("version", [CURRENT, "1225d1aa"])
-def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch, version):
+def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch):
     flag, disk, environment = tmp_path / "failing", tmp_path / "disk", Nodes.environment
     disk.mkdir()
     (disk / "sitecustomize.py").write_text(FAILING_DISK.format(flag=str(flag)), encoding="utf-8")
 
-    def with_failing_disk(nodes, version):
-        variables = environment(nodes, version)
+    def with_failing_disk(nodes, source):
+        variables = environment(nodes, source)
         return variables | {"PYTHONPATH": os.pathsep.join((variables["PYTHONPATH"], str(disk)))}
 
     monkeypatch.setattr(Nodes, "environment", with_failing_disk)
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
-        nodes.run(1, version=version)
+    with cluster_of(1, folder=tmp_path) as nodes:
+        nodes.run(1)
         nodes.client.put("before", "kept")
         flag.touch()
         with Client(nodes.cluster.path, 1) as client, pytest.raises(ClusterError):
             client.put("before", "kept")
-        end = "start the node again" if version == CURRENT else "reset error="
-        until(lambda: nodes.printed(end))
-        cause = "Input/output error" if version == CURRENT else "StoreFull"
-        assert cause in nodes.printed(end)[0]
+        until(lambda: nodes.printed("start the node again"))
+        assert "Input/output error" in nodes.printed("start the node again")[0]
         nodes.kill(1)
         flag.unlink()
 
@@ -59,7 +56,7 @@ def test_the_node_goes_on_after_its_disk_has_failed(tmp_path, monkeypatch, versi
 def test_a_node_that_can_write_no_file_ends_with_the_cause(tmp_path):
     import resource
 
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(1, folder=tmp_path) as nodes:
         nodes.run(1)
         nodes.client.put("before", "kept")
         resource.prlimit(nodes._running[1].pid, resource.RLIMIT_FSIZE, (0, 0))

@@ -13,8 +13,8 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def cluster(tmp_path, tmp_path_factory):
-    return partial(cluster_of, folder=tmp_path, sources=tmp_path_factory.getbasetemp())
+def cluster(tmp_path):
+    return partial(cluster_of, folder=tmp_path)
 
 
 def start_only_node(nodes):

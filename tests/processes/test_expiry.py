@@ -1,20 +1,17 @@
-"""Keys that expire, on real processes: with both clients, killed nodes, and the last release."""
+"""Keys that expire, on real processes: with both clients, and with killed nodes."""
 
 import asyncio
 import time
-from contextlib import suppress
 
 import pytest
 
 from host_tools.aio import AsyncClient
-from host_tools.client import Client, ClusterError, Refused
-from host_tools.config.cluster import flash_kb_needed
+from host_tools.client import Client
 from host_tools.local.launcher import CPYTHON
 from host_tools.local.supervisor import Processes
 from tests.support.clusters import free_cluster
 from tests.support.founded import until_founded
 from tests.support.node_process import each_interpreter
-from tests.support.release import checked_out, release_command
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -23,35 +20,12 @@ PATIENCE_S = 30.0
 
 
 class Nodes(Processes):
-    """old: the ids of those that start as the release in the folder `release`."""
-
-    def __init__(self, cluster, interpreter=CPYTHON, release=None):
+    def __init__(self, cluster, interpreter=CPYTHON):
         self.lines = []
         super().__init__(cluster, interpreter, lambda node, line: self.lines.append(line))
-        self.release = release
-        self.old = set(cluster.nodes) if release else set()
         self.client = Client(cluster.path, PATIENCE_S)
         for node in cluster.nodes:
             self.start(node)
-
-    def command(self, node):
-        command = super().command(node)
-        if node not in self.old:
-            return command
-        return release_command(self.release) + command[3:]
-
-    def restart(self, node, is_old=False):
-        self.kill(node)
-        self.old = self.old - {node} | ({node} if is_old else set())
-        self.start(node)
-
-    def lead(self, node):
-        def leads():
-            with suppress(ClusterError):
-                self.client.transfer(node)
-            return self.client.statuses([node])[node]["role"] == "leader"
-
-        until(leads)
 
 
 @each_interpreter
@@ -95,44 +69,6 @@ def test_many_keys_are_listed_and_end_together(tmp_path):
 
     with Nodes(cluster) as nodes, nodes.client as client:
         asyncio.run(main())
-        nodes.restart(1)
+        nodes.kill(1)
+        nodes.start(1)
         until(lambda: client.keys() == sorted(lasting))
-
-
-def test_a_cluster_of_the_release_refuses_them_until_all_nodes_are_upgraded(tmp_path):
-    cluster = free_cluster(tmp_path / "cluster.toml", 3, 16, flash_kb_needed(16))
-    with Nodes(cluster, release=checked_out(tmp_path / "release")) as nodes, nodes.client as client:
-
-        def is_refused(why):
-            with Client(cluster.path, 1.0) as hasty:
-                try:
-                    hasty.put("alive", "yes", ttl_s=1)
-                except ClusterError as e:
-                    return isinstance(e, Refused) and why in str(e)
-            raise AssertionError("it was taken")
-
-        # given snapshots and logs that the release has written
-        while not all(status["flash"]["snapshot"] for status in client.statuses().values()):
-            for _ in range(20):
-                client.put("large", b"x" * 1000)
-        client.put("lamp", "on")
-        assert "room" not in client.statuses()[1], "it isn't the release"
-        until(lambda: is_refused("the leader runs an earlier version"))
-        assert client.ttls() == {}
-
-        # when two nodes are upgraded, then they name the third
-        for node in 1, 2:
-            nodes.restart(node)
-        nodes.lead(1)
-        until(lambda: is_refused("node 3 has not announced"))
-
-        # and when that is upgraded too, keys expire beside the old ones
-        nodes.restart(3)
-        until(lambda: client.statuses([3])[3]["leader"] > 0)
-        client.put("alive", "yes", ttl_s=1)
-        until(lambda: client.keys() == ["lamp", "large"])
-        assert [client.get("lamp", node) for node in (1, 2, 3)] == [b"on"] * 3
-
-        # and a node that is taken back stops, rather than miss such keys
-        nodes.restart(3, is_old=True)
-        until(lambda: any("a state machine that this node lacks" in line for line in nodes.lines))

@@ -56,8 +56,8 @@ node.run()
 
 
 @pytest.fixture
-def cluster(tmp_path, tmp_path_factory):
-    return partial(cluster_of, folder=tmp_path, sources=tmp_path_factory.getbasetemp())
+def cluster(tmp_path):
+    return partial(cluster_of, folder=tmp_path)
 
 
 def fill_to_the_last_byte(client):
@@ -133,7 +133,7 @@ def test_an_overfull_node_with_the_highest_priority_leads_only_when_it_has_room(
     sizes = {"state_kb": 32, "flash_kb": flash_kb_needed(32)}
     cluster = replace(cluster, nodes=members, election_ms=election_ms, **sizes)
     write(cluster)
-    with Nodes(cluster, tmp_path) as nodes, nodes.client as client:
+    with Nodes(cluster) as nodes, nodes.client as client:
         # given an initial member that starts late, with less room than is used
         nodes.run(1, 2)
         for number in range(28):

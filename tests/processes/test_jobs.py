@@ -13,8 +13,6 @@ import pytest
 
 from host_tools.aio import AsyncClient
 from host_tools.client import Client, Refused, run_request, schedules
-from host_tools.client.jobs import require_new
-from host_tools.client.status import Status, parsed
 from host_tools.config.cluster import on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import Processes
@@ -188,21 +186,6 @@ def test_a_command_that_makes_no_sense_is_refused(garden, words, reason):
     refusal = run(garden, "jobs", *words.split(), status=2).stderr
 
     assert reason in refusal and "\x1b" not in refusal
-
-
-def test_a_command_that_an_old_holder_would_ignore_is_refused(plain):
-    plain.put("_jobs/old", RECORD)
-    plain.lock("old", "1-123456", 600)
-
-    for words in "--stop old", "--pause old":
-        assert "before 0.4.0" in run(plain, "jobs", *words.split(), status=2).stderr
-    assert plain.get("_jobs/old") == RECORD
-    with pytest.raises(Refused, match="on board 2,"):
-        reports = {1: ["running", 0, "", 5, 0], 2: ["waiting", 0, "", 5]}
-        seen = parsed({n: {"jobs": {"new": reports[n]}} for n in reports})
-        require_new(plain, "new", seen, "a stop")
-    only_the_output = {"version": "0.5.0", "jobs": {"new": ["waiting", 0, ""]}}
-    require_new(plain, "new", {1: seen[1], 2: Status(only_the_output)}, "a stop")
 
 
 def test_a_bad_setting_is_shown(garden):

@@ -24,7 +24,7 @@ def fill_and_damage(nodes, *damaged):
 
 def test_the_only_node_is_salvaged_into_a_new_cluster(tmp_path):
     saved = tmp_path / "saved.json"
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(1, folder=tmp_path) as nodes:
         nodes.run(1)
         fill_and_damage(nodes, 1)
         assert "`raftctl salvage`" in raftctl(nodes.cluster.path, "status", status=3).stderr
@@ -42,7 +42,7 @@ def test_the_only_node_is_salvaged_into_a_new_cluster(tmp_path):
 
 @pytest.mark.slow
 def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(1, folder=tmp_path) as nodes:
         nodes.run(1)
         nodes.client.put("last", "acknowledged")
         nodes.kill(1)
@@ -57,7 +57,7 @@ def test_zeros_in_place_of_the_last_write_are_damage(tmp_path):
 
 @pytest.mark.slow
 def test_a_folder_that_is_copied_while_its_node_runs_is_whole_or_says_that_it_is_not(tmp_path):
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(1, folder=tmp_path) as nodes:
         nodes.run(1)
         flash, note = (state_folder(nodes.cluster, 1) / name for name in (FLASH_FILE, NOTE_FILE))
         nodes.client.put("first", "1")
@@ -78,7 +78,7 @@ def test_a_folder_that_is_copied_while_its_node_runs_is_whole_or_says_that_it_is
 
 @pytest.mark.slow
 def test_the_only_node_repairs_a_flipped_bit(tmp_path):
-    with cluster_of(1, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(1, folder=tmp_path) as nodes:
         nodes.run(1)
         nodes.client.put("victim", "a flipped bit")
         nodes.client.put("later", "intact")
@@ -93,7 +93,7 @@ def test_the_only_node_repairs_a_flipped_bit(tmp_path):
 
 @pytest.mark.slow
 def test_a_damaged_majority_is_recovered_from_the_intact_node(tmp_path):
-    with cluster_of(3, folder=tmp_path, sources=tmp_path) as nodes:
+    with cluster_of(3, folder=tmp_path) as nodes:
         nodes.run(1, 2, 3)
         fill_and_damage(nodes, 2, 3)
         refusal = raftctl(nodes.cluster.path, "recover", "--yes", "--timeout", "2", status=2)

@@ -36,7 +36,7 @@ def rig(tmp_path):
 
 
 def store_unchecked(rig, key, value):
-    """As a client of an earlier version does."""
+    """As a client does that knows no declarations."""
     rig.client._command(blocking.requests.put(key, value))
 
 

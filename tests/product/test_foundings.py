@@ -1,7 +1,6 @@
 """Logs of different foundings never mix, and no rightful member is refused."""
 
 from contextlib import suppress
-from dataclasses import replace
 
 import pytest
 
@@ -9,10 +8,6 @@ from host_tools.client import ClusterError, NotCommitted
 from host_tools.folders import FIRMWARE
 from host_tools.ops import verdict
 from tests.product.sites import Site, site_of
-from tests.support.release import checked_out
-
-# Earlier releases run only as processes: see tests/processes/test_versions.py.
-RELEASES = "546fdb9", "55cf48d", "f0dcf43c", "dbdb890e", "591acdcb", "a132bb72", "1225d1aa"
 
 
 @pytest.fixture
@@ -347,11 +342,6 @@ def test_a_founding_ends_with_all_founders_however_it_is_interrupted(seeds):
             site.until(lambda: all(map(site.votes, site.boards)))
 
 
-@pytest.fixture(scope="module", params=RELEASES)
-def released(request, tmp_path_factory):
-    return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("is_founded_by_release", [True, False])
 def test_upgrades_and_rollbacks_refuse_no_member(site, released, is_founded_by_release):
@@ -362,7 +352,7 @@ def test_upgrades_and_rollbacks_refuse_no_member(site, released, is_founded_by_r
         for id in 1, 2, 3:
             site.join(id, firmware=firmware)
             if id == 1:
-                site.compact(id)  # A release drops the record of the founding then.
+                site.compact(id)  # The record of the founding is then only in a snapshot.
             other = site.boards[id % 3 + 1]
             other.cut_power()
             site.simulation.run(3)
@@ -375,7 +365,7 @@ def test_upgrades_and_rollbacks_refuse_no_member(site, released, is_founded_by_r
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_upgraded", [True, False])
-def test_the_old_log_of_a_release_is_refused(site, released, is_upgraded):
+def test_the_old_log_of_the_release_is_refused(site, released, is_upgraded):
     begin_afresh(site, released)
     site.start(3, firmware=FIRMWARE if is_upgraded else released)
 
@@ -394,40 +384,3 @@ def test_a_late_founder_of_another_version_joins(site, released, is_release_late
     site.simulation.run(3)
 
     site.put("mode", "written")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("is_upgraded", [True, False])
-@pytest.mark.parametrize("voter", [True, False])
-def test_an_added_node_of_a_release_joins_only_with_an_empty_log(released, is_upgraded, voter):
-    with site_of(4, joining=(4,)) as site:
-        added = site.boards[4]
-        for firmware in released, FIRMWARE:
-            site.erase(1, 2, 3)
-            site.join(1, 2, 3, firmware=firmware)
-            site.start(4, firmware=firmware if is_upgraded else released)
-            site.client.add_member(replace(added.member, voter=voter))
-            site.simulation.run(15)
-            assert bool(added.node.core.leader) == (firmware is released)
-            site.stop(4)
-        site.erase(4)
-
-        for firmware in released, FIRMWARE:
-            site.start(4, firmware=firmware)
-            site.until(lambda: added.node and added.node.core.leader and added.node.applied)
-
-
-@pytest.mark.slow
-def test_a_leader_learns_from_a_follower_that_a_downgraded_founder_has_joined(site, released):
-    site.join(1, 2)
-    unaware = site.boards[3 - site.boards[1].node.core.leader]
-    hosts = unaware.host, site.boards[3].host
-    site.simulation.network.cuts |= {hosts, hosts[::-1]}
-    site.join(3)
-    site.stop(3)
-    site.simulation.network.cuts.clear()
-    site.client.transfer(unaware.id)
-
-    site.join(3, firmware=released)
-
-    assert site.report()[0] == []

@@ -7,18 +7,12 @@ import pytest
 from host_tools.folders import FIRMWARE
 from raft.storage.sector import HEADER_BYTES, SECTOR_BYTES
 from tests.product.sites import site_of
-from tests.support.release import checked_out
 
 pytestmark = pytest.mark.slow
 
 LOSSES = "garbled", "beheaded", "wiped", "erased"
 MIXES = [(count, (loss,)) for count in (2, 4) for loss in LOSSES]
 MIXES += [(5, pair) for pair in combinations_with_replacement((*LOSSES, "dead"), 2)]
-
-
-@pytest.fixture(scope="module", params=["a132bb72", "1225d1aa"])
-def released(request, tmp_path_factory):
-    return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
 
 
 def found(site, firmwares):
@@ -71,31 +65,11 @@ def test_all_running_nodes_vote_again(count, losses, leader_survives):
         check_recovery(site, dict(zip(ids if leader_survives else reversed(ids), losses)))
 
 
-@pytest.mark.parametrize("other", ["garbled", "wiped", "erased", "dead"])
-def test_one_upgraded_leader_heals_the_nodes_of_a_release(released, other):
-    with site_of(5) as site:
-        found(site, dict.fromkeys((2, 3, 4, 5), released))
-        site.client.transfer(1)
-        check_recovery(site, {4: "garbled", 5: other})
-
-
-def test_a_transfer_to_an_upgraded_node_ends_the_wait_under_a_leader_of_a_release(released):
-    with site_of(5) as site:
-        found(site, dict.fromkeys((2, 3, 4), released))
-        site.client.transfer(2)
-        running = lose(site, {4: "garbled", 5: "garbled"})
-        site.simulation.run(8)
-
-        site.client.transfer(1)
-
-        site.until(lambda: all(map(site.votes, running)))
-
-
 @pytest.mark.parametrize("loss", LOSSES)
-@pytest.mark.parametrize("count", [2, 4])
-def test_the_nodes_of_a_release_heal_an_upgraded_one(released, count, loss):
-    with site_of(count) as site:
-        found(site, dict.fromkeys((2, 3, 4), released))
+@pytest.mark.parametrize("released_nodes", [(1,), (2, 3, 4)], ids=["lost", "others"])
+def test_the_nodes_of_one_version_heal_a_node_of_the_other(released, released_nodes, loss):
+    with site_of(4) as site:
+        found(site, dict.fromkeys(released_nodes, released))
         check_recovery(site, {1: loss})
 
 

@@ -6,15 +6,9 @@ from host_tools.folders import FIRMWARE
 from raft.storage.recovery import read_note
 from raft.storage.sector import SECTOR_BYTES
 from tests.product.sites import site_of
-from tests.support.release import checked_out
 
 NOTE_AT = 12
 PAUSE_S = 32  # until the next checkpoint, at the latest
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    return checked_out(tmp_path_factory.mktemp("released"), "1225d1aa") / "firmware"
 
 
 def noted(board):
@@ -106,19 +100,21 @@ def test_an_upgrade_a_rollback_and_the_next_upgrade_cost_no_vote(released):
                 site.join(id, firmware=firmware)
             site.compact(1)
             site.simulation.run(PAUSE_S)
-            assert all(bool(noted(b)) == (firmware is FIRMWARE) for b in site.boards.values())
+            assert all(map(noted, site.boards.values()))
 
         assert not [line for line in site.lines if " learner " in line] + alarms(site)
 
 
 @pytest.mark.slow
-def test_the_commit_index_that_the_release_has_stored_is_restored(released):
+def test_the_commit_index_of_a_checkpoint_without_a_note_is_restored():
     with site_of() as site:
-        site.join(1, 2, 3, firmware=released)
+        site.join(1, 2, 3)
         site.put("mode", "kept")
         site.simulation.run(PAUSE_S)
         commit = site.boards[1].node.core.commit
         site.stop(1, 2, 3)
+        stored = site.boards[1].nvs["raft"]
+        stored["commit"] = stored["commit"][:NOTE_AT]
 
         site.start(1)
 

@@ -1,4 +1,4 @@
-"""Single scenes of an old cluster, some of which begin with the firmware of a release."""
+"""Single scenes of an old cluster: full rings, damaged values, and the next version's trial."""
 
 import re
 from contextlib import contextmanager, suppress
@@ -10,16 +10,11 @@ from host_tools.folders import FIRMWARE
 from host_tools.raftlib import capacity
 from host_tools.simulation import Simulation
 from raft.version import STATE_VERSION
-from tests.product.mutants import edited
+from tests.product.mutants import MUTANTS, edited
 from tests.product.pump import cluster
-from tests.support.release import checked_out
 
 VALUES = {b"table/%d" % i: b"%04d" % i * 250 for i in range(28)}
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    return checked_out(tmp_path_factory.mktemp("release"), "55cf48d") / "firmware"
+UNEDITED = edited(())
 
 
 class Plain:
@@ -77,11 +72,12 @@ class Plain:
 
 
 @contextmanager
-def plain(nodes=3, firmware=FIRMWARE, has_psram=False):
+def plain(nodes=3, firmware=FIRMWARE, has_psram=False, edit=UNEDITED):
     with Simulation(cluster(nodes), 1) as simulation, simulation.computer().client(10) as client:
         scene = Plain(simulation, client)
         for board in scene.boards:
             board.has_small_heap = not has_psram
+            board.edit = edit
             board.deploy(*scene.version(board, firmware))
             board.restore_power()
         yield scene
@@ -89,8 +85,10 @@ def plain(nodes=3, firmware=FIRMWARE, has_psram=False):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("how, has_psram", [("deploy", False), ("update", False), ("update", True)])
-def test_rings_that_a_release_has_filled_recover_and_stay_readable(released, how, has_psram):
-    with plain(firmware=released, has_psram=has_psram) as scene:
+def test_rings_that_broken_snapshots_have_filled_recover(how, has_psram):
+    all_at_once = "raft.storage.compaction", "(16 + self.haste)", "16"
+    wasteful = edited([*MUTANTS["nothing-is-reclaimed"].edits, all_at_once])
+    with plain(has_psram=has_psram, edit=wasteful) as scene:
         scene.store_values()
         for _ in range(8):
             scene.cut_a_snapshot()
@@ -99,11 +97,10 @@ def test_rings_that_a_release_has_filled_recover_and_stay_readable(released, how
             scene.client.get(b"table/1")
 
         for board in scene.boards:
+            board.edit = UNEDITED
             getattr(board, how)(*scene.version(board))
         assert scene.has_values()
 
-        for board in scene.boards:
-            board.deploy(*scene.version(board, released))
         scene.write()
         assert scene.has_values()
 
@@ -171,37 +168,37 @@ def test_the_status_names_a_member_that_lags_and_one_whose_log_is_full():
 
 
 def test_a_feature_waits_until_every_member_has_its_version_for_good(released):
-    """Here, keys that expire stand for the next feature."""
-    gated = edited([("raft.fsm.expiry", "< WITH_EXPIRY", f"< {STATE_VERSION}")])
+    """The state of the next feature is one higher than the checkout's."""
+    higher = STATE_VERSION + 1
+    edit = edited([("raft.version", f"VERSION = {STATE_VERSION}\n", f"VERSION = {higher}\n")])
 
-    def assert_refused():
+    def state_version():
+        """(Node 1's own, the lowest of all members, the member that has it)"""
         scene.simulation.run(4)
-        if scene.leader() is last:
-            scene.client.transfer(1)
-        with pytest.raises(ClusterError, match="node 3 has not announced"):
-            scene.client.put("alive", "1", ttl_s=1)
+        return tuple(scene.client.statuses([1])[1]["state_version"])
 
     with plain(firmware=released) as scene:
         *others, last = scene.boards
-        scene.simulation.run(4)
+        held_back = higher, state_version()[0], last.id
         for board in others:
-            board.edit = gated
+            board.edit = edit
             board.deploy(*scene.version(board))
-        assert_refused()
-        assert scene.client.statuses()[1]["state_version"] == [STATE_VERSION, 3, 3]
+        assert state_version() == held_back
         assert len({board.node.own_kv.get(b"\0") for board in scene.boards}) == 1
 
+        last.edit = edit
         last.update(*scene.version(last))
-        assert_refused()  # on trial
+        assert state_version() == held_back and "trial" in last.node.about
 
-        scene.until(lambda: others[0].node.own_kv.version == STATE_VERSION)
+        scene.until(lambda: others[0].node.own_kv.version == higher)
         scene.outage()
         last.cut_power()  # the log knows the version of a member that is down
-        scene.client.put("alive", "1", ttl_s=1)
+        assert state_version() == (higher, higher, 0)
 
+        last.edit = UNEDITED
         last.deploy(*scene.version(last, released))
         last.restore_power()
-        assert_refused()
+        assert state_version() == held_back
 
 
 def test_a_node_announces_a_larger_capacity_only_after_its_trial():

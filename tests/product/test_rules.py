@@ -11,8 +11,6 @@ from tests.product.generated.apps import App, Program, Step
 from tests.product.generated.garden import Garden
 from tests.product.scenes import SIX, STEADY, running, said, until
 from tests.product.test_schedules import blackout, call, lengths_s, periods, record, watering
-from tests.support.release import checked_out
-from tests.support.tiers import LAST_RELEASE
 
 QUEUE = """
     async def water(run):
@@ -257,18 +255,14 @@ def test_a_client_board_has_the_settings_before_its_job_starts(tmp_path):
         until(pump, lambda: said(pump, "target 5"))
 
 
-@pytest.fixture(scope="module", params=["dbdb890e", "591acdcb", "a132bb72", LAST_RELEASE])
-def released(tmp_path_factory, request):
-    return checked_out(tmp_path_factory.mktemp("released"), request.param) / "firmware"
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("times", [(), (30, 200)])
-@pytest.mark.parametrize("is_paused", [False, True])
+@pytest.mark.parametrize("pause", ["none", "whole", "only in the record"])
 @pytest.mark.parametrize("is_rollback", [False, True])
 def test_a_change_of_version_starts_nothing_twice_and_ends_no_pause(
-    released, is_rollback, is_paused, times
+    released, is_rollback, pause, times
 ):
+    is_paused = pause != "none"
     program = replace(Program("p1", (Step("zone", (4,), (70,)),), 170, resume=True), times=times)
     app = App((program,), defaults={4: 70})
     before, after = (FIRMWARE, released) if is_rollback else (released, FIRMWARE)
@@ -278,9 +272,9 @@ def test_a_change_of_version_starts_nothing_twice_and_ends_no_pause(
         garden.run(5)
         if is_paused:
             garden.command("p1", orders.pause)
-        if is_paused and not (before / "raft" / "locks" / "holds.py").exists():
+        if pause == "only in the record":
             with garden.computer.client() as client:
-                assert client.delete("_hold/p1")  # The release's tools write only the record.
+                assert client.delete("_hold/p1")
         garden.deploy_in_turn(app, after)
         garden.run(290 - garden.now_s)
 

@@ -17,13 +17,13 @@ class LocalCluster:
     `lines` has what the nodes printed, as (node, line), and `outputs` what raftctl printed.
     """
 
-    def __init__(self, cluster, interpreter=CPYTHON, supervisor=Processes, timeout_s=PATIENCE_S):
+    def __init__(self, cluster, interpreter=CPYTHON, timeout_s=PATIENCE_S):
         self.timeout_s = timeout_s
         self.cluster = cluster
         self.file = cluster.path
         self.lines = []
         self.outputs = []
-        self.processes = supervisor(cluster, interpreter, lambda *line: self.lines.append(line))
+        self.processes = Processes(cluster, interpreter, lambda *line: self.lines.append(line))
 
     def __enter__(self):
         return self

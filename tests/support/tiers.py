@@ -6,7 +6,8 @@ under any MicroPython but the first are slow. `--tier` selects one of the two ti
 still runs if the command line names it by a path or by `-k`.
 
 `--sample`, which `.ci/run` uses, shortens the slow tier. It keeps the tests that sample.toml
-selects, a part of the repetitions under further interpreters, and some random seeds (sample.py).
+selects, every case with the last release's commit in its ID, a part of the repetitions under
+further interpreters, and some random seeds (sample.py).
 """
 
 import re
@@ -18,10 +19,10 @@ import pytest
 
 from tests.support.interpreter import portable
 from tests.support.interpreter.portable import LINKED, PortableFile
+from tests.support.release import RELEASE_COMMIT
 
 QUICK, SLOW, ALL = "quick", "slow", "all"
 
-LAST_RELEASE = "1225d1aa"  # The sample has every case with this commit in its ID.
 SAMPLED = 5  # one quick portable file in so many runs under each further interpreter
 # These differ most between interpreters, so the sample has all of them.
 ALWAYS = "tests/support/interpreter/", "tests/firmware/api/", "tests/firmware/fsm/"
@@ -65,7 +66,7 @@ def tier_of(item: pytest.Item, others: tuple[str, ...]) -> str:
 
 def is_in_sample(item: pytest.Item, others: tuple[str, ...]) -> bool:
     file, _, test = item.nodeid.partition("::")
-    if LAST_RELEASE in test:
+    if RELEASE_COMMIT in test:
         return True
     if file in KEPT and is_marked_slow(item):
         return test in KEPT[file] or test.partition("[")[0] in KEPT[file]

@@ -1,4 +1,4 @@
-"""Nodes and clients as processes, each of this checkout or of a release."""
+"""Nodes and clients as processes, each of this checkout or of the last release."""
 
 import ast
 import os
@@ -15,20 +15,16 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from host_tools.client import Client, ClusterError, Refused, Watch
-from host_tools.config.cluster import BROADCAST, LOOPBACK, Cluster, flash_kb_needed, on_free_ports
+from host_tools.client import Client, ClusterError, Watch
+from host_tools.config.cluster import LOOPBACK, Cluster, flash_kb_needed, on_free_ports
 from host_tools.local import launcher
 from host_tools.local.supervisor import PROJECT, Processes
 from tests.support.clusters import write
-from tests.support.release import checked_out
 from tests.support.waiting import PATIENCE_S, until
 
-RELEASES = FIRST, SECOND, THIRD = "a351110", "9130dab", "546fdb9"
-CURRENT = "current"
 KB = 1024
 STATE_KB = 16
 POLL_S = 0.3  # for a status
-REFUSAL_S = 1.0  # a client retries a refused `ttl_s` until its timeout
 PROGRAMS = Path(__file__).with_name("programs")
 
 
@@ -38,47 +34,38 @@ class Nodes(Processes):
     lines: by node, what it has printed. client: of this checkout.
     """
 
-    def __init__(self, cluster: Cluster, sources: Path) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.lines: dict[int, list[str]] = defaultdict(list)
         super().__init__(
             cluster, launcher.CPYTHON, lambda node, line: self.lines[node].append(line)
         )
         self.client = Client(cluster.path, PATIENCE_S)
-        self._sources = sources
         self._commands: dict[int, list[str]] = {}
 
     def command(self, node: int) -> list[str]:
         return self._commands[node]
 
-    def source(self, version: str) -> Path:
-        """The checkout of that version. Those of releases are shared by all tests."""
-        if version == CURRENT:
-            return PROJECT
-        folder = self._sources / f"release-{version}"
-        return folder if folder.exists() else checked_out(folder, version)
-
-    def file_for(self, version: str, name: str, state_kb: int = 0) -> Path:
-        """Write a cluster file that this version can read."""
+    def file_for(self, name: str, state_kb: int = 0) -> Path:
+        """Write a cluster file for one process."""
         own = replace(self.cluster, path=self.cluster.path.with_name(f"{name}.toml"))
-        # The first release refuses this key. It broadcasts only for hosts that are "auto".
-        own = replace(own, broadcast=BROADCAST if version == FIRST else (LOOPBACK,))
+        own = replace(own, broadcast=(LOOPBACK,))
         if state_kb:
             own = replace(own, state_kb=state_kb, flash_kb=flash_kb_needed(state_kb))
         own.path.write_text(own.to_toml(), encoding="utf-8")
         return own.path
 
-    def environment(self, version: str) -> dict[str, str]:
-        """What makes a process import that version, wherever it starts."""
-        variables = {"PYTHONPATH": str(self.source(version)), "PYTHONSAFEPATH": "1"}
-        return variables if version == CURRENT else variables | {"PYTHONDONTWRITEBYTECODE": ""}
+    def environment(self, source: Path) -> dict[str, str]:
+        """What makes a process import the version in that folder, wherever it starts."""
+        variables = {"PYTHONPATH": str(source), "PYTHONSAFEPATH": "1"}
+        return variables if source == PROJECT else variables | {"PYTHONDONTWRITEBYTECODE": ""}
 
-    def run(self, *nodes: int, version: str = CURRENT, app: str = "", state_kb: int = 0) -> None:
-        """Start or restart these nodes, and wait until they reply. app: its source."""
+    def run(self, *nodes: int, source: Path = PROJECT, app: str = "", state_kb: int = 0) -> None:
+        """Start or restart these nodes, and wait until they reply. app: its code."""
         for node in nodes:
             if node in self.nodes:
                 self.kill(node)
-            file = self.file_for(version, f"node-{node}", state_kb)
+            file = self.file_for(f"node-{node}", state_kb)
             command = [sys.executable, "-m", "host_tools.cli", "node", "--id", str(node)]
             command += ["--cluster", str(file)]
             if app:
@@ -87,7 +74,7 @@ class Nodes(Processes):
                 main.write_text(app, encoding="utf-8")
                 command += ["--app", str(main)]
             self._commands[node] = command
-            self.start(node, self.environment(version))
+            self.start(node, self.environment(source))
         until(lambda: self.ended() or all(map(self.status, nodes)))
         assert not self.ended(), self.lines
 
@@ -150,33 +137,15 @@ class Nodes(Processes):
 
         until(is_same)
 
-    def ttl_refusal(self) -> str:
-        """Why a key that expires is refused. Fails if it is accepted."""
-        reasons = []
-
-        def is_refused() -> bool:
-            with Client(self.cluster.path, REFUSAL_S) as hasty:
-                try:
-                    hasty.put("refused", "yes", ttl_s=3600)
-                except Refused as e:
-                    reasons.append(str(e))
-                except ClusterError:
-                    pass
-            assert self.client.get("refused") is None, "ttl_s was accepted"
-            return bool(reasons)
-
-        until(is_refused)
-        return reasons[0]
-
 
 @contextmanager
-def cluster_of(count: int, folder: Path, sources: Path, **settings: Any) -> Iterator[Nodes]:
-    """No node runs yet. sources: where releases are checked out. settings: of `Cluster`."""
+def cluster_of(count: int, folder: Path, **settings: Any) -> Iterator[Nodes]:
+    """No node runs yet. settings: of `Cluster`."""
     settings = {"state_kb": STATE_KB} | settings
     settings["flash_kb"] = flash_kb_needed(settings["state_kb"])
     cluster = replace(on_free_ports(folder / "cluster.toml", count), **settings)
     write(cluster)
-    with Nodes(cluster, sources) as nodes, nodes.client:
+    with Nodes(cluster) as nodes, nodes.client:
         yield nodes
         assert not nodes.ended() and not nodes.printed("Traceback"), nodes.lines
 
@@ -195,20 +164,19 @@ def next_change(watch: Watch) -> Any:
     return result.result(PATIENCE_S)
 
 
-class ReleasedClient:
-    """A release's `Client` in a process of its own (programs/evaluate.py); a context manager."""
+class ClientProcess:
+    """A version's `Client` in a process of its own (programs/evaluate.py); a context manager."""
 
-    def __init__(self, nodes: Nodes, version: str) -> None:
-        file = nodes.file_for(version, f"client-{version}")
+    def __init__(self, nodes: Nodes, source: Path) -> None:
         self._process = subprocess.Popen(
-            [sys.executable, PROGRAMS / "evaluate.py", file, str(PATIENCE_S)],
-            env=os.environ | nodes.environment(version),
+            [sys.executable, PROGRAMS / "evaluate.py", nodes.cluster.path, str(PATIENCE_S)],
+            env=os.environ | nodes.environment(source),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
         )
 
-    def __enter__(self) -> "ReleasedClient":
+    def __enter__(self) -> "ClientProcess":
         return self
 
     def __exit__(self, *exc_info: object) -> None:

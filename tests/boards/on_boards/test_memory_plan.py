@@ -101,7 +101,7 @@ def test_a_node_keeps_its_capacity_until_its_app_changes(
     worse = before.free + before.max_loan - 8192 - 5000  # which leaves a reserve of 5,000 bytes
     monkeypatch.setattr(costs, "CHIP_ALLOWANCE", costs.CHIP_ALLOWANCE + worse)
     building.forget()
-    if not has_record:  # as after a deployment by an earlier release
+    if not has_record:  # as after a deployment from another folder
         shutil.rmtree(tmp_path / "symbols")
 
     assert [job.problem for job in house.deploy()] == [""]

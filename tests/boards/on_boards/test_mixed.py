@@ -1,6 +1,7 @@
 """Boards and a computer in one cluster: the boards' limits hold, and raftctl knows both."""
 
 import json
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -10,8 +11,8 @@ from host_tools.cli.options import NEGATIVE, NOT_POSSIBLE
 from host_tools.client import Client, ClusterError
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import on_free_ports
+from host_tools.local.supervisor import PROJECT
 from tests.boards.mixed import CHIP, COMPUTER, PATIENCE_S, ROOM_KB, Mixed, running
-from tests.support.release import checked_out
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -27,9 +28,15 @@ def mixed(tmp_path):
 
 
 @pytest.fixture
-def release(tmp_path: Path) -> Path:
-    """A checkout of an early release, whose leaders know no limit but their own."""
-    return checked_out(tmp_path / "release")
+def heedless(tmp_path: Path) -> Path:
+    """A copy of the source whose leaders know no limit but their own."""
+    copy = tmp_path / "heedless"
+    for name in "firmware", "host_tools":
+        shutil.copytree(PROJECT / name, copy / name)
+    file, check = copy / "firmware/raft/capacity/review.py", "if room < kv.max_bytes:"
+    assert check in file.read_text()
+    file.write_text(file.read_text().replace(check, "if False:"))
+    return copy
 
 
 def fill(file: Path, name: int) -> None:
@@ -103,10 +110,9 @@ def test_a_computer_keeps_to_the_limits_of_boards_and_raftctl_knows_both(mixed: 
     assert mixed.statuses()[4]["state"][1] == ROOM and mixed.done("get", "n") == "300\n"
 
 
-def test_boards_that_an_old_leader_overfills_stay_up_and_recover(mixed: Mixed, release) -> None:
-    # given a leader of the last release, which takes five times what the boards have room for
-    mixed.file.write_text(mixed.file.read_text().replace("room_kb", "# unknown to it: room_kb"))
-    mixed.start_computer(release)
+def test_boards_that_a_leader_overfills_stay_up_and_recover(mixed: Mixed, heedless: Path) -> None:
+    # given a leader that takes five times what the boards have room for
+    mixed.start_computer(heedless)
     mixed.lead(COMPUTER)
     values = {f"reading/{count:03}": b"%03d" % count * 20 for count in range(360)}
     with Client(mixed.file, PATIENCE_S) as client:

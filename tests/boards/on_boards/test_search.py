@@ -90,7 +90,7 @@ def test_a_silent_device_hides_no_board_and_is_spared(plug_in, tmp_path, has_tak
         if has_taken_the_socket:
             record.write_text(record.read_text().replace("1-1", "1-2"))
         else:
-            record.unlink()  # as in a project of version 0.6.0
+            record.unlink()
         try:
             with on_screen(*RAFTCTL, "monitor", folder=tmp_path) as screen:
                 screen.until("leader: 1")

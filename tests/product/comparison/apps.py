@@ -1,7 +1,7 @@
 """Apps of the kinds that owners write, and parts that they add although no job needs them.
 
-Each function adds to a scenario. The apps run on 0.5.0 and later, and the module `probe` is their
-hardware (simulator.py). It is always cold and the sump is always full, so a gap in the work shows.
+Each function adds to a scenario. The module `probe` is the apps' hardware (simulator.py). It is
+always cold and the sump is always full, so a gap in the work shows.
 """
 
 from dataclasses import replace
@@ -39,10 +39,9 @@ async def sample():
         await asyncio.sleep(4)
 """
 MEASURE = """
-try:
-    sensor = probe.celsius if probe.has_sensor else None
-    air = node.reading("air", min=-20, max=60, max_age_s={max_age_s}, measure=sensor)
-except TypeError:  # 0.5.0 has no `measure`.""" + (READING + CAREFUL_TASK).replace("\n", "\n    ")
+sensor = probe.celsius if probe.has_sensor else None
+air = node.reading("air", min=-20, max=60, max_age_s={max_age_s}, measure=sensor)
+"""
 CONTROL_LOOP = """
 relay = node.output(26, lock="job", max_on_s=3600, min_off_s={min_off_s})
 

@@ -42,7 +42,7 @@ def compare(
     scenario: Scenario, old: Version, new: Version, table: Sequence[Change] = INTENDED
 ) -> list[Difference]:
     """Return the differences that the table lists, and the others that every repetition shows."""
-    changes = [c for c in table if c.separates(old.name, new.name) and c.applies_to(scenario)]
+    changes = [change for change in table if change.applies_to(scenario)]
     listed, unlisted = [], []
     for difference in _in_one_run(scenario, old, new):
         change = next((one for one in changes if one.allows(difference.effect)), None)

@@ -1,7 +1,7 @@
 """Plays scenarios on one version, in a process that versions.py starts.
 
 `host_tools` and the firmware are that version's own, so an alarm is what its `raftctl status` would
-say. This module may therefore use only what every compared version has.
+say. This module may therefore use only what both versions have.
 """
 
 import json
@@ -155,11 +155,7 @@ class Site(Pump):
         self._after(LEADER_POLL_MS, self._poll_leader)
 
     def _request_status(self) -> None:
-        boards = self.boards[self._scenario.nodes :]
-        statuses = {one.id: one.node.describe() for one in boards if one.node and not one.is_deaf()}
         with self.computer.client(1) as client:
-            # The simulated computer of 0.5.0 sends no requests to client boards.
-            client._client_statuses = lambda timeout: statuses
             verdict = survey.take(client, 1).verdict
         self._note(verdict.text)
         for problem in {problem for _, problem in verdict.problems}:

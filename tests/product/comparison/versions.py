@@ -14,20 +14,18 @@ from tempfile import TemporaryDirectory
 
 from host_tools.local.supervisor import PROJECT
 from tests.product.comparison.scenario import Measurements, Scenario
-from tests.support.release import checked_out
+from tests.support.release import RELEASE_COMMIT, RELEASE_VERSION, checked_out
 
 CHECKOUT = "checkout"
-RELEASES = {"0.5.0": "591acdcb", "0.6.0": "a132bb72", "0.7.0": "1225d1aa"}
-NAMES = *RELEASES, CHECKOUT  # The oldest comes first.
 CACHE = PROJECT / ".tools" / "cache" / "comparison"
-# A release's measurements depend only on the scenario and on these files of tests/product/.
+# The release's measurements depend only on the scenario and on these files of tests/product/.
 INSTRUMENTS = "comparison/simulator.py", "comparison/scenario.py", "pump.py"
 
 
 class Version(ExitStack):
-    """One of NAMES; a context manager. Each thread that uses it gets its own process.
+    """CHECKOUT or RELEASE_VERSION; a context manager. Each thread gets its own process.
 
-    No scenario is played twice. The results of a release are also kept for later commands.
+    No scenario is played twice. The results of the release are also kept for later commands.
     """
 
     def __init__(self, name: str, is_traced: bool = False) -> None:
@@ -37,12 +35,12 @@ class Version(ExitStack):
         self._local = threading.local()
         self._source = PROJECT
         self._cache = Path(self.enter_context(TemporaryDirectory(prefix="raft-comparison-")))
-        if name != CHECKOUT:
-            self._source = checked_out(self._cache / name, RELEASES[name])
+        if name == RELEASE_VERSION:
+            self._source = checked_out(self._cache / name)
             shutil.rmtree(self._source / "tests")  # Its processes import the checkout's tests.
-        if name != CHECKOUT and not is_traced:
+        if name == RELEASE_VERSION and not is_traced:
             code = b"".join((Path(__file__).parents[1] / file).read_bytes() for file in INSTRUMENTS)
-            self._cache = CACHE / f"{RELEASES[name]}-{sha256(code).hexdigest()[:16]}"
+            self._cache = CACHE / f"{RELEASE_COMMIT}-{sha256(code).hexdigest()[:16]}"
             self._cache.mkdir(parents=True, exist_ok=True)
 
     def measure(self, scenario: Scenario) -> Measurements:

@@ -1,0 +1,1 @@
+from tests.support.release import release, released  # noqa: F401
