@@ -174,7 +174,7 @@ def prepared(board, folder, settings, events, tasks):
     from board.app.launch import admit, prepare, share
 
     admit(tasks, events, settings)
-    entry = prepare(folder, settings, events, tasks.lives.trial)
+    entry = prepare(folder, settings, events)
     share(settings, events, tasks)
     if APP_CREATES_TASKS:
         watch_own_tasks(board, tasks)

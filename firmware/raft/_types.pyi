@@ -213,14 +213,7 @@ class Client:
     """The raw store. A key has at most 64 bytes, and a value 1024."""
 
     timeout_ms: int
-    """The timeout of each call, in milliseconds. It counts from the call, or from the
-    `raft.interpreter.ticks_ms()` that `command` and `query` take as `began`."""
-    session: int
-    """The session of its commands, or 0 before the first."""
-    number: int
-    """The number of its last command in that session."""
-    in_doubt: bool
-    """Whether that command may still take effect."""
+    """The timeout of each call, in milliseconds."""
     async def get(self, key: bytes) -> bytes | None:
         """Return the latest value, or None. Raises NotCommitted."""
     async def put(
@@ -259,9 +252,9 @@ class Client:
         The iteration raises Gone if it has missed changes: read the keys again, and continue from
         `Gone.index`.
         """
-    async def query(self, payload: bytes, wait: bool = False, began: int | None = None) -> bytes:
+    async def query(self, payload: bytes, wait: bool = False) -> bytes:
         """Return the reply to a query that `raft.requests` has built. Raises NotCommitted."""
-    async def command(self, payload: bytes, wait: bool = False, began: int | None = None) -> bytes:
+    async def command(self, payload: bytes, wait: bool = False) -> bytes:
         """Apply a command that `raft.requests` has built, and return its result.
 
         wait: keep trying through an outage. Raises NotCommitted, Unknown or ValueError.

@@ -22,17 +22,9 @@ from raft.fsm.sessions import (
     entry,
     head_of,
 )
-from raft.interpreter import (
-    IS_CLIENT,
-    MAY_DECLARE,
-    MAY_USE_ESPNOW,  # noqa: F401 - released here
-    SMALL_HEAP,
-    sleep_ms,
-    ticks_diff,
-    ticks_ms,
-)
+from raft.interpreter import IS_CLIENT, MAY_DECLARE, SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
 from raft.refusals import Refused
-from raft.requests import ClusterError, Gone, NotCommitted, Unknown  # noqa: F401
+from raft.requests import NotCommitted, Unknown
 from raft.values.records import BROKEN
 from raft.wakeup import sleep_in
 from raft.wire import messages
@@ -40,7 +32,6 @@ from raft.wire import messages
 LISTEN_MS = 5  # between two polls for a leader, a turn, a session or the reply to a query
 RESEND_MS = 50  # to a leader, while there is none; twice as long each time
 MAX_RESEND_MS = 400
-OPENING_MS = 1500  # until a leader that opens no session as it is submitted is asked for it
 MAX_PAYLOAD = messages.MAX_DATA - STAMP_BYTES - HEADER_BYTES
 NO_LEADER = "no leader has answered in time: is a majority connected?"
 FULL = "the store is full: delete some keys"
@@ -233,7 +224,7 @@ class Client:
                     else:
                         raise NotCommitted(FULL)
                     node.do(node.core.submit, data)
-                except Refused as e:  # see expiry.py: members that have just started need a moment
+                except Refused as e:
                     refusal = str(e)
                 except NotCommitted as e:
                     if not (wait and e.is_outage):
@@ -272,7 +263,7 @@ class Client:
         while not sessions.is_alive(self.session, abs(ticks_diff(began, self.used))):
             from raft.api.session import renew
 
-            await renew(self, began, min(OPENING_MS, self.timeout_ms // 3))
+            await renew(self, began)
         self.number += 1  # never used again: a copy may still be on its way
         self.in_doubt = True
         return entry(0, command(self.session, self.number, b"")) + payload

@@ -18,8 +18,7 @@ sum; LOCK u32 fencing number or 0, u32 seconds until it is free (counters.py). A
 command, or one that the value at its key isn't made for, changes nothing and results in u8 255.
 
 A snapshot's chunk is one key: u8 key length, key, value. The empty key holds the cluster's table
-(table.py). Locks come last, between the empty key without a value and the table itself. Earlier
-versions overwrite the first with the second, so they only lose which keys are locks.
+(table.py). Locks come last, between the empty key without a value and the table itself.
 
 Queries, and their answers:
 
@@ -28,7 +27,7 @@ Queries, and their answers:
             keys that begin with the prefix and are greater than `after`, in order
     LOCKS   u8 3, as KEYS                          the same of the keys that are locks
     BATCH   u8 4, per key: u8 length, key          per key: u16 size or 0, its chunk
-            it may end after any key; versions up to 0.7.0 lack this query
+            it may end after any key
 """
 
 from binascii import crc32

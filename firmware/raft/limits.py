@@ -60,12 +60,9 @@ MIN_STATUS_BYTES = 7000  # A status is still sent with this much, if the shortag
 RESUME_STATUS_BYTES = 5000  # for the rest of a status, if it is to pause or to go on after a pause
 BESIDE_STATUS_BYTES = 7000  # for other code beside a paused status, which is otherwise given up
 KEEP_STATUS_BYTES = 14000  # to keep the status code for the next request
-OPENING_BYTES = 6144  # to ask a leader of an earlier version for the app's session
 REVIEW_BYTES = 9000  # for capacity/review.py with publisher.py, or board/radio/roaming.py
 HEAL_BYTES = 7000  # for board/radio/heal.py
 SPARE_BYTES = 9000  # Channels beyond MIN_CHANNELS leave this much free for on-demand code.
 CHANNEL_BYTES = 144  # for each of those
 
 RADIO_BYTES = 10000  # that ESP-IDF's heap must have free: with less, the radio may send nothing
-
-UPDATE_BYTES = 18000  # The firmware doesn't use this, but it is a released name.

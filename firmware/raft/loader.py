@@ -63,7 +63,7 @@ ON_DEMAND = (
     "raft.consensus.trust raft.consensus.upkeep "
     "raft.fsm.changes raft.fsm.contract raft.fsm.expiry "
     "raft.founding.adoption raft.founding.claims raft.founding.first_id raft.founding.meeting "
-    "raft.founding.screening raft.founding.voting "
+    "raft.founding.voting "
     "raft.daytime.readings raft.daytime.sntp_query raft.daytime.spelling "
     "raft.locks.backoff raft.locks.holds "
     "raft.schedules.control raft.schedules.declare raft.schedules.history "

@@ -10,27 +10,10 @@ should refuse a number below one that it has seen, because that comes from a boa
 import asyncio
 
 from raft.interpreter import SMALL_HEAP
-from raft.locks.job import REASON_CHARACTERS, hold, job_of  # noqa: F401
 from raft.locks.job import GiveWay as GiveWay
-from raft.locks.locking import (  # noqa: F401
-    ASKING,
-    CANCEL_MS,
-    CANCELS,
-    CLOCK_SHARE,
-    HELD,
-    LEAVING,
-    LOOK_MS,
-    LOST,
-    MAX_TTL_S,
-    MIN_TTL_S,
-    READ_MS,
-    RENEWALS,
-    RETRY_MS,
-    WAITING,
-    Taking,
-)
 from raft.locks.locking import LockLost as LockLost
-from raft.requests import STOPPED, ClusterError  # noqa: F401
+from raft.locks.locking import Taking
+from raft.requests import STOPPED
 
 
 class Lock:

@@ -405,9 +405,9 @@ class Node(Driver):
             return self.on_sleep(ms)  # type: ignore[misc]
         raise RuntimeError("a node can't sleep: run this app on a [[client]]")
 
-    def begin(self, runner=None, supervisor=None):
-        """The node is open: start the tasks that wait. supervisor: the runner's name in 0.3.0."""
-        self.runner = runner = runner or supervisor
+    def begin(self, runner):
+        """The node is open: start the tasks that wait."""
+        self.runner = runner
         if not IS_CLIENT and self.core:
             self._started_with = self.core.log.last
         for name, function, args in self._waiting:

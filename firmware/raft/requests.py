@@ -159,7 +159,7 @@ def age_of(answer):
 def watch(after, prefix=b"", epoch=b""):
     """What a WATCH carries (watchers.py). after: None: from now on. Raises ValueError.
 
-    epoch: in which `after` is an index, or ANY_EPOCH; empty for a node of an earlier version.
+    epoch: in which `after` is an index, or ANY_EPOCH; empty if the reply is to name none.
     """
     if len(prefix) > MAX_KEY:
         raise ValueError("a prefix has at most %d bytes, this one %d" % (MAX_KEY, len(prefix)))

@@ -9,10 +9,7 @@ A write with `wait=True` outlasts an outage, and takes effect once.
 import json
 
 from raft import requests
-from raft.custom import Machine  # noqa: F401 - released here; the linker drops it if unused
 from raft.interpreter import IS_CLIENT, IS_CPYTHON, MAY_DECLARE
-
-JSON_BEGINS = '{["-0123456789tfn'  # unused, but released
 
 
 class Dict:

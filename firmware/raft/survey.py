@@ -112,7 +112,7 @@ async def _all_statuses(node, members: list) -> dict:
 
 
 def _add_heard(core, summaries: dict) -> None:
-    """A member can take part without sending a status, as one of 0.6.0 does by ESP-NOW."""
+    """A member can take part in the cluster although its status doesn't arrive."""
     if core.leading:
         for member, peer in core.peers.items():
             if member not in summaries and not peer.silent and (peer.match or peer.doubts):

@@ -37,7 +37,7 @@ The thresholds, some of which each board applies as it makes its status:
 
 from raft.interpreter import MAY_ADD_MACHINE
 from raft.limits import LAST_INDEX
-from raft.values.summaries import UNREACHABLE, schedule_names, summary  # noqa: F401 - released here
+from raft.values.summaries import UNREACHABLE
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

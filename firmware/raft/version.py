@@ -4,5 +4,4 @@ VERSION = "0.8.0"
 
 # Of what entries and snapshots may hold (manual/storage.md). Members announce theirs, and a
 # replicated feature is used only once the lowest has reached it (`KeyValue.version`).
-FIRST_STATE, WITH_EXPIRY, WITH_EPOCH = 1, 2, 3
 STATE_VERSION = 4

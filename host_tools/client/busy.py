@@ -1,8 +1,8 @@
 """Nodes that reply BUSY to a request for their status or their members.
 
-Such a node runs and votes. Its short status has `leader`. Unless the node is older than 0.4.0 or
-limits the client's rate, it also has FIELDS and `voters`. Fields that a whole status has too mean
-the same there. `used` is the store's size in bytes, and `outside` the part that may stay in flash.
+Such a node runs and votes. Its short status has `leader`. Unless the node limits the client's
+rate, it also has FIELDS and `voters`. Fields that a whole status has too mean the same there.
+`used` is the store's size in bytes, and `outside` the part that may stay in flash.
 
 `jobs` works beside such nodes, and so do `add`, `remove`, `replace` and `deploy` if the short
 status is enough for them. `members`, `export` and `import` exit with 3 if the leader is busy, and

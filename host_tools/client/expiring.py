@@ -1,32 +1,13 @@
-"""Requests about keys that expire (raft/fsm/expiry.py), which earlier versions don't know."""
+"""Requests about keys that expire (raft/fsm/expiry.py)."""
 
 # mypy: allow-untyped-calls
 
 import struct
 from typing import Any
 
-from host_tools.client.pending import NotCommitted, Request, Steps, as_bytes, text
+from host_tools.client.pending import NotCommitted, Request, Steps, as_bytes
 from host_tools.client.protocol import Exchange
 from host_tools.raftlib import EXPIRING, messages, requests
-
-ANNOUNCING_S = 3.0  # in which the members of a new cluster announce that they know such keys
-OLD_LEADER = b"the leader runs an earlier version, without keys that expire: upgrade all nodes"
-
-
-class ExpiringPut(Request):
-    """A write that asks again for a moment when it is refused."""
-
-    def hear(
-        self, asks: Exchange, node: int, number: int, status: int, hint: int, result: bytes
-    ) -> None:
-        if status == messages.BAD:
-            status, result = messages.REFUSED, OLD_LEADER
-        is_early = asks.now() - self.asked_at < min(ANNOUNCING_S, asks.timeout / 2)
-        if status == messages.REFUSED and (is_early or self.in_doubt):
-            super().hear(asks, node, number, messages.BUSY, hint, b"")
-            self.problem = text(result)
-        else:
-            super().hear(asks, node, number, status, hint, result)
 
 
 class _Listing(Request):

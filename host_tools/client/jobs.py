@@ -12,7 +12,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from host_tools import text
 from host_tools.client import operations, schedules
 from host_tools.client.overview import rightful
 from host_tools.client.pending import NotCommitted, Refused
@@ -20,12 +19,10 @@ from host_tools.client.schedules import Job, Record, Run
 from host_tools.client.status import Status, Statuses, parsed
 from host_tools.raftlib import (
     control,
-    counters,
     history,
     hold_format,
     hold_review,
     kv,
-    ledger,
     locking,
 )
 
@@ -119,7 +116,7 @@ def _runs(client: Client, name: str, awaits_holder: bool) -> list[Run]:
 def stop(client: Client, name: str) -> int | None:
     """Returns the number of the run that was going on."""
     record_of(client, name)
-    require_new(client, name, statuses(client, STATUS_S), "a stop")
+    require_runs(statuses(client, STATUS_S), name)
     before = order(client, name, None)
     return before.number if before.result == schedules.RUNNING else None
 
@@ -127,28 +124,20 @@ def stop(client: Client, name: str) -> int | None:
 def can_stop_waiting_run(client: Client, name: str) -> bool:
     """Whether a run is requested or waits for its output, and a stop would end that."""
     record = record_of(client, name)[1]
-    if record.problem != schedules.WAITING or record.is_requested:
-        return bool(record.is_requested)
-    return not any(status.lacks_holds for status in statuses(client, STATUS_S).values())
+    return bool(record.is_requested) or record.problem == schedules.WAITING
 
 
 def pause(client: Client, name: str, seconds: float | None) -> None:
     pause_s = control.pause_length(seconds)  # raises ValueError before anything is sent
-    seen = statuses(client, STATUS_S)
-    is_exclusive = _runs_unscheduled(seen, name)
-    if not is_exclusive and _is_schedule(client, name):
-        require_new(client, name, seen, "a pause")
-    elif old := [b for b in schedules.reports_of(seen, name) if seen[b].lacks_holds]:
-        raise Refused(
-            f"{name} is no schedule, so a version before 0.5.0 would ignore its pause: "
-            f"`raftctl deploy` to board {text.listed(old)} first"
-        )
+    is_exclusive = _runs_unscheduled(statuses(client, STATUS_S), name)
+    if not is_exclusive:
+        _require_job(client, name)
     order(client, name, pause_s, has_record=not is_exclusive)
 
 
 def unpause(client: Client, name: str) -> bool:
     """Returns whether it was paused."""
-    _is_schedule(client, name)
+    _require_job(client, name)
     return bool(order(client, name, 0).paused_s)
 
 
@@ -159,15 +148,13 @@ def _runs_unscheduled(seen: Statuses, name: str) -> bool:
     )
 
 
-def _is_schedule(client: Client, name: str) -> bool:
-    """Raises Refused unless it is a job of any kind."""
+def _require_job(client: Client, name: str) -> None:
+    """Raises Refused unless it is a job of any type."""
     try:
-        return bool(record_of(client, name))
+        record_of(client, name)
     except Refused:
-        is_stored = holds_of(client, name)
-        if is_stored or schedules.reports_of(statuses(client, STATUS_S), name):
-            return False
-        raise
+        if not (holds_of(client, name) or schedules.reports_of(statuses(client, STATUS_S), name)):
+            raise
 
 
 def order(client: Client, name: str, pause_s: int | None, has_record: bool = True) -> Record:
@@ -229,23 +216,7 @@ def record_of(client: Client, name: str) -> tuple[bytes, Record]:
     raise Refused(f"no schedule is called {name}: `raftctl jobs` lists them")
 
 
-def require_new(client: Client, name: str, seen: Statuses, what: str) -> None:
-    """Raises Refused if a board would ignore `what`, such as "a stop"."""
-    reports = schedules.reports_of(seen, name)
-    if _runs_unscheduled(seen, name) and not any(seen[board].lacks_holds for board in reports):
+def require_runs(seen: Statuses, name: str) -> None:
+    """Raises Refused if the job's holder runs it without a schedule."""
+    if _runs_unscheduled(seen, name):
         raise Refused(f"{name} {HAS_NO_RUNS}")
-    old = sorted(
-        board
-        for board, report in reports.items()
-        # A board that has the output but not the schedule sends a short report too.
-        if not report.takes_commands
-        and (report.state == "running" or seen[board].version is None or seen[board].lacks_holds)
-    )
-    if old:
-        subject = f"board{'s' * (len(old) > 1)} {text.listed(old)}"
-        reason = f"on {subject}, {name} is no schedule of version 0.4.0 or later"
-    elif (lock := counters.parse_lock(client.get(name))) and ledger.is_old_holder(lock[1]):
-        reason = f"the holder of {name} has a version before 0.4.0"
-    else:
-        return
-    raise Refused(f"{reason}, so {what} would be ignored: `raftctl deploy` to all boards first")

@@ -7,25 +7,9 @@ from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
 from host_tools.raftlib import kv, listing, messages, requests
 
-_UNSUPPORTED = b"\xff"  # in place of a page, which starts with 0 or 1
 
-
-class _Listing(Request):
-    """An earlier version replies BAD. That is final, even if an earlier attempt had no reply."""
-
-    def hear(
-        self, asks: Exchange, node: int, number: int, status: int, hint: int, result: bytes
-    ) -> None:
-        if status == messages.BAD:
-            status, result = messages.OK, _UNSUPPORTED
-        super().hear(asks, node, number, status, hint, result)
-
-
-def marked(client: Client, prefix: bytes) -> set[bytes] | None:
-    """The locks that start with `prefix`; None if the leader's version doesn't mark locks.
-
-    Raises NotCommitted, or ValueError if the prefix is too long.
-    """
+def marked(client: Client, prefix: bytes) -> set[bytes]:
+    """The locks that start with `prefix`. Raises NotCommitted; ValueError for a long prefix."""
     if len(prefix) > kv.MAX_KEY:
         raise ValueError(f"a prefix has at most {kv.MAX_KEY} bytes, this one {len(prefix)}")
     return client._run(_marked(client._asks, prefix))
@@ -36,20 +20,18 @@ def is_marked(client: Client, key: bytes) -> bool:
     if not 0 < len(key) <= kv.MAX_KEY:
         return False
     # A key sorts before all others that start with it.
-    return key in (client._run(_marked(client._asks, key, first_page=True)) or ())
+    return key in client._run(_marked(client._asks, key, first_page=True))
 
 
-def _marked(asks: Exchange, prefix: bytes, first_page: bool = False) -> Steps[set[bytes] | None]:
+def _marked(asks: Exchange, prefix: bytes, first_page: bool = False) -> Steps[set[bytes]]:
     keys: list[bytes] = []
     has_more = True
     while has_more:
         query = listing.keys_query(prefix, keys[-1] if keys else b"", kv.LOCKS)
-        request = _Listing(messages.READ, requests.read(query))
+        request = Request(messages.READ, requests.read(query))
         reply = yield request
         if reply is None:
             raise NotCommitted(f"{asks.reason(request)}; nothing was read; try again")
-        if reply == _UNSUPPORTED:
-            return None
         page, has_more = listing.keys_answer(bytes(reply))
         keys += page
         has_more = has_more and not first_page

@@ -8,7 +8,7 @@
 import json
 from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from host_tools.client import busy, membership
@@ -95,10 +95,8 @@ def get_many(
     while len(missing) > 1:
         request = Request(messages.READ, requests.read(_batch_query(missing)), deadline)
         result = yield request
-        if result is None and request.problem != PROBLEMS[messages.BAD]:
+        if result is None:
             raise _unread(asks, request)
-        if not result:  # The leader has an earlier version.
-            break
         for record in _records_in(result):
             key = missing.popleft()
             found |= {key: record[1 + len(key) :]} if record else {}
@@ -231,14 +229,7 @@ def change(asks: Exchange, *order: int, record: bytes = b"") -> Steps[int]:
 
 def add(asks: Exchange, member: Member) -> Steps[int]:
     """Make it a member."""
-    try:
-        return (yield from change(asks, admin.ADD, record=record(member)))
-    except Refused:
-        address = asks.names.found.get(member.host)
-        if address is None:
-            raise
-    # The leader may have an older firmware, which takes no names.
-    return (yield from change(asks, admin.ADD, record=record(replace(member, host=address))))
+    return (yield from change(asks, admin.ADD, record=record(member)))
 
 
 def transfer(asks: Exchange, node: int) -> Steps[int]:

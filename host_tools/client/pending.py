@@ -239,7 +239,7 @@ class Census(Each):
 
 
 class Whereabouts(Each):
-    """Asks a node for the addresses of the others. Earlier versions don't report them."""
+    """Asks a node for the addresses of the others."""
 
     def __init__(self, node: int) -> None:
         super().__init__((node,), messages.STATUS, b"")

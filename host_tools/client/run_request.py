@@ -49,9 +49,9 @@ def _require_able(client: Client, name: str, board: int) -> None:
     jobs.record_of(client, name)
     seen = jobs.statuses(client)
     if board in busy.detailed(client.short_statuses):  # if it lacks the job, no run starts
-        return jobs.require_new(client, name, seen, "the choice of a board")
+        return jobs.require_runs(seen, name)
     if board in client.busy_nodes:
-        raise Refused(busy.explained([board], "its version is unknown"))
+        raise Refused(busy.explained([board], "its jobs are unknown"))
     if board not in seen:
         if board not in client.cluster.everyone:
             raise Refused(f"{client.cluster.path.name} has no board {board}")
@@ -61,7 +61,7 @@ def _require_able(client: Client, name: str, board: int) -> None:
         raise Refused(f"board {board} doesn't have the job {name}: check its app")
     if report and report.reason == NO_PINS:
         raise Refused(f"node {board} is a computer without real pins, so it never runs {name}")
-    jobs.require_new(client, name, seen, "the choice of a board")
+    jobs.require_runs(seen, name)
 
 
 class _Request:

@@ -8,7 +8,6 @@ under way at a time.
 
 import struct
 
-from host_tools.client.expiring import ExpiringPut
 from host_tools.client.pending import (
     NO_EFFECT,
     OPEN_OUTCOME,
@@ -19,7 +18,7 @@ from host_tools.client.pending import (
     Unknown,
 )
 from host_tools.client.protocol import Exchange
-from host_tools.raftlib import EXPIRING, messages, sessions
+from host_tools.raftlib import messages, sessions
 
 
 class Session:
@@ -53,8 +52,7 @@ class Session:
                 yield from self._open(asks, deadline)
             self._number += 1  # never used again: a copy may still be on its way
             data = sessions.command(self.id, self._number, payload)
-            request_type = ExpiringPut if payload.startswith(EXPIRING) else Request
-            request = request_type(messages.WRITE, data, deadline)
+            request = Request(messages.WRITE, data, deadline)
             try:
                 result = yield request
             finally:  # also if whoever waits for it gives up

@@ -15,7 +15,7 @@ from host_tools.client.busy import TooBusy
 from host_tools.client.pending import Each, NotCommitted, Question, Steps
 from host_tools.client.protocol import Exchange
 from host_tools.client.sync import Client
-from host_tools.client.watch import ANSWER_S, Epoch, Gone
+from host_tools.client.watch import ANSWER_S, Gone, split_epoch
 from host_tools.raftlib import access, messages, requests
 
 ATTEMPTS = 5  # at least; more while the client's timeout lasts
@@ -145,7 +145,7 @@ class _ChangeLog:
         self._asks = asks
         self._prefix = prefix
         self._is_gone = False
-        self._epoch = Epoch()
+        self._epoch = requests.ANY_EPOCH
         self._poll()
 
     def close(self) -> None:
@@ -181,7 +181,7 @@ class _ChangeLog:
         asks = self._asks
         if not asks.leader:
             return self._pause(REFUSED_S)
-        payload = self._epoch.request(asks.leader, self.upto, self._prefix)
+        payload = requests.watch(self.upto, self._prefix, self._epoch)
         self._pending: Question = Each(
             [asks.leader], messages.WATCH, payload, asks.now() + ANSWER_S
         )
@@ -196,12 +196,10 @@ class _ChangeLog:
     def _receive(self) -> None:
         answers = self._pending.answers
         _, status, _, result = answers.pop() if answers else (0, None, 0, b"")
-        result = self._epoch.take(status, result)
         if status == messages.GONE:
             self._is_gone = True
-        elif status == messages.BAD:  # an earlier version: it is now asked without the epoch
-            self._pause(0)
         elif status == messages.OK:
+            result, self._epoch = split_epoch(result)
             self.upto, changes = requests.watch_answer(result)
             self.changes += [(key, value) for _, key, value in changes]
             if self._asks.is_owner:

@@ -23,7 +23,6 @@ class JobReport:
     reason: str
     trouble: str  # a type of problem that this board sees, or ""
     is_schedule: bool
-    takes_commands: bool  # Only a schedule of version 0.4.0 or later does.
     due_s: int | None
     paused_s: int
 
@@ -36,9 +35,8 @@ class JobReport:
             reason,
             trouble,
             is_schedule=bool(schedule),
-            takes_commands=len(schedule) > 1,
             due_s=schedule[0] if schedule else None,
-            paused_s=schedule[1] if schedule[1:] else 0,
+            paused_s=schedule[1] if schedule else 0,
         )
 
 
@@ -165,7 +163,7 @@ class Status:
 
     @property
     def has_role(self) -> bool:
-        """The short status of a version before 0.4.0, or at a rate limit, has only `leader`."""
+        """The short status at a rate limit has only `leader`."""
         return "role" in self.fields
 
     @property
@@ -292,7 +290,7 @@ class Status:
         if "state" not in self.fields:
             return None
         used, limit = self.fields["state"]
-        outside, flash = self.fields.get("long_values", (0, 0))  # Earlier versions have none.
+        outside, flash = self.fields.get("long_values", (0, 0))
         return StoreSize(used, limit, outside, flash)
 
     def short_ram_bytes(self, flash: int) -> int:
@@ -304,7 +302,7 @@ class Status:
         return "used" in self.fields
 
     def capacity_or(self, default: int) -> int:
-        """Its capacity for keys and values, in bytes. Earlier versions don't report it."""
+        """Its capacity for keys and values, in bytes. An old board may not report it."""
         return int(self.fields.get("room", default))
 
     @property
@@ -428,21 +426,6 @@ class Status:
         return self.fields.get("version")
 
     @property
-    def lacks_holds(self) -> bool:
-        """Versions before 0.5.0 ignore the holds of a job, and so most pauses."""
-        return str(self.version).startswith(("0.1.", "0.2.", "0.3.", "0.4."))
-
-    @property
-    def names_sensors(self) -> bool:
-        """Versions up to 0.5.0 don't."""
-        return "app" in self.fields
-
-    @property
-    def names_ended_tasks(self) -> bool:
-        """Versions up to 0.6.0 don't."""
-        return "source" in self.fields
-
-    @property
     def is_deployed(self) -> bool:
         return "deployed" in self.fields
 
@@ -491,11 +474,6 @@ class Status:
             return None
         task, error = self.fields["last_failure"]
         return task, error
-
-    @property
-    def is_app_left_out(self) -> bool:
-        """Whether the board has started without its app. One that has failed was started."""
-        return self.fields.get("left_out") == "app" and self.fields.get("app") != "failed"
 
     @property
     def is_stopped_for_update(self) -> bool:

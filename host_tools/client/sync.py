@@ -67,8 +67,8 @@ class Client(Asking):
         """Store `value` under `key`.
 
         ttl_s: delete it after so many seconds of the cluster's time, unless it is written again.
-        Raises Refused then if a member runs an earlier version. A setting that an app declares is
-        read by its type, and raises ValueError if it isn't allowed (manual/settings.md).
+        A setting that an app declares is read by its type, and raises ValueError if it isn't
+        allowed (manual/settings.md).
         """
         command = operations.put(key, value, ttl_s)
         self._write(key, command, partial(settings.put, self._asks, key, value, ttl_s))

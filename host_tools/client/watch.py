@@ -28,31 +28,9 @@ class Change:
     value: bytes | None
 
 
-class Epoch:
-    """The epoch of the log whose indexes a watch uses (firmware/raft/server/watchers.py).
-
-    Nodes of earlier versions refuse a request that names one, and are then asked without it.
-    """
-
-    def __init__(self) -> None:
-        self._value: bytes = requests.ANY_EPOCH
-        self._old_node = 0
-        self._node = 0  # that was asked last
-
-    def request(self, node: int, after: int | None, prefix: bytes) -> bytes:
-        self._node = node
-        epoch = b"" if node == self._old_node else self._value
-        payload: bytes = requests.watch(after, prefix, epoch)
-        return payload
-
-    def take(self, status: int | None, result: bytes) -> bytes:
-        """The result of the reply to the last request, without the epoch. status: None for none."""
-        if status not in (messages.OK, messages.GONE):
-            # After any other trouble the node may have been upgraded.
-            self._old_node = self._node if status == messages.BAD else 0
-        elif self._node != self._old_node:
-            result, self._value = result[: -watchers.EPOCH_BYTES], result[-watchers.EPOCH_BYTES :]
-        return result
+def split_epoch(result: bytes) -> tuple[bytes, bytes]:
+    """An OK or GONE ends with the epoch of its index (firmware/raft/server/watchers.py)."""
+    return result[: -watchers.EPOCH_BYTES], result[-watchers.EPOCH_BYTES :]
 
 
 class Following:
@@ -71,7 +49,7 @@ class Following:
         requests.watch(after, self._start)  # raises ValueError
         self._found: deque[Change] = deque()
         self._upto = 0  # where to go on when all that was found is told
-        self._epoch = Epoch()
+        self._epoch: bytes = requests.ANY_EPOCH
 
     def begin(self) -> Steps[None]:
         """From now on: from the index up to which some node knows the state."""
@@ -101,18 +79,17 @@ class Following:
         wait = ANSWER_S if after is not None else ANSWER_S - watchers.WATCH_MS / 1000
         until = self._asks.now() + wait
         first = [*self.nodes][:1]  # none while the client isn't open
-        payload = self._epoch.request(sum(first), after, self._start)
+        payload = requests.watch(after, self._start, self._epoch)
         reply = yield Each(first, messages.WATCH, payload, until, is_repeated=False)
         _, status, _, result = reply or (0, None, 0, b"")
-        result = self._epoch.take(status, result)
+        if status in (messages.OK, messages.GONE):
+            result, self._epoch = split_epoch(result)
         if status == messages.OK:
             self._take(result)
             return True
         if status == messages.GONE:
             self.after = self._upto = int.from_bytes(result, "little")
             raise Gone(self.after)
-        if status == messages.BAD and payload != requests.watch(after, self._start):
-            return False  # the same node again, without the epoch
         if reply:
             yield Question(deadline=self._asks.now() + REFUSED_S)
         self._asks.find(self._asks.now())  # it may be elsewhere by now

@@ -65,11 +65,9 @@ def dumps(contents: Contents) -> bytes:
         section = sections.setdefault("base64_keys" if name is None else "keys", [])
         line = f"{_json(name or _base64(key))}: {_json(_encoded(entry))}"
         section.append(f"\n    {line}")
-    version = 1 if contents.locks is None else FORMAT
-    members = [f'"{MARK}": {version}', f'"prefix": {_json(_encoded(Entry(contents.prefix)))}']
-    if contents.locks is not None:
-        names = ",".join(f"\n    {_json(_encoded(Entry(key)))}" for key in sorted(contents.locks))
-        members.append(f'"locks": [{names}\n  ]' if names else '"locks": []')
+    locks = ",".join(f"\n    {_json(_encoded(Entry(key)))}" for key in sorted(contents.locks or ()))
+    members = [f'"{MARK}": {FORMAT}', f'"prefix": {_json(_encoded(Entry(contents.prefix)))}']
+    members.append(f'"locks": [{locks}\n  ]' if locks else '"locks": []')
     members += [f'"{name}": {{{",".join(lines)}\n  }}' for name, lines in sections.items()]
     return ("{\n  " + ",\n  ".join(members) + "\n}\n").encode()
 

@@ -330,7 +330,6 @@ class Cluster:
         if self.has_boards:
             is_told = self.link == ESPNOW or self.channel != CHANNEL
             channel = f"\nchannel = {self.channel}" if is_told else ""
-            # Earlier versions refuse the key, and a computer among the members may run one.
             link = f'# link = "{BOTH}"' if self.link == WIFI else f'link = "{self.link}"'
             options += LINK_KEYS.format(link=link, channel=channel)
         text = HEADER.format(

@@ -12,6 +12,7 @@ from host_tools.dry_run.objects import Objects, is_ours
 from host_tools.dry_run.values import UNKNOWN, is_of_firmware
 from host_tools.toolchain.analysis.cpython_only import is_guard
 from host_tools.toolchain.analysis.expressions import last_name
+from host_tools.toolchain.firmware.features import INSIDE
 
 DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 DECORATORS, DECORATOR_MAKERS = ("leader_only", "on_role", "task"), ("exclusive", "schedule")
@@ -69,6 +70,8 @@ class Slips:
         match node:
             case ast.Name(name):
                 return self._of_name(name, node.lineno)
+            case ast.Attribute(owner, name) if name in INSIDE and self._is_internal(owner, name):
+                return Slip(f"`{ast.unparse(node)}` is internal to the node", True)
             case ast.Attribute(owner, name, ast.Load()) if not objects.has_run(node):
                 return self._of_attribute(owner, name)
             # A line that has run has raised by itself, and the app may expect that.
@@ -94,6 +97,10 @@ class Slips:
                     text = f"nothing starts {name}(): it needs a decorator such as `@node.task`"
                     return Slip(text)
         return None
+
+    def _is_internal(self, owner: ast.expr, name: str) -> bool:
+        """The linker renames the members of the node's inner objects, so a board lacks them."""
+        return is_of_firmware(self._objects.at(owner)) and name not in self._code.stored
 
     def _is_decorator(self, node: ast.expr) -> bool:
         function = getattr(node, "func", node)

@@ -130,7 +130,7 @@ def admit(described: Cluster, member: Member, told: Membership, timeout: float) 
             _require_fit(parsed(asks.short_statuses), room, f"node {member.id}")
             return _reserve(asks, member.id, room, timeout)
         if usage is None:
-            return  # the leader is of an earlier version, or has no key-value store
+            return  # the leader has no key-value store
         used, limit = usage.used, usage.ram
         # If it runs it knows best; that isn't worth waiting for where any node has room.
         own = asks.statuses([member.id]).get(member.id) if used > LEAST_BYTES else None

@@ -46,6 +46,7 @@ MOST_LOST = 0.05  # of the probes; a heartbeat may get lost, two in a row should
 ERASE_MS = 45  # a sector's, as a rule (manual/esp32.md); everything stands still meanwhile
 STEP_MS = 50  # advice is rounded up to that
 
+SECURITY_REMEDY = "set the access point to WPA2, or an open network"
 JOIN_REMEDIES = {
     "no_ap_found": "correct its name in secrets.toml, or put the board nearer to it; "
     "an ESP32 supports only 2.4 GHz",
@@ -54,10 +55,8 @@ JOIN_REMEDIES = {
     "deploy`; if it is right, set the access point to accept WPA2 and more stations",
     "auth_expired": "the access point doesn't hear it well: put it nearer, or away from metal and "
     "a breadboard; it tries less transmit power by itself, unless tx_power_dbm is set",
-    **dict.fromkeys(  # earlier firmware reports the numbers
-        ("unsupported_security", "weak_security", "210", "211"),
-        "set the access point to WPA2, or an open network",
-    ),
+    "unsupported_security": SECURITY_REMEDY,
+    "weak_security": SECURITY_REMEDY,
     "no_address": "check the router's DHCP server",
 }
 

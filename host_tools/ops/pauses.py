@@ -18,7 +18,7 @@ def saved(values: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
             found[key] = _longer(None, value)
     for key, value in values.items():
         if key.startswith(ledger.PREFIX) and (record := schedules.record(value)):
-            # Version 0.4.0 keeps a pause only in the schedule's record.
+            # A pause may stand only in the record: in a full store, or if 0.4.0 has stored it.
             hold_key = hold_format.hold_key(key.removeprefix(ledger.PREFIX))
             paused_s, held_s = record.paused_s, length_s(found.get(hold_key))
             if not held_s or paused_s > held_s + LAG_S:
@@ -52,7 +52,7 @@ def restore(client: Client, key: bytes, pause: bytes) -> None:
 
 
 def is_in_force(client: Client, key: bytes, pause: bytes) -> bool:
-    """False if the job's record, which version 0.4.0 goes by, lacks that pause."""
+    """False if the job's record, which repeats the holds, lacks that pause."""
     record = ledger.Record(client.get(_record_key(key)))
     return not record.is_stored or record.paused_s > max(0, length_s(pause) - LAG_S)
 

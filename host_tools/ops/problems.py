@@ -10,9 +10,7 @@ DAMAGE_MANUAL = 'see "When the flash is damaged" in `raftctl manual members`'
 LOG_MANUAL = 'see "A wrong or empty log" in `raftctl manual members`'
 MACHINE_MANUAL = "(`raftctl manual library state-machines`)"
 TIME_REMEDY = "`raftctl time --set`, or name a working SNTP server in [clock] of cluster.toml"
-
-# Only the host compares versions, so boards don't report the last type.
-PHRASES = verdict.PHRASES | {"ignores_pause": "runs although it is paused"}
+PHRASES = verdict.PHRASES
 
 # By subject and type. The table in manual/raftctl.md is generated from this one.
 TABLE = {
@@ -26,8 +24,7 @@ TABLE = {
     "board": {
         "unreachable": "check its power and its network, or `raftctl replace` it",
         "busy": f"if that lasts, {HEAP_REMEDY}",
-        "incomplete": "try again, and check its link; if it has version 0.5.0 or earlier, upgrade "
-        "it with `raftctl deploy`",
+        "incomplete": "try again, and check its link",
         "no_member": "`raftctl add BOARD`, or delete it from the cluster's file",
         "damaged": f"keep all other voters running; {DAMAGE_MANUAL}",
         "empty": f"if its log is in another folder, start it with that; {LOG_MANUAL}",
@@ -63,8 +60,6 @@ TABLE = {
         "`raftctl jobs --run NAME --on BOARD`, or restart it",
         "stuck": "a relay's contact may have welded: cut the load's power, and check every relay "
         "and the sensor",
-        "ignores_pause": "that board's version is too old for this pause: upgrade it, or switch "
-        "it off",
     },
     "task": {
         "failing": "`raftctl logs BOARD` shows the traceback",

@@ -28,7 +28,7 @@ MAX_FAILURE_BYTES = 16384
 ANSWER_S = 3.0
 IDLE_S, HURRY_S = 0.25, 0.04  # between two orders; the latter while lines wait
 BUSY_S = 2.5  # until a reader reports that a board has no heap for its log; it then asks again
-CUT_BYTES = 180, 200  # where boards cut a line, without marking it: up to version 0.3.0, and since
+CUT_BYTES = 200  # where a board cuts a line, without marking it
 EVENT = re.compile(rb"\[raft\] n\d+ \d+ ([a-z_]+)")
 # What the monitor's table needs from the end of a `stat` line, whose fields are sorted
 LAST_FIELDS = "leader", "restarts", "role", "rssi", "term"
@@ -111,7 +111,7 @@ def trimmed(line: bytes) -> bytes:
     A text, such as an error, stays and ends in an ellipsis.
     """
     start, _, last = line.rpartition(b" ")
-    if len(line) not in CUT_BYTES or not (event := EVENT.search(start)):
+    if len(line) != CUT_BYTES or not (event := EVENT.search(start)):
         return line
     if event[1] != b"stat" and re.search(rb"=.*[^-\d.,]", last):
         return f"{line.decode(errors='ignore').rstrip('0123456789')}…".encode()
@@ -171,7 +171,7 @@ class Reader:
         self._next = found.first + len(found.lines)
         for line in found.lines:
             for item in self._decoded(self._parser.feed(trimmed(line) + b"\n", now)):
-                is_cut_stat = item.what == "stat" and len(line) in CUT_BYTES
+                is_cut_stat = item.what == "stat" and len(line) == CUT_BYTES
                 yield self._completed(asks, item) if is_cut_stat else item
         yield from self._decoded(self._parser.rest(now))
         asks.pause(HURRY_S if self._next < found.end else IDLE_S)

@@ -26,8 +26,6 @@ def exported(client: Client, prefix: bytes) -> Contents:
     entries = {key: Entry(value, state.ttls.get(key)) for key, value in state.values.items()}
     entries = for_backup(entries, prefix)
     entries.pop(LOCK_KEY.encode(), None)  # says which bridge runs now; its number isn't used
-    if before is None or after is None:
-        return Contents(entries, prefix)
     locks = frozenset(key for key in before | after if _can_be_lock(entries.get(key)))
     return Contents(entries, prefix, locks=locks)
 
@@ -83,8 +81,8 @@ class Import:
 
     steps: first the pauses, and then the rest in the order that needs the least room. pauses: the
     file's, by key. longer_pauses: the cluster's that stay in their place. locks: the keys that are
-    treated as locks: those given, and those that the file or the cluster marks. Where an earlier
-    version has left no marks, a generated owner stands in for one, unless `force` is set.
+    treated as locks: those given, and those that the file or the cluster marks. In a file of
+    format 1, which has no marks, a generated owner stands in for one, unless `force` is set.
     """
 
     def __init__(
@@ -95,7 +93,6 @@ class Import:
         self._entries = _as_declared(client, entries)
         self.pauses = pauses.saved({key: entry.value for key, entry in contents.entries.items()})
         self.longer_pauses: dict[bytes, bytes] = {}
-        self._force = force
         self._is_format_1 = contents.is_export and contents.locks is None
         if prune and not (self._entries or contents.prefix or force):
             raise Refused("the file has no keys, so --prune would delete all: add --force for that")
@@ -103,7 +100,6 @@ class Import:
         self._refuse_far_too_much()
         live = self._read(contents.prefix if prune else None)
         marks = marked(client, b"")
-        self._has_marks = marks is not None
         # The locks that don't depend on the cluster's state, so that a second run knows them too.
         self._declared = set(locks)
         if unknown := self._declared - self._entries.keys() - live.keys():
@@ -113,7 +109,7 @@ class Import:
             self._declared |= {key for key, new in self._entries.items() if _is_generated(new)}
         self.locks = self._declared | {key for key in live if self._is_lock(key, live[key], marks)}
         steps = [self._step(key, live.get(key)) for key in sorted(self._entries.keys() | live)]
-        unmarked = set() if marks is None else self.locks - marks
+        unmarked = self.locks - marks
         pausing = self._plan_pauses()
         self.steps = pausing + sorted(
             (s for s in steps if s.old != s.new or s.key in unmarked and _can_be_lock(s.old)),
@@ -121,7 +117,7 @@ class Import:
         )
         self.unchanged = sum(step.old == step.new for step in steps)
         self.unchanged += len(self.pauses) - len(pausing)
-        self.is_room_checked = self._check_room()
+        self._check_room()
 
     def apply(self, step: Step) -> None:
         """Raises Refused, NotCommitted, Unknown."""
@@ -167,10 +163,8 @@ class Import:
         assert step.new
         return self._client.cas(step.key, step.old.value if step.old else None, step.new.value)
 
-    def _is_lock(self, key: bytes, old: Entry | None, marks: set[bytes] | None) -> bool:
-        """Whether the cluster's key is one. marks: None if the leader's version has none."""
-        if marks is None:
-            return not self._force and _is_generated(old)
+    def _is_lock(self, key: bytes, old: Entry | None, marks: set[bytes]) -> bool:
+        """Whether the cluster's key is one."""
         if key in marks:
             return _can_be_lock(old)
         return fencing.is_tagged(_lasting(self._entries.get(key)), _lasting(old))
@@ -210,7 +204,7 @@ class Import:
             value = fencing.restored(_lasting(new) or b"", live)
         except ValueError as e:
             raise Refused(f"the lock {named([key])} can't be imported: {e}") from None
-        if value != live and self._has_marks and key not in self._declared:
+        if value != live and key not in self._declared:
             value = fencing.tagged(value)
         return Step(key, old, Entry(value))
 
@@ -222,7 +216,7 @@ class Import:
         )
         if not _can_be_lock(new):
             raise Refused(problem)
-        if fencing.owner(new.value) and new != old and self._has_marks and not self._is_format_1:
+        if fencing.owner(new.value) and new != old and not self._is_format_1:
             raise Refused(f"{problem}. If the file's value is that lock's, add --lock KEY")
 
     def _refuse_far_too_much(self) -> None:
@@ -232,8 +226,7 @@ class Import:
         if usage and needed > 2 * (usage.ram + usage.flash):
             raise _too_much(needed, usage.ram + usage.flash)
 
-    def _check_room(self) -> bool:
-        """False if the leader's version doesn't report its room."""
+    def _check_room(self) -> None:
         # Only the leader: a node that is down would cost the whole timeout.
         statuses = self._client.statuses([self._client.leader])
         if not statuses and self._client.leader in self._client.busy_nodes:
@@ -241,7 +234,7 @@ class Import:
         if not statuses:
             raise NotCommitted("the leader has not told its room; nothing was changed; try again")
         if not (usage := usage_of(statuses)):
-            return False
+            return  # The leader checks each write too.
         used, outside = usage.used, usage.outside
         needed = limit = 0
         deadlines = len(self._ttls)
@@ -262,7 +255,6 @@ class Import:
             used += step.growth + code
         if needed > limit:
             raise _too_much(needed, limit)
-        return True
 
 
 def _too_much(needed: int, limit: int) -> Refused:

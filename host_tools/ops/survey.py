@@ -15,7 +15,6 @@ from host_tools.client.readings import Reading
 from host_tools.client.status import Status, Statuses, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.ops import client_boards, internal_keys
-from host_tools.ops.jobs import title
 from host_tools.ops.problems import PHRASES
 from host_tools.ops.verdict import Verdict, judge, leader_among, unlisted
 from host_tools.raftlib import hold_format, summaries
@@ -37,7 +36,7 @@ class Survey:
     records: dict[bytes, bytes] | None = field(default_factory=dict)  # of schedules, by key
     misfits: list[str] = field(default_factory=list)  # the bad settings of boards that sleep
     locks: dict[str, bytes | None] = field(default_factory=dict)  # of the jobs without a holder
-    holds: dict[str, list[int] | None] = field(default_factory=dict)  # also of `old_holders`
+    holds: dict[str, list[int] | None] = field(default_factory=dict)  # of the same jobs
     readings: list[Reading] | None = None
     own_records: int = 0  # see `measure_records`
 
@@ -58,27 +57,12 @@ class Survey:
     def busy_holders(self) -> dict[str, int]:
         return {name: holder_of(v) for name, v in self.locks.items() if holder_of(v) in self.busy}
 
-    @property
-    def old_holders(self) -> dict[str, int]:
-        """By job, the board that runs it with a version that would ignore its pause."""
-        return {
-            name: board
-            for board, status in self.boards.items()
-            for name, report in status.jobs.items()
-            if status.lacks_holds and report.state == "running" and not report.takes_commands
-        }
-
     @cached_property
     def verdict(self) -> Verdict:
         awake, listed = self.expected, self.cluster.nodes
-        more = [
-            (f"job {name} on {title(self.boards, board)}", "ignores_pause")
-            for name, board in sorted(self.old_holders.items())
-            if schedules.held_s(self.holds.get(name))
-        ]
         clients, voters = self._judged_clients(), self.cluster.voters
         return judge(
-            self.nodes, clients, awake, self.records, self.misfits, self.busy, listed, more, voters
+            self.nodes, clients, awake, self.records, self.misfits, self.busy, listed, voters
         )
 
     def _judged_clients(self) -> Statuses:
@@ -164,7 +148,7 @@ def _read_store(asks: Exchange, found: Survey, lists_store: bool) -> Steps[None]
     found.misfits = yield from settings.misfits(asks, sleepers)
     found.records = records
     locks = {job.name: job.name.encode() for job in found.jobs if job.name and not job.holder}
-    holds = {name: hold_format.hold_key(name.encode()) for name in [*locks, *found.old_holders]}
+    holds = {name: hold_format.hold_key(name.encode()) for name in locks}
     stored = yield from operations.get_many(asks, [*locks.values(), *holds.values()])
     found.locks = {name: stored.get(key) for name, key in locks.items()}
     found.holds = {name: schedules.holds(stored.get(key)) for name, key in holds.items()}

@@ -11,7 +11,6 @@ from host_tools.client.overview import foreign_of, leader_of, members_of, rightf
 from host_tools.client.status import AnyStatuses, Members, Statuses, parsed
 from host_tools.config.cluster import Cluster
 from host_tools.device.log_parser import UNPRINTABLE
-from host_tools.ops.problems import PHRASES
 from host_tools.raftlib import summaries as summary_rules
 from host_tools.raftlib import verdict as rules
 
@@ -34,14 +33,13 @@ def judge(
     misfits: Collection[str] = (),
     busy: AnyStatuses | None = None,
     listed: Collection[int] = (),
-    more: Collection[tuple[str, str]] = (),
     voters: Collection[int] = (),
 ) -> Verdict:
     """nodes, clients: the statuses that have arrived. expected: see `client_boards.expected`.
 
     records: of the schedules, by key; None if no leader has served that read. misfits: those
     of sleeping boards. busy: a client's `short_statuses`. listed: the nodes of cluster.toml.
-    more: the problems that only the host can find. voters: those of cluster.toml.
+    voters: those of cluster.toml.
     """
     whole, short = parsed(nodes), parsed(busy or {})
     leader, boards = leader_among(whole, short), whole | parsed(clients)
@@ -52,17 +50,14 @@ def judge(
         }
     summaries = {board: status.summary for board, status in boards.items()}
     summaries |= dict.fromkeys(foreign_of(nodes), summary_rules.Summary("foreign"))
-    summaries[0] = rules.summary({"leader": leader, "settings": [True, *misfits]})
+    of_sleepers = {"leader": leader, "app": "none", "settings": [True, *misfits]}
+    summaries[0] = summary_rules.summary(of_sleepers)
     for node, status in short.items():
         fault = "damaged" if status.recovery_index else "busy"
         summaries.setdefault(node, summary_rules.Summary(fault, status.leader))
     last = max((status.last_index for status in rightful(whole).values()), default=0)
     members = asdict(members_among(whole, short, listed))
     found = rules.judge(members, leader, last, summaries, runs, expected, voters if nodes else ())
-    if more:
-        before, problems = _sentence(found["problems"]), [*found["problems"], *more]
-        text = _sentence(problems) + found["text"].removeprefix(before)
-        found.update(healthy=False, problems=problems, text=text)
     found["text"] = UNPRINTABLE.sub("\ufffd", found["text"])
     return Verdict(**found)
 
@@ -77,11 +72,6 @@ def outage(voters: Collection[int], able: Collection[int], leader: int) -> str:
     summaries = dict.fromkeys(able, summary_rules.Summary("", leader))
     found = rules.judge(asdict(Members(voters=sorted(voters))), leader, 0, summaries, {})
     return str(dict(found["problems"]).get("cluster", ""))
-
-
-def _sentence(problems: list[tuple[str, str]]) -> str:
-    listed = "; ".join(f"{subject} {PHRASES[type_]}" for subject, type_ in problems)
-    return f"Not healthy: {listed}." if problems else "Healthy."
 
 
 def leader_among(nodes: Statuses, busy: Statuses) -> int:

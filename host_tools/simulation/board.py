@@ -34,7 +34,7 @@ from host_tools.virtual.hardware.specs import Spec
 
 BOOT_MS = 300
 TEAR_MS = 1000  # that a power cut waits for a write to tear
-CONFIG_FILES = "raft-node.json", "config.json"  # the latter for the first releases
+CONFIG_FILE = "raft-node.json"
 VERSIONS = "versions/a/", "versions/b/"  # as in firmware/board/versions.py
 NOW, NEW = "versions/now", 1
 
@@ -154,8 +154,7 @@ class Board:
             self._time_server.listen(*server)
         self._deployments += 1
         config = {**config, "deployed": str(self._deployments)}
-        is_early = not (firmware / "board" / "app").exists()
-        (root / CONFIG_FILES[is_early]).write_text(json.dumps(config), "utf-8")
+        (root / CONFIG_FILE).write_text(json.dumps(config), "utf-8")
         self.firmware[folder.rstrip("/")] = firmware
 
     def restart(self) -> None:

@@ -122,18 +122,14 @@ class Boot:
         self.loop.call_soon(lambda: hooks and hooks[-1]())
 
     def can_stop(self) -> bool:
-        """Whether its firmware runs, and knows how to end its jobs before a reset."""
-        return self.loop.is_running_code and hasattr(self._tasks, "on_stop")
+        """Whether its firmware runs, and so can end its jobs before a reset."""
+        return self.loop.is_running_code and self._tasks is not None
 
     def stop_and_reset(self) -> None:
         """As the firmware does at the end of an update."""
         reset = self.importer.module("machine").reset
-        package = type(self._tasks).__module__.rpartition(".")[0]  # it differs between releases
-        try:
-            reboot = self.importer.module(f"{package}.reboot")
-        except ImportError:  # before 0.6.0
-            reboot = self.importer.module(f"{package}.halt")
-        reboot.restart(self._tasks, reset)
+        package = type(self._tasks).__module__.rpartition(".")[0]
+        self.importer.module(f"{package}.reboot").restart(self._tasks, reset)
 
     # What the stand-ins call
 
@@ -305,8 +301,7 @@ class Boot:
 
     def _noting_node(self, serve: Callable[..., Any]) -> Callable[..., Any]:
         def noting(board: Any, node: object, *more: object) -> Any:
-            # The attribute was private until 0.5.0.
-            self.node, self._tasks = node, getattr(board, "tasks", None) or board._tasks
+            self.node, self._tasks = node, board.tasks
             if self.board.on_node:
                 self.board.on_node(self.board, node)
             return serve(board, node, *more)

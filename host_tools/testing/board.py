@@ -7,7 +7,7 @@ from functools import cache, cached_property
 from typing import Any
 
 from host_tools import simulation
-from host_tools.simulation.board import CONFIG_FILES
+from host_tools.simulation.board import CONFIG_FILE
 from host_tools.simulation.hardware import FOR_EVER_MS
 from host_tools.testing.journal import Journal
 from host_tools.virtual.hardware.circuit import Circuit
@@ -129,7 +129,7 @@ class Board:
     @cached_property
     def _firmware_pins(self) -> set[str]:
         """The status LED and the button for safe mode, as the circuit names them."""
-        config = json.loads(self._inner.files.locate("/" + CONFIG_FILES[0]).read_bytes())["board"]
+        config = json.loads(self._inner.files.locate("/" + CONFIG_FILE).read_bytes())["board"]
         return {str(config[key]) for key in ("led", "button") if key in config}
 
     def _set_router(self, is_on: bool) -> None:

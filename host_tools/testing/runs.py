@@ -221,7 +221,4 @@ class Runs:
 
 def _is_complete(run: Any, replaying: int) -> bool:
     """Whether a takeover has skipped only the end of a step that had begun."""
-    replay = getattr(run, "replay", None)
-    # The firmware of 0.7.0 and earlier has no such method, and cuts the run.
-    is_complete = getattr(replay, "is_complete", None)
-    return bool(run.state == replaying and is_complete and is_complete())
+    return bool(run.state == replaying and run.replay and run.replay.is_complete())

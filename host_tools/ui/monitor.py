@@ -251,8 +251,6 @@ def _note_vote(row: tables.Row, item: Item) -> None:
         row.facts["vote"] = item.facts.get("candidate")
     elif item.what in REPORTS and "term" in item.facts and not is_same_term:
         row.facts.pop("vote", None)
-    if item.what == "stat":
-        row.facts.setdefault("vote", "?")  # Versions up to 0.6.0 don't report it.
 
 
 class Tallies:

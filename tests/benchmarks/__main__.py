@@ -60,8 +60,8 @@ TARGETS = {
     "cpu.heartbeat_follower.loops": 350,
     "cpu.append64_leader.loops": 2500,
     "cpu.append64_follower.loops": 900,
-    "habits.write_ratio": 0.5,
-    "habits.read_ratio": 0.5,
+    "habits.write_ratio": 1.25,  # of the last release's time
+    "habits.read_ratio": 1.25,
     "failover.median_ms": 230,
     "failover.p99_ms": 400,
     "commit.cpython.round_trips": 6,

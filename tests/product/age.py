@@ -12,6 +12,7 @@ from raft.values.blobs import SEQUENCE_MASK
 LAST_INDEX = 2**30 - 2**20  # of a command, by manual/limits.md
 KEPT = b"old"  # a long value that no client writes, and that each snapshot has to move
 CHURNED = b"big/churn"
+UNUSED_EPOCH_BIT = 0x40  # Stored epochs may have it.
 
 
 def make_old(run):
@@ -50,7 +51,7 @@ def _snapshot(run, index, time):
     store.mirror(KEPT, random.randbytes(50).hex().encode())
     store.mirror(b"pump", b"%d" % random.choice((8, 2**16 - 2, 10**8 - 2)))
     store.apply(requests.unlock(b"pump", b"nobody")[1:], time)  # which marks it as a lock
-    flags = 0x80 | random.choice((0, 0, sessions.IS_LEGACY))
+    flags = 0x80 | random.choice((0, 0, UNUSED_EPOCH_BIT))
     store.restore(kv.TABLE + bytes([random.randrange(256), 0, 1, 2, flags]))  # its epoch
     members = checked(run.simulation.config(plan.founders[0]))[4]
     chunks = [struct.pack("<I", 1) + members.data, *state.snapshot()]

@@ -7,8 +7,8 @@ from tests.product.replicas import runner_of
 
 # Amounts of free heap, which isn't simulated: tests/boards/on_boards/ measures those.
 OF_THE_HEAP = (
-    "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "OPENING_BYTES", "REVIEW_BYTES",
-    "STATUS_BYTES", "MIN_STATUS_BYTES", "RADIO_STATUS_BYTES", "KEEP_STATUS_BYTES", "UPDATE_BYTES",
+    "SHORT_BYTES", "SNAPSHOT_BYTES", "CLIENT_CODE_BYTES", "REVIEW_BYTES",
+    "STATUS_BYTES", "MIN_STATUS_BYTES", "RADIO_STATUS_BYTES", "KEEP_STATUS_BYTES",
     "HEAL_BYTES", "SPARE_BYTES", "CHANNEL_BYTES", "MIN_CHANNELS", "RADIO_BYTES",
     "RESUME_STATUS_BYTES", "BESIDE_STATUS_BYTES",
 )  # fmt: skip
@@ -33,14 +33,10 @@ def _deletions(node):
 
 
 def _reads(node):
-    if hasattr(node.service, "held"):  # Up to 0.5.0, requests were tuples.
-        return [read[-1] for read in node.service._reads + node.service.reads_wait]
     return [read.payload for read in node.service._reads + node.service.confirmed_reads]
 
 
 def _held(node):
-    if hasattr(node.service, "held"):
-        return [command or b"" for _, command in node.service.held]
     return [request.payload for request in node.service.pending]
 
 
@@ -68,7 +64,7 @@ AFTER_A_STEP = {
         len([i for i in node.service.writes if i != node.core.members_index]),
         len(_reads(node)),
         len(_held(node)),
-        len(getattr(node.service, "unfinished", ())),  # Versions up to 0.7.0 lack it.
+        len(node.service.unfinished),
     ),
     "MAX_WAITING_BYTES": lambda node: max(sum(map(len, _reads(node))), sum(map(len, _held(node)))),
     "MAX_WATCHERS": lambda node: len(node.service.watching._polls) if node.service.watching else 0,
@@ -91,7 +87,7 @@ def watch(board, node, fail, count):
     is_small = limits["SMALL_HEAP"]
 
     def check(name, used):
-        bound = limits.get(name, messages.MAX_NUMBER)  # an earlier firmware lacks some
+        bound = limits.get(name, messages.MAX_NUMBER)  # The release may lack a new one.
         if used > bound:
             fail(f"node {node.id} has {used}, and {name} is {bound}")
         elif used == bound and name.startswith("MAX_"):
@@ -103,7 +99,7 @@ def watch(board, node, fail, count):
     def after_step(_):
         for name, measure in AFTER_A_STEP.items():
             check(name, measure(node))
-        non_voters = getattr(core.leading, "non_voters", None)  # Versions up to 0.7.0 lack it.
+        non_voters = core.leading and core.leading.non_voters
         if non_voters and non_voters.paced:
             count("non-voters paced by their replies")
 

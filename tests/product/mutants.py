@@ -141,7 +141,7 @@ MUTANTS = {
     "no-last-index": Mutant("the last index", (("raft.limits", "0x3FF00000", "1 << 31"),)),
     "no-bit-is-repaired": Mutant(
         "hasn't recovered from damage",
-        (("raft.storage.mending", "if may_repair and", "if False and"),),
+        (("raft.storage.mending", "device) if is_broken(store)", "device) if False"),),
         needs="damage",
     ),
     "damage-is-blamed-on-the-app": Mutant(

@@ -103,15 +103,13 @@ class Replicas:
     def watch_reads(self, node):
         """A linearizable read sees all that any node had applied when it was asked for."""
         read, answer, asked = node.core.read, node.service._answer, {}
-        has_tuples = hasattr(node.service, "held")  # for requests, up to 0.5.0
 
         def noting_read(token):
-            number = token[0][1] if has_tuples else token.number
-            asked.setdefault(number, (self.logs[-1], self.logs[-1].last, token))
+            asked.setdefault(token.number, (self.logs[-1], self.logs[-1].last, token))
             read(token)
 
         def checked_answer(client, *more):
-            log, last, _ = asked.pop(client[1] if has_tuples else client.number, (None, 0, None))
+            log, last, _ = asked.pop(client.number, (None, 0, None))
             if log is self.logs[-1] and node.applied < last:
                 self._fail(f"node {node.id} answers a read at index {node.applied}, after {last}")
             answer(client, *more)
@@ -124,7 +122,7 @@ class Replicas:
         hold, settle, reply = service.hold, service.settle, service.reply
 
         def noting_hold(client, reason, *command):
-            if reason in (IN_DOUBT, None):  # Up to 0.5.0 it was None.
+            if reason == IN_DOUBT:
                 in_doubt.append(client)
             hold(client, reason, *command)
 
@@ -135,7 +133,7 @@ class Replicas:
 
         def checked_settle():
             settle()
-            if in_doubt and not (service.held if hasattr(service, "held") else service.pending):
+            if in_doubt and not service.pending:
                 self._fail(f"node {node.id} doesn't tell a client that its command is in doubt")
 
         service.hold, service.settle, service.reply = noting_hold, checked_settle, noting_reply
@@ -167,9 +165,7 @@ class Replicas:
         changes = [(key_of(r), value_of(node, r)) for r in records if id(r) not in old]
         changes += [(key_of(r), None) for r in before if key_of(r) not in keys]
         log.changes += [(index, key, value) for key, value in changes if key]
-        self._limits.append(
-            store.used + store.free() if hasattr(store, "free") else store.max_bytes
-        )
+        self._limits.append(store.used + store.free())
         limit = max(self._limits)
         if store.used > max(limit + kv.SLACK_BYTES, used_before + GROWTH_BYTES):
             self._fail(f"the store grows to {store.used} bytes, with a capacity of {limit}")
@@ -180,7 +176,7 @@ def state_of(node):
     return {
         "keys and values": frozenset(values_of(node).items()),
         "announcements": store.get(b"\0"),
-        "locks": frozenset((key_of(r), until) for r, until in getattr(store, "locks", {}).items()),
+        "locks": frozenset((key_of(r), until) for r, until in store.locks.items()),
         "deadlines": frozenset(store.expiry.deadlines.items() if store.expiry else ()),
         "bytes in use": store.used,
         "sessions": frozenset(sessions._sessions.values()),
@@ -208,7 +204,7 @@ def model_of(node):
 
 def tallies_of(node):
     machine = node.sessions.machine._named.get(b"tally")
-    machine = getattr(machine, "machine", machine)  # A release has no guard around it.
+    machine = getattr(machine, "machine", machine)  # It may have a guard around it.
     return dict(machine.counts) if machine else {}
 
 
@@ -217,10 +213,7 @@ def values_of(node):
 
 
 def records_of(node):
-    store = node.own_kv
-    if hasattr(store, "_records"):  # of a release
-        return list(store._records.values())
-    return [record for bucket in store._buckets for record in bucket]
+    return [record for bucket in node.own_kv._buckets for record in bucket]
 
 
 def value_of(node, record):
@@ -233,5 +226,5 @@ def key_of(record):
 
 
 def runner_of(node):
-    """The task runner of an app's node of any release; None until the node has started."""
-    return node and (node.runner if hasattr(node, "runner") else node.supervisor)
+    """The task runner of an app's node; None until the node has started."""
+    return node and node.runner

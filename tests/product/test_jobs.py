@@ -229,11 +229,19 @@ def test_a_renamed_lock_is_held_under_both_names_until_the_next_deployment(tmp_p
 @pytest.mark.parametrize("holder", [1, 11])
 def test_renewals_do_not_wait_behind_writes_that_get_nowhere(tmp_path, holder):
     program = f"""
+    from raft.refusals import Busy
+
+    def check(payload):  # A node's client repeats what its service calls busy.
+        if len(payload) > 700:
+            raise Busy("not now")
+
     async def water(number):
         relay.on()
+        if node.id == 1:
+            node.service.check = check
         while True:
             try:
-                await node.client().put(b"log", bytes(700), ttl_s=10)
+                await node.client().put(b"log", bytes(700))
             except Exception:
                 print("not written")
 
@@ -242,7 +250,6 @@ def test_renewals_do_not_wait_behind_writes_that_get_nowhere(tmp_path, holder):
     """
     with running(tmp_path, program, has_client=True) as pump:
         boards = pump.simulation.boards
-        boards[3].cut_power()  # it has never run, so keys that expire are refused
         pump.simulation.network.max_bytes = {(boards[11].host, b.host): 600 for b in pump.boards}
 
         until(pump, lambda: len(said(pump, "not written")) == 4)

@@ -11,7 +11,8 @@ def assert_whole(client, release, seen):
     """It changes the store, so call it once."""
     for prefix, session in zip(PREFIXES, seen["sessions"], strict=True):
         assert_values(client, release, prefix, seen)
-        assert_session(client, prefix, *session)
+        if has(release, "state 3", "state 4"):  # A cluster's first epoch ends all sessions.
+            assert_session(client, prefix, *session)
         assert_locks(client, release, prefix)
 
 

@@ -110,7 +110,7 @@ def test_the_folder_of_the_library_opens_whole(release, tmp_path):
 
     assert_whole_after_a_restart(release, folder, "script.py")
 
-    assert is_whole_sectors() and not newest.exists()
+    assert is_whole_sectors()
 
 
 @opens("note 1")

@@ -20,10 +20,6 @@ KEPT = ".old"  # behind the name of a file that the board had, and the app's has
 HASH_DIGITS = 16
 PIECE_BYTES = 512
 
-OLD_CONFIG = "config.json"  # where versions before layout 2 have the node's (manual/storage.md)
-OLD_VERSION = "versions/old/"
-OLD_CONFIG_BYTES = 8192
-
 
 def admit(tasks, events, settings) -> None:
     """From now on the app is blamed for a bad end. Raises RuntimeError if it is left out.
@@ -44,13 +40,11 @@ def admit(tasks, events, settings) -> None:
         lives.note_running(b"")
 
 
-def prepare(folder: str, settings, events, is_trial) -> str:
+def prepare(folder: str, settings, events) -> str:
     """Return the name of the module that is the app.
 
     folder: of this version (board/versions.py). Raises OSError if the files can't be written.
     """
-    if is_trial:
-        _move_old_config()
     if _hash(folder + WANTED) != _hash(INSTALLED):
         _install(folder, events)
     _set_paths()
@@ -175,26 +169,3 @@ def _remove(path: str) -> None:
             os.rmdir(path)
     except OSError:
         pass  # it has other files
-
-
-def _move_old_config() -> None:
-    """After an update over the network, take the node's old configuration out of the app's way.
-
-    If the board may still go back to the version at the root, that version gets a folder with
-    nothing but its configuration: its code is then found at the root as before.
-    """
-    try:
-        if os.stat(OLD_CONFIG)[6] > OLD_CONFIG_BYTES:
-            return
-        with open(OLD_CONFIG, "rb") as file:
-            text = file.read()
-    except OSError:
-        return
-    if b'"deployed"' in text and b'"keys"' in text and b'"nodes"' in text:
-        from board import versions
-
-        folder, state, other, mark = versions.now()
-        if not other:
-            _copy(OLD_CONFIG, OLD_VERSION + OLD_CONFIG)
-            versions.note(folder, state, OLD_VERSION, mark)
-        os.remove(OLD_CONFIG)

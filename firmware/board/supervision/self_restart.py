@@ -1,7 +1,7 @@
 """A restart that a board decides on itself, and that counts as no crash. Loaded for that.
 
 The next start finds the cause in RTC memory, where the mark of the running task would be
-(safe_mode.Lives). Earlier versions of the firmware ignore it there.
+(safe_mode.Lives).
 """
 
 import machine

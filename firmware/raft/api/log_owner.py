@@ -7,11 +7,7 @@ from raft.interpreter import sync, sync_folder
 from raft.refusals import StoreError
 from raft.storage.damage import record_damage
 from raft.storage.files import COUNT, OWNER_FILE, FileDevice
-from raft.storage.folder import exists
 from raft.storage.store import Store
-
-# Versions 0.6.0 and 0.7.0 keep this file. After a rollback they would take an old one for current.
-NEWEST_FILE = "raft.newest"
 
 
 class Owner:
@@ -54,8 +50,6 @@ class Owner:
         lost = short if was_whole or not self._identity and len(short) < sectors else []
         if lost:
             record_damage(Store(files, self._fields["id"]))
-        if exists(newest := self._folder + "/" + NEWEST_FILE):
-            os.remove(newest)
         if lost or not was_whole:
             files.extend_files()
         self._sectors = sectors
@@ -68,9 +62,7 @@ class Owner:
 
     def save(self, identity: int) -> None:
         path = "%s/%s" % (self._folder, OWNER_FILE)
-        # Version 0.4.0 shortens files. An `identity` of 0 makes it rewrite this record without
-        # `sectors`, so its short files aren't taken for damage after a rollback.
-        fields = dict(self._fields, identity=0, ring=identity, sectors=self._sectors)
+        fields = dict(self._fields, ring=identity, sectors=self._sectors)
         with open(path + ".new", "wb") as file:
             file.write(json.dumps(fields).encode())
             sync(file)

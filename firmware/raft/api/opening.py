@@ -1,12 +1,9 @@
-"""What a leader does for clients alone: a program's client asks for it as one of them.
+"""Asks the leader whether it knows a command of an app's state machine (custom.py).
 
-It opens sessions, and says which commands it doesn't know. Either may be done twice. Loaded for as
-long as that takes (client.py).
+A leader drops a forwarded command that it doesn't know, and says so only at its client port.
 """
 
-import struct
-
-from raft.fsm.sessions import OPEN, command
+from raft.fsm.sessions import command
 from raft.interpreter import SMALL_HEAP, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import STOPPED, NotCommitted, has_ended, outage
 from raft.wire.client_codec import caller_of
@@ -19,34 +16,19 @@ MAX_RESEND_MS = 400
 NO_SESSION = (1 << 32) - 1  # no log gets so far
 
 
-async def open_session(client, began):
-    """Another session for a client.Client, whose own may be over. Raises NotCommitted."""
-    node = client.node
-    result = await _ask(node, OPEN, began, client.timeout_ms)
-    session = struct.unpack_from("<I", result, 1)[0]
-    while node.applied < session or not node.compaction.restored:  # it doesn't know it yet
-        _check_time(began, client.timeout_ms)
-        await sleep_ms(LISTEN_MS)
-    client.used = began
-    # A late copy of what is in doubt could have its effect behind commands of another session.
-    if not (client.in_doubt and node.sessions.is_alive(client.session)):
-        client.session = session
-        client.number = 0
-
-
 async def check(node, payload, wait: bool):
     """Raises NotCommitted if the leader doesn't know such a command, or there is none."""
     request = command(NO_SESSION, 1, payload)
     while True:
         try:
-            return await _ask(node, request, ticks_ms(), node.timeout_ms, True)
+            return await _ask(node, request, ticks_ms(), node.timeout_ms)
         except NotCommitted as e:
             if not (wait and e.is_outage):
                 raise
 
 
-async def _ask(node, request, began, timeout_ms, is_check=False):
-    """The leader's answer (bytes) to a WRITE. Raises NotCommitted."""
+async def _ask(node, request, began, timeout_ms):
+    """Send that WRITE to the leader until it accepts it. Raises NotCommitted."""
     caller = caller_of(node)
     # The codec's buffer is free whenever a task has its turn.
     endpoint = Endpoint(None, node.codec.buf)
@@ -55,10 +37,11 @@ async def _ask(node, request, began, timeout_ms, is_check=False):
         while True:
             if not SMALL_HEAP and has_ended(node):
                 raise NotCommitted(STOPPED)
-            _check_time(began, timeout_ms)
+            if ticks_diff(ticks_ms(), began) >= timeout_ms:
+                raise outage("no leader has answered in time: is a majority connected?")
             leader = node.core.leader
-            if is_check and _is_known_to_agree(node, leader):
-                return b""
+            if _is_known_to_agree(node, leader):
+                return
             address = node.clients.get(leader)
             if address and ticks_diff(ticks_ms(), sent_at) >= wait_ms:
                 n = caller.request(leader, WRITE, 1, request)
@@ -74,7 +57,7 @@ async def _ask(node, request, began, timeout_ms, is_check=False):
                     continue
                 status, result = reply[2], reply[4]
                 if status in (OK, STATE_FULL):
-                    return result
+                    return
                 if status == BAD:
                     raise NotCommitted("the leader runs another version or app")
                 if status == STALE and result:
@@ -89,8 +72,3 @@ def _is_known_to_agree(node, leader: int) -> bool:
     if getattr(link, "indirect", None) is None:
         return False
     return leader == node.id or link.hellos.get(leader) == link.own_hello
-
-
-def _check_time(began, timeout_ms):
-    if ticks_diff(ticks_ms(), began) >= timeout_ms:
-        raise outage("no leader has answered in time: is a majority connected?")

@@ -1,18 +1,7 @@
 """Opens a session for an app's client (client.py). A session lasts long, so this is rare."""
 
-import gc
-
 from raft.fsm.sessions import RETRIES_S, command, entry
-from raft.interpreter import (
-    MAY_USE_ESPNOW,
-    SMALL_HEAP,
-    draw,
-    free_heap,
-    sleep_ms,
-    ticks_diff,
-    ticks_ms,
-)
-from raft.limits import OPENING_BYTES
+from raft.interpreter import SMALL_HEAP, draw, sleep_ms, ticks_diff, ticks_ms
 from raft.requests import STOPPED, NotCommitted, has_ended, outage
 from raft.wire.messages import MAX_NUMBER
 
@@ -22,20 +11,25 @@ if TYPE_CHECKING:
     from raft.client import Client
     from raft.node import Node
 
+ATTEMPT_MS = 1500
 POLL_MS = 5
 RESEND_MS = 50  # until the first repetition; the pause doubles each time
 MAX_RESEND_MS = 400
 
 
-async def renew(client: "Client", began: "Ticks", limit_ms: int) -> None:
+async def renew(client: "Client", began: "Ticks") -> None:
     """Try once to give the client a new session. Raises NotCommitted if its time is over.
 
-    began: the ticks at the start of its call. limit_ms: how long to wait for the log.
+    began: the ticks at the start of its call.
     """
-    left_ms = client.timeout_ms - ticks_diff(ticks_ms(), began)
-    opened = await _submit(client.node, min(limit_ms, left_ms))
+    passed_ms = ticks_diff(ticks_ms(), began)
+    if passed_ms >= client.timeout_ms:
+        raise outage("no leader has opened a session in time")
+    # An attempt whose entry arrives in a snapshot never ends, so each has a limit. That grows with
+    # the time that has passed, or a slow link would never get its session.
+    opened = await _submit(client.node, min(ATTEMPT_MS + passed_ms, client.timeout_ms - passed_ms))
     if not opened:
-        return await _request(client, began)
+        return
     client.used = began  # type: ignore[assignment, unused-ignore]
     # A late copy of a command in doubt could take effect after those of another session.
     if not (client.in_doubt and client.node.sessions.is_alive(client.session)):
@@ -63,19 +57,3 @@ async def _submit(node: "Node", limit_ms: int) -> int:
     finally:
         opened = sessions.wanted.pop(wanted)
     return opened
-
-
-async def _request(client: "Client", began: "Ticks") -> None:
-    """Request it at the leader's client port, as leaders of earlier versions expect."""
-    node = client.node
-    if ticks_diff(ticks_ms(), began) >= client.timeout_ms:
-        raise outage("no leader has opened a session in time")
-    if MAY_USE_ESPNOW and node.core.leader in getattr(node.endpoint, "indirect", ()):
-        return  # that port is out of reach, so the caller submits the request again
-    gc.collect()
-    # Among nodes of this version the next attempt will do, so the code may only load with ease.
-    if SMALL_HEAP and free_heap() < OPENING_BYTES * (1 if node.capacities.is_mixed else 2):
-        return await sleep_ms(MAX_RESEND_MS)
-    from raft.api.opening import open_session
-
-    await open_session(client, began)

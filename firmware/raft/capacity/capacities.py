@@ -26,7 +26,6 @@ class Capacities:
     def __init__(self, node: "Wiring", has_table: bool) -> None:
         self._node = node
         self.epoch = b"" if has_table else NO_EPOCH  # four bytes, once it is known (publisher.py)
-        self.is_mixed = False  # whether a later leader may be of a version without epochs
         self.smallest: int = node.id  # the member whose capacity is the store's limit
         self.published_term = 0  # A leader logs the table unless this is its term.
         self.recovered_term = 0  # the term in which `raftctl recover` has made this node lead
@@ -52,7 +51,7 @@ class Capacities:
         self._review(CHANGED)
 
     def on_peer_started(self, peer: int, version: int) -> None:
-        """The peer may have gaps in its table, and may have been downgraded."""
+        """The peer may have another version now."""
         kv = self._node.own_kv
         self.published_term = 0
         if version < kv.version:

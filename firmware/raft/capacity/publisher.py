@@ -1,24 +1,20 @@
 """A leader logs the cluster's table (table.py), so that all members have the same one.
 
-Nodes of earlier versions skip entries that change the table, and their snapshots keep the gaps. So
-each leader logs its own table as the data of a no-op, early in its term and whenever a peer has
-restarted, and that replaces every node's. A member that then misses its record announces it again.
+Each leader logs its own table as the data of a no-op, early in its term and whenever a peer has
+restarted, because only the leader adds the members' versions. That replaces every node's table. A
+member that then misses its record announces it again.
 
 The first such table also gives the cluster its *epoch*: four bytes, of which 30 bits are random. It
 tells the cluster from one that is founded later, or recovered, and uses the same log indexes. The
-highest bit is always set, so that no translated session id is a log index. The next is IS_LEGACY:
-the cluster may have had leaders of earlier versions, whose untranslated ids stay valid.
+highest bit is always set, so that no translated session id is a log index. The next is 0 in a new
+epoch, but may be set in a stored one.
 """
 
 from raft.capacity.table import (
     EPOCH_ID,
-    KNOWS_EPOCH,
     RECORD_BYTES,
-    SMALL,
-    UNKNOWN_ROOM,
+    UNLOGGED_VERSION,
     VERSION_ID,
-    announced,
-    announcement,
     epoch_in,
     logged_version,
     record_in,
@@ -27,10 +23,8 @@ from raft.capacity.table import (
     with_record,
 )
 from raft.consensus.rpc import COMMAND, NOOP
-from raft.fsm.sessions import IS_LEGACY
 from raft.kv import TABLE
 from raft.refusals import Refused
-from raft.version import WITH_EPOCH
 from raft.wire.seal import ON_TRIAL
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -41,12 +35,9 @@ if TYPE_CHECKING:
 def publish(node: "Wiring") -> bool:
     """Whether the table was logged. The node leads, and has applied all earlier terms."""
     leading, table = node.core.leading, _latest(node)
-    earlier = [id for id in node.core.members.ids if shown_version(node, id) < WITH_EPOCH]
+    if not epoch_in(table):
+        table = _with_epoch(node, table)
     try:
-        for member in earlier:
-            table = _correct(node, table, member)
-        if not epoch_in(table):
-            table = _with_epoch(node, table, bool(earlier) or leading.own_term_from > 1)
         leading.propose(NOOP, TABLE + _with_versions(node, table))
     except Refused:
         return False
@@ -59,7 +50,7 @@ def on_recovered(node: "Wiring") -> None:
     node.capacities.recovered_term = node.core.term
     if node.sessions.machine.default is node.own_kv:
         node.capacities.epoch = b""
-        node.core.leading.append(NOOP, TABLE + _with_epoch(node, table_of(node.own_kv), False))
+        node.core.leading.append(NOOP, TABLE + _with_epoch(node, table_of(node.own_kv)))
 
 
 def _latest(node: "Wiring") -> bytes:
@@ -74,17 +65,6 @@ def _latest(node: "Wiring") -> bytes:
     return table
 
 
-def _correct(node: "Wiring", table: bytes, member: int) -> bytes:
-    """Announce for a member of an earlier version whose record is missing, or is from before a
-    downgrade. If it can announce, it sees that this record isn't its own, and replaces it."""
-    flags, room = announced(table).get(member, (KNOWS_EPOCH, UNKNOWN_ROOM))
-    if not flags & KNOWS_EPOCH:
-        return table
-    data = announcement(node.draw(0, 65535), flags & SMALL, member, room)
-    node.core.leading.propose(COMMAND, data)
-    return with_record(table, record_in(data))
-
-
 def _with_versions(node: "Wiring", table: bytes) -> bytes:
     """A member that wasn't met keeps its version, and one on trial doesn't raise it."""
     records = b""
@@ -93,7 +73,7 @@ def _with_versions(node: "Wiring", table: bytes) -> bytes:
         met = node.seal if member == node.id else node.seal.sessions.get(member)
         if not met or met.incarnation[-1] & ON_TRIAL:
             version = min(version, logged_version(table, member))
-        if version > WITH_EPOCH:
+        if version > UNLOGGED_VERSION:
             records += bytes((version, VERSION_ID, member, 0, 0))
     for at in range(0, len(table), RECORD_BYTES):
         if table[at + 1] != VERSION_ID:
@@ -101,7 +81,7 @@ def _with_versions(node: "Wiring", table: bytes) -> bytes:
     return records
 
 
-def _with_epoch(node: "Wiring", table: bytes, is_legacy: bool) -> bytes:
+def _with_epoch(node: "Wiring", table: bytes) -> bytes:
     draw = node.draw
-    last = 0x80 | IS_LEGACY * is_legacy | draw(0, 63)
+    last = 0x80 | draw(0, 63)
     return with_record(table, bytes((draw(0, 255), EPOCH_ID, draw(0, 255), draw(0, 255), last)))

@@ -4,8 +4,7 @@ The limit only decides what a leader proposes. What is committed is applied what
 The functions are short, because a heap that is nearly full may have no block for a long one.
 
 The leader checks a command whether it comes from a client, from an app or from a follower's old
-log. A limit holds only if its member and the leader both know announcements. The space for long
-values counts once every member has announced it.
+log. The space for long values counts once every member has announced it.
 
 A node tolerates 3 KB over its capacity in RAM, and more while 10 KB of heap are free and the state
 fills at most a quarter of its flash log. Beyond that it is overfull (overfull.py).
@@ -15,8 +14,7 @@ from raft.capacity.causes import APPLIED, EMPTIED, TICK
 from raft.capacity.table import (
     FLASH_MASK,
     FLASH_SHIFT,
-    KNOWS_EPOCH,
-    KNOWS_EXPIRY,
+    KNOWS_STATE_3,
     OVERFULL,
     SMALL,
     UNKNOWN_ROOM,
@@ -31,12 +29,11 @@ from raft.capacity.table import (
     table_of,
 )
 from raft.consensus.rpc import COMMAND
-from raft.fsm.sessions import IS_LEGACY
 from raft.interpreter import HAS_PSRAM, SMALL_HEAP, SPARED_BYTES, free_heap
 from raft.kv import SLACK_BYTES
 from raft.loader import keep
 from raft.storage.sector import SECTOR_BYTES
-from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH, WITH_EXPIRY
+from raft.version import STATE_VERSION
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
@@ -116,7 +113,6 @@ def _set_epoch(node: "Wiring") -> None:
     if node.changes and capacities.epoch and epoch and epoch != capacities.epoch:
         node.changes.reset(node.applied)  # A watch may have seen changes that `recover` has lost.
     capacities.epoch = epoch
-    capacities.is_mixed = node.own_kv.version < WITH_EPOCH and bool(epoch and epoch[3] & IS_LEGACY)
 
 
 def _set_limit(node: "Wiring", rooms: dict) -> None:
@@ -125,29 +121,14 @@ def _set_limit(node: "Wiring", rooms: dict) -> None:
     kv.version = STATE_VERSION
     total = kv.max_bytes + node.own_flash_bytes
     for member in node.core.members.ids:
-        flags, room = _known_of(node, rooms, member)
+        flags, room = rooms.get(member) or (_own(node) if member == node.id else (0, UNKNOWN_ROOM))
         total = min(total, room + flash_in(flags) if room < UNKNOWN_ROOM else 0)
-        version = _version_of(node, member, flags)
+        version = min(logged_version(table_of(kv), member), shown_version(node, member))
         if version < kv.version:
             kv.version, kv.outdated = version, member
         if room < kv.max_bytes:
             kv.max_bytes, node.capacities.smallest = room, member
     kv.flash_bytes = max(0, total - kv.max_bytes)
-
-
-def _version_of(node: "Wiring", member: int, flags: int) -> int:
-    if not flags & KNOWS_EPOCH:
-        return WITH_EXPIRY if flags & KNOWS_EXPIRY else FIRST_STATE
-    return min(logged_version(table_of(node.own_kv), member), shown_version(node, member))
-
-
-def _known_of(node: "Wiring", rooms: dict, member: int) -> tuple:
-    """(flags, room in bytes)"""
-    # Also the own record counts: on trial it says less than this version can do.
-    flags, room = rooms.get(member) or (_own(node) if member == node.id else (0, UNKNOWN_ROOM))
-    if flags & KNOWS_EPOCH and shown_version(node, member) < WITH_EPOCH:
-        flags = 0  # it was downgraded
-    return flags, room
 
 
 def _own(node: "Wiring") -> tuple:
@@ -156,12 +137,12 @@ def _own(node: "Wiring") -> tuple:
     A version on trial may be rolled back, so it promises no more than the one before has.
     """
     room = node.own_max_bytes >> 10 << 10
-    own = KNOWS_EXPIRY | KNOWS_EPOCH | SMALL * SMALL_HEAP
+    own = KNOWS_STATE_3 | SMALL * SMALL_HEAP
     flash = node.own_flash_bytes >> FLASH_SHIFT
     if "trial" not in node.about:
         return own | flash, room
     flags, before = announced(table_of(node.own_kv)).get(node.id, (0, room))
-    return own & (flags | SMALL) | min(flash, flags & FLASH_MASK), min(room, before)
+    return own | min(flash, flags & FLASH_MASK), min(room, before)
 
 
 def _announce_own(node: "Wiring", rooms: dict, is_tick: bool) -> int:

@@ -1,28 +1,28 @@
 """The cluster's table. The capacity of the cluster is the smallest one in it.
 
 Each member announces its room in the log, as a command without a session and without a payload.
-The first versions replicate that, and skip it. Behind the stamp (sessions.py), little endian:
+Behind the stamp (sessions.py), little endian:
 
     offset  size  what
     0       2     nonce: a leader drops a command that is among its newest entries already
-    2       1     flags: SMALL, OVERFULL, KNOWS_EXPIRY, KNOWS_EPOCH; in the upper four bits, its
-                  room in flash for long values, in units of 8 KB (kv.py)
+    2       1     flags: SMALL, OVERFULL, KNOWS_STATE_3; in the upper four bits, its room in flash
+                  for long values, in units of 8 KB (kv.py)
     3       1     255: no session has such a number
     4       1     the member's id
     5       3     its room in RAM for keys and values, in KB
 
 Flags, id and room are a record of the cluster's *table*, which has the latest one of each member,
 and the cluster's epoch under the id 0. It is kept in the key-value store under the empty key, which
-no client can name: so it is in snapshots too, even in those of earlier versions. A member that
-doesn't find its own record there announces it again, and leaders repair the rest (publisher.py).
+no client can name: so it is in snapshots too. A member that doesn't find its own record there
+announces it again, and leaders repair the rest (publisher.py).
 
 Leaders add a record for each member's version of the state: the version, 255, the member's id, and
-two zeros. Earlier versions keep those as the records of a node that is no member.
+two zeros.
 """
 
 from raft.fsm.sessions import ANNOUNCEMENT_BYTES
 from raft.kv import SLACK_BYTES, TABLE
-from raft.version import STATE_VERSION, WITH_EPOCH
+from raft.version import STATE_VERSION
 from raft.wire.seal import version_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -32,15 +32,15 @@ if TYPE_CHECKING:
 
 SMALL = 1  # it has a small heap, and the lower bounds that go with that
 OVERFULL = 2  # it has dropped its copy of the state (overfull.py)
-KNOWS_EXPIRY = 4  # it can apply keys that expire (fsm/expiry.py)
-KNOWS_EPOCH = 8  # it translates session ids (service.py)
+KNOWS_STATE_3 = 12  # Always set: without it, a leader of 0.8.0 refuses keys that expire.
 FLASH_SHIFT = 9  # from the upper bits of the flags to bytes
 FLASH_MASK = 0xF0
-UNKNOWN_ROOM = 1 << 29  # bytes; announced for a member that can't do that itself
+UNKNOWN_ROOM = 1 << 29  # bytes; of a member that has announced none
 
 RECORD_BYTES = 5  # of the table: flags, id, room
 MAX_RECORDS = 64  # twice the members that there may be; the oldest are those of former ones
 EPOCH_ID, VERSION_ID = 0, 255
+UNLOGGED_VERSION = 3  # of a member whose version isn't in the table
 
 
 def table_of(kv: "KeyValue") -> bytes:
@@ -97,11 +97,10 @@ def epoch_in(table: bytes) -> bytes:
 
 
 def logged_version(table: bytes, member: int) -> int:
-    """Of a member that knows epochs."""
     for at in range(0, len(table), RECORD_BYTES):
         if table[at + 1] == VERSION_ID and table[at + 2] == member:
             return table[at]
-    return WITH_EPOCH
+    return UNLOGGED_VERSION
 
 
 def shown_version(node: "Wiring", member: int) -> int:

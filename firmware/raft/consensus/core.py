@@ -6,17 +6,7 @@ The node's own driver uses `Raft` directly, so a board spends no heap on this fi
 
 from raft.consensus import guards
 from raft.consensus.raft import Raft
-from raft.consensus.state import (  # noqa: F401
-    CANDIDATE,
-    ELECTION_MS,
-    FOLLOWER,
-    HEARTBEAT_MS,
-    LEADER,
-    NOBODY,
-    PRE_CANDIDATE,
-    ROLES,
-    Ready,
-)  # fmt: skip
+from raft.consensus.state import NOBODY, Ready
 from raft.refusals import Busy, HandingOver, NotLeader, Refused, TooLong  # noqa: F401
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks

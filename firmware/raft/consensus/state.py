@@ -2,7 +2,6 @@
 
 from raft.consensus.rpc import ENTRY_HEADER_BYTES
 from raft.interpreter import SMALL_HEAP
-from raft.limits import UNCOMMITTED_BYTES  # noqa: F401 - It is a released name of this module.
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:

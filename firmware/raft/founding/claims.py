@@ -51,7 +51,7 @@ def record_of(claim: Claim, stage: int) -> bytes:
 
 
 def claim_in(record: bytes) -> Claim:
-    """An empty record is that of an earlier version."""
+    """A log that was begun before 0.5.0 has an empty record."""
     return Claim(bytes(_RECORD_AT) + record if record else bytes(_ABSENT_AT))
 
 
@@ -95,8 +95,8 @@ def is_familiar(node: "Wiring", peer: int, claim: bytes) -> bool:
 def has_joined(node: "Wiring", own: Claim, peer: int) -> bool:
     """Whether that member is known to have taken part in this founding.
 
-    Its log may still lack the id: an earlier version drops that, and `recover` changes it. A voter
-    that is no founder has got its vote by catching up.
+    Its log may still lack the id: a version before 0.5.0 has dropped that, or `recover` has changed
+    it. A voter that is no founder has got its vote by catching up.
     """
     members = node.core.members
     is_known = peer in members.voters or peer in members.others and peer in own.joined

@@ -23,12 +23,8 @@ FOREIGN_CHECKS = 6  # A refused peer asks again about once per check, and some h
 
 
 def admit_claim(node: "Wiring", peer: int, claim: bytes) -> bool:
-    return compare(node, peer, Claim(claim))
-
-
-def compare(node: "Wiring", peer: int, theirs: Claim) -> bool:
     """Act on the peer's claim. Returns whether the two may exchange Raft messages now."""
-    own = own_claim(node)
+    own, theirs = own_claim(node), Claim(claim)
     if own.id != theirs.id:
         from raft.founding.adoption import consider
 

@@ -20,6 +20,6 @@ To add an operation that all members must apply, follow expiry.py, the machine o
 6. Update the other readers of the log: `host_tools/ops/salvage/state.py` and
    `virtual/trace_records.py`. Add the new version to the formats in manual/storage.md.
 7. Test it in `tests/firmware/fsm/`, and add it to `tests/product/calls.py` and
-   `tests/product/model.py`. `tests/product/test_old_age.py` shows how to test the gate against an
-   earlier release.
+   `tests/product/model.py`. `tests/product/test_old_age.py` shows how to test the gate against the
+   last release.
 """

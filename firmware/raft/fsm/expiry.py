@@ -1,7 +1,7 @@
 """Keys that expire: a built-in state machine that keeps deadlines for keys of the store.
 
 It is loaded by its first command (machines.py), so a cluster without such keys has neither its code
-in the heap nor its chunks in snapshots. A version without it stops at those, instead of diverging.
+in the heap nor its chunks in snapshots.
 
 A command is a u32 number of seconds, little endian, and then a command of kv.py:
 
@@ -19,9 +19,7 @@ import struct
 
 from raft.interpreter import SMALL_HEAP
 from raft.kv import KEY_RAM_BYTES, MAX_EXPIRY_S, KeyValue
-from raft.refusals import Refused
 from raft.values.records import BROKEN, DELETE, MAX_ANSWER, PUT
-from raft.version import WITH_EXPIRY
 
 if not SMALL_HEAP:
     from raft.values.sorted_keys import SortedKeys
@@ -66,13 +64,7 @@ class Expiry:
         return command[0] == PUT and 1 <= struct.unpack_from("<I", payload)[0] <= MAX_EXPIRY_S
 
     def room_for(self, payload) -> bool:
-        """Raises Refused if a member may be unable to apply the first key that expires."""
         kv = self._kv
-        if kv.version < WITH_EXPIRY and not self.deadlines:
-            raise Refused(
-                "node %d has not announced that it knows keys that expire: upgrade it, start it, "
-                "or remove it" % kv.outdated
-            )
         if _head(payload) in self.deadlines:
             return kv.room_for(payload[SECONDS_BYTES:])
         needed = KEY_RAM_BYTES + len(payload) + _cost(_head(payload), not self.deadlines)

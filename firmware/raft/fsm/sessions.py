@@ -68,7 +68,6 @@ NO_EFFECT = b"\xff"
 # A new leader goes on from the last time in the log. So while a key or a lock has a deadline, a
 # leader logs the time at least this often.
 CHECKPOINT_S = 60
-IS_LEGACY = 0x40  # in an epoch's last byte: untranslated ids stay valid (capacity/publisher.py)
 
 
 def entry(stamp, command, session_s=SESSION_S, credential=0):

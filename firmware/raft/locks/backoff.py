@@ -2,7 +2,7 @@
 
 Such a board takes the lock only after it has been free for a pause. So a healthy board always comes
 first, and when the job fails on all boards, nobody runs it for the shortest of their pauses. That
-needs no replicated state, and so works in a full store and beside boards of earlier versions.
+needs no replicated state, and so works in a full store.
 
 Each other board restarts the pause only once, unless it keeps the lock for long. Otherwise one
 that gives way every minute would hold back for ever all that have a longer pause. Even then the

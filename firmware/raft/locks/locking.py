@@ -83,7 +83,7 @@ class Taking:
         self.node = node
         self.key = key
         self.ttl_s = ttl_s
-        # The leading zero tells this version from those before 0.4.0 (schedules/ledger.py).
+        # Without the leading zero, boards and tools of 0.8.0 refuse commands for the job.
         self.owner = b"%d-%010d" % (node.id, draw(1, (1 << 30) - 1) % 1000000000)
         self.state = WAITING
         self.observer = observer

@@ -11,7 +11,7 @@ from raft.fsm.changes import Changes
 from raft.interpreter import sleep_ms, ticks_diff, ticks_ms
 from raft.kv import KeyValue
 from raft.remote.connection import FIRST_WAIT_MS
-from raft.requests import ANY_EPOCH, ClusterError, NotCommitted, Unknown
+from raft.requests import ANY_EPOCH, ClusterError, Unknown
 from raft.values.listing import keys_answer, keys_query
 from raft.wire import messages
 
@@ -49,7 +49,6 @@ class Cache:
         self._turn = turn
         self._has_failed = False
         self._epoch = ANY_EPOCH
-        self._old_node = 0  # has refused a watch with an epoch
 
     def follow(self, prefix: bytes) -> None:
         """Also keep the keys that begin with that."""
@@ -132,12 +131,11 @@ class Cache:
             raise ClusterError  # the keys may be of two logs
         store.on_change = self.changes.add
         self.changes.reset(index)
-        self.logs += index < self.index  # nodes of earlier versions tell no epoch
         self.store, self.index = store, index
         self.is_current = prefixes == len(self._prefixes)
 
     def _adopt(self, epoch: bytes) -> None:
-        """epoch: of a node's reply; empty or zeros if the node knows none."""
+        """epoch: of a node's reply; zeros if the node knows none."""
         if any(epoch):
             self.logs += any(self._epoch) and epoch != self._epoch
             self._epoch = epoch
@@ -153,14 +151,13 @@ class Cache:
         for _ in range(3 * len(connection.addresses) + 2):
             nodes = sorted(connection.addresses)
             node, reply = nodes[self._turn % len(nodes)] if nodes else 0, None
-            epoch = b"" if node == self._old_node else self._epoch
             if node:
-                request = requests.watch(after, self._common, epoch)
+                request = requests.watch(after, self._common, self._epoch)
                 reply = await connection.ask(node, messages.WATCH, request, ANSWER_MS, POLL_MS)
             status, result = reply or (None, b"")
-            if epoch and status in (messages.OK, messages.GONE):
-                self._adopt(result[-len(epoch) :])
-                result = result[: -len(epoch)]
+            if status in (messages.OK, messages.GONE):
+                self._adopt(result[-len(ANY_EPOCH) :])
+                result = result[: -len(ANY_EPOCH)]
             if status == messages.OK:
                 index, changes = requests.watch_answer(result)
                 for changed_at, key, value in changes:
@@ -170,19 +167,16 @@ class Cache:
                 return index
             if status == messages.GONE:
                 break
-            if status == messages.BAD and epoch:
-                self._old_node = node
-            elif status != messages.STALE:
+            if status != messages.STALE:
                 await connection.find(FIND_MS, True)
                 self._turn += 1
-                self._old_node = 0  # it may have been upgraded
         raise ClusterError()
 
     async def _query(self, query: bytes) -> bytes:
         return await self._connection.query(query, TIMEOUT_MS)
 
     async def _leaders_position(self, began, timeout_ms: int) -> tuple:
-        """(index, epoch or empty), no earlier than any reply that the connection has had."""
+        """(index, epoch), no earlier than any reply that the connection has had."""
         asked = ticks_ms()
         reply = await self._ask_position(began, timeout_ms)
         if ticks_diff(ticks_ms(), asked) >= FIRST_WAIT_MS:
@@ -192,13 +186,8 @@ class Cache:
         return struct.unpack_from("<I", reply)[0], reply[4:]
 
     async def _ask_position(self, began, timeout_ms: int) -> bytes:
-        call = self._connection.call
-        try:
-            return await call(
-                messages.WATCH, requests.watch(None, b"", ANY_EPOCH), began, timeout_ms
-            )
-        except NotCommitted:  # the leader may run an earlier version
-            return await call(messages.WATCH, requests.watch(None), began, timeout_ms)
+        request = requests.watch(None, b"", ANY_EPOCH)
+        return await self._connection.call(messages.WATCH, request, began, timeout_ms)
 
 
 def _keep(store, key: bytes, value) -> None:

@@ -14,7 +14,7 @@ def app_fields(node: "Node") -> dict:
     if not any(["app" in facts for facts in node.facts]):  # See board/app/relaunch.py.
         fields["app"] = "running" if runner else "none"
     elif not runner:
-        fields["left_out"] = "app"  # Its declarations still count, and older tools see a problem.
+        fields["left_out"] = "app"  # Its declarations still count.
     if MAY_DECLARE:
         declared = getattr(node, "declared", None)
         if declared:

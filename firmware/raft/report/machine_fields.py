@@ -46,8 +46,8 @@ def machine_fields(node: "Node") -> dict:
             else:
                 names ^= crc32(guard.machine_name.encode())
                 sums.append((guard.machine_name, checksum))
-    # Verdicts of all versions compare checksums only within a scope. It names the platform, the
-    # method (versions up to 0.6.0 summed snapshots), and the machines that have contributed.
+    # Verdicts compare checksums only within a scope. It names the platform, the number of the
+    # method, and the machines that have contributed.
     scope = "%s/3/%x" % ("cpython" if IS_CPYTHON else sys.platform, names & 0xFFFFFF)
     total = crc32(repr(sorted(sums)).encode()) if sums else None
     fields: dict = {"machines": [any([guard.problem for guard in guards]), scope, total]}

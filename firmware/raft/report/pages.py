@@ -21,8 +21,7 @@ TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
 if TYPE_CHECKING:
     from typing import Iterator
 
-# The fields that may be on a later page, in the order in which they are sent. Tools up to 0.5.0
-# read only the first page, so what they need most comes first, and new fields go to the end.
+# The fields that may be on a later page, in the order in which they are sent.
 # A list of the names would take a kilobyte, and one text a larger block than a heap may have.
 ORDER = (
     " machines checksum uncompared ",  # Later pages don't compute these again (status.py).
@@ -31,13 +30,13 @@ ORDER = (
     " blocked blocked_ms gc_ms gc repaired state_version long_values active silent hosts ",
     " sensors uses locks ended source ",
 )
-# These grow with the app, so a later page may end in the middle of one.
+# These grow with the app, so a page may end in the middle of one.
 DIVISIBLE = (
     " unshown readings failing troubles settings outputs jobs active sensors uses locks ended "
     "uncompared "
 )
 ITEMS = 1 << 16  # A cursor is ITEMS * the field's position in ORDER (from 1) + the item's index.
-TRAILER_BYTES = 40  # for `more`, the empty `silent` and `hosts`, and the closing brace
+TRAILER_BYTES = 30  # for `more`, the empty `silent`, and the closing brace
 
 
 def packed(parts: list, room: memoryview, request: bytes, end: int = 0) -> memoryview:
@@ -53,7 +52,7 @@ def packed(parts: list, room: memoryview, request: bytes, end: int = 0) -> memor
     if more:
         end = _append(room, end, {"more": more})
         for _, name in _fields_from(more):
-            if not cursor and name in ("silent", "hosts"):  # Older tools require these.
+            if not cursor and name == "silent":  # raftctl reads it even if a later page is lost.
                 end = _append(room, end, {name: {}})
     room[0], room[end] = 123, 125  # the braces
     return room[: end + 1]
@@ -81,8 +80,8 @@ def _fill(parts: list, room: memoryview, end: int, cursor: int) -> tuple:
         for value in [part[name] for part in parts if name in part][-1:]:
             if value and " %s " % name in DIVISIBLE:
                 after, index = _append_items(room, end, name, value, max(0, cursor - at))
-                if index < len(value):  # An older tool would take a part for the whole field.
-                    return (after, at + index) if cursor else (end, at)
+                if index < len(value):
+                    return after, at + index
             else:
                 after = _append(room, end, {name: value})
                 if after > len(room):

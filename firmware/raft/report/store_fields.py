@@ -36,7 +36,7 @@ def store_fields(node: "Node") -> dict:
     while left >= 0 and at < len(buckets):
         # The hashes are summed, because each node has its keys in another order.
         for record in buckets[at]:
-            if record[0]:  # The table is left out, because earlier versions keep less of it.
+            if record[0]:  # The table is left out: it is no key of the user's.
                 if type(record) is bytearray or len(record) - record[0] > 1 + SHORT_VALUE:
                     crc = _long_hash(kv, record, index, shares)
                     left -= LONG_RECORD_KEYS

@@ -129,12 +129,10 @@ class Housekeeping(Pacing):
 
         return packed_claim(self, peer)
 
-    def admits(self, key, peer: int, incarnation: bytes, claim: bytes) -> bool:
+    def admits(self, peer: int, claim: bytes) -> bool:
         """Whether a peer that has answered a hello belongs to this node's founding."""
-        if not claim:
-            from raft.founding.screening import admit_earlier
-
-            return admit_earlier(self, key, peer, incarnation)  # type: ignore[arg-type]
+        if not claim:  # Its firmware is too old to name its founding.
+            return False
         from raft.founding.claims import is_familiar
 
         if is_familiar(self, peer, claim):

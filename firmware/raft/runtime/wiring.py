@@ -129,7 +129,7 @@ class Wiring:
         if needs_mending(self.store):
             from raft.storage.mending import mend
 
-            mended = mend(self.store, partition, "trial" not in self.about)
+            mended = mend(self.store, partition)
         while self.store.idle():  # Erase ahead now, or it could delay the first election.
             pass
         stranger = identify(self.store, memory, self.draw) if memory else None

@@ -10,8 +10,7 @@ from raft.locks.hold_format import (
     hold_key,
 )
 from raft.requests import NotCommitted, cas
-from raft.schedules.ledger import PREFIX, Record, is_old_holder
-from raft.values.counters import parse_lock
+from raft.schedules.ledger import PREFIX, Record
 from raft.values.padded import fields_in
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -37,7 +36,7 @@ async def current_record(handle: "Control") -> Record:
 
 
 async def send_request(handle: "Control", board: int) -> None:
-    began, paused_s = await _begin(handle), 0
+    began, paused_s = await handle.node.client().opened(), 0
     shared_id = (await _holds(handle, handle.key))[LOCK_ID]
     for name in await _names(handle) if shared_id else ():
         if _id_of(name) == shared_id:
@@ -84,7 +83,7 @@ async def _names(handle: "Control") -> list:
 async def _store_order(handle: "Control", pause_s: "int | None", is_known: bool) -> None:
     from raft.schedules.control import order_holds, order_record
 
-    began, key = await _begin(handle), hold_key(handle.key)
+    began, key = await handle.node.client().opened(), hold_key(handle.key)
     record = Record(await handle.read_key(PREFIX + handle.key, began))
     for _ in range(ATTEMPTS):
         value = await handle.read_key(key, began)
@@ -108,14 +107,6 @@ async def _swap_holds(
         if value or e.is_outage or not has_record:
             raise
         return True  # A full store has no room for the key, and the record alone has to do.
-
-
-async def _begin(handle: "Control") -> "Ticks":
-    began = await handle.node.client().opened()
-    lock = parse_lock(await handle.read_key(handle.key, began))
-    if lock and is_old_holder(lock[1]):
-        raise ValueError("its holder has a version before 0.4.0: deploy to all boards")
-    return began
 
 
 async def _change_record(

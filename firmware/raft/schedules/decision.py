@@ -73,7 +73,7 @@ def _update_orders(record: "Record", view: "View") -> None:
         record.is_requested = False  # It may be days old.
     if record.paused_s < FOR_EVER_S and age_ms // 1000 >= min(CHECKPOINT_S, record.paused_s):
         record.paused_s -= age_ms // 1000
-    # Earlier versions know only the record's pause, so that lasts at least as long as the holds.
+    # The record repeats the pause of the holds, so it lasts at least as long.
     record.paused_s = max(record.paused_s, view.paused_s)
 
 

@@ -1,7 +1,7 @@
 """What a schedule keeps in the store. This module alone knows how that is encoded.
 
-- `_jobs/NAME` is its `Record`, which is changed only by compare-and-set. Boards and tools of all
-  versions share it, so its encoding is the released list below.
+- `_jobs/NAME` is its `Record`, which is changed only by compare-and-set. Its encoding is the list
+  below.
 - `_last/NAME` is the *memory* of a schedule by the time of day.
 - `_step/NAME` is the place of a run that can be resumed (resume.py): the list [1, run number, step
   number, trail, the progress at the step's end in ms, the step's length in ms].
@@ -24,7 +24,7 @@ FOREIGN = 1  # No cluster has this epoch.
 # The fields of the memory
 COUNTED = 1  # how many of the record's results it covers; -1 if it is new
 HANDLED = 2  # the last due time that has got a result
-LAST = 3  # when the last scheduled run started; version 0.5.0 stores when it was due
+LAST = 3  # when the last scheduled run started; in the format last run 1, when it was due
 LAST_STAMP = 4  # the same in cluster time, which never jumps
 VOID = 5  # until when due times are skipped: by rule 2, or by a pause while none could be planned
 UNKNOWN_UTC = 1 << 32  # later than any due time
@@ -85,10 +85,10 @@ class Record:
             self.epoch = FOREIGN
 
     def order_code(self) -> int:
-        """The released encoding has one number for a pause, a request and its board."""
+        """The encoding has one number for a pause, a request and its board."""
         return -self.paused_s or self.is_requested * (1 + self.wanted)
 
-    # The released encoding tells a run on request by a time that is no whole minute.
+    # The encoding tells a run on request by a time that is no whole minute.
 
     def note_request(self, utc: int) -> None:
         self.due = max(0, utc - (utc % 60 == 0))
@@ -107,8 +107,3 @@ class Record:
             self.next_due, self.wait_s, self.missed, self.cuts, self.order_code(), self.problem,
             self.every_s,
         ), SIZE)  # fmt: skip
-
-
-def is_old_holder(owner: bytes) -> bool:
-    """Whether that owner of a lock is a board before 0.4.0, which obeys only a plain request."""
-    return b"-0" not in owner and owner.replace(b"-", b"").isdigit()

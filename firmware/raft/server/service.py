@@ -15,7 +15,7 @@ are computed in steps over several turns of the event loop, so that heartbeats s
 import struct
 
 from raft.consensus.state import LEADER
-from raft.fsm.sessions import HEADER_BYTES, IS_LEGACY, OPEN, SESSION_S, STAMP_BYTES, entry
+from raft.fsm.sessions import HEADER_BYTES, OPEN, SESSION_S, STAMP_BYTES, entry
 from raft.interpreter import (
     HAS_PSRAM,
     SMALL_HEAP,
@@ -53,8 +53,8 @@ MAX_BACKLOG = 16  # datagrams in a row, after which `unfinished` goes on althoug
 SHORTAGE_MS = 200  # A status waits this long for heap that a write may have taken for a moment.
 UPDATE = b"\6"  # how an admin request starts that isn't for admin.py
 MAX_REQUEST = 1225  # bytes: the longest command is a cas of a key of 64 and a value of 1,024
-# Of the request by which a node opens a session for its app (opening.py). Other clients start at a
-# random number.
+# Of a request that a node sends for its app: api/opening.py does, and a follower of 0.8.0 opens a
+# session that way. Other clients start at a random number.
 NODES_REQUEST = 1
 # MemoryErrors in a row that end the node. A read that fails leaves its datagram in the socket, so a
 # fragmented heap would otherwise keep the node deaf to clients and hellos for ever.
@@ -275,7 +275,7 @@ class Service:
 
     def _reply_opened(self, request: Request, session: int) -> None:
         result = self._sessions.opened(session)
-        if request.number != NODES_REQUEST and not self.node.capacities.is_mixed:
+        if request.number != NODES_REQUEST:
             result = result[:1] + self._translated(result[1:])
         self.reply(request, messages.OK, result)
 
@@ -378,7 +378,7 @@ class Service:
                 return self._reply_opened(request, channel.opened)
         elif head[:4] == epoch:
             return self.reply(request, messages.BAD)  # it would become the session 0
-        elif head[3] & 0x80 or not epoch[3] & IS_LEGACY:
+        else:
             head = self._translated(head)
         number = request.sent_with().number  # of the credential
         opener = self._sessions.opened_by(head)

@@ -24,7 +24,7 @@ UNIT = 5
 OPTIONS = 6
 
 # These texts are for a schedule's `at=` and `days=`. They are checked when they are entered, and by
-# the schedule. Apps, and version 0.4.0, see them as plain texts.
+# the schedule. Apps see them as plain texts.
 TIMES = "text:at"
 DAYS = "text:days"
 

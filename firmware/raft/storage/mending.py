@@ -12,17 +12,13 @@ from raft.storage.store import Store
 MAX_REPAIRS = 8
 
 
-def mend(store, device, may_repair: bool) -> tuple:
-    """(the bits that were repaired, the sectors that were reclaimed). Raises StoreError, OSError.
-
-    may_repair: False if an earlier version may start next. A repair of the newest sector erases it
-    for a moment, and such a version wouldn't notice that.
-    """
+def mend(store, device) -> tuple:
+    """(the bits that it repaired, the sectors that it reclaimed). Raises StoreError, OSError."""
     spare = journal_in(store)
     if spare >= 0:
         Journal(store, device, spare).resume()
         _recover(store, device)
-    repaired = _repair(store, device) if may_repair and is_broken(store) else 0
+    repaired = _repair(store, device) if is_broken(store) else 0
     newest = store.newest
     if has_broken_snapshot(store):
         _reclaim(store, device, store.coming.first)

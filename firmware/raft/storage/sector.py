@@ -77,7 +77,7 @@ BEGIN = 0
 DATA = 1
 KEEP = 2  # its end; the log goes on behind it
 DROP = 3  # its end; the log begins anew
-FOUNDING = 4  # no part of a snapshot; versions before 0.5.0 skip a record of this type and kind
+FOUNDING = 4  # no part of a snapshot
 
 NONE = 0x3FFFFFFF  # in place of an index: there is none
 VOTE_UNKNOWN = 255  # no node's id: a vote was given, but it can't be read any more

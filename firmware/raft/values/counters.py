@@ -52,7 +52,6 @@ def with_locks_last(buckets: list, locks: dict, table):
         for record in records_in(buckets):
             if record[0] and (head_in(record) in locks) == are_locks:
                 yield record
-        # An earlier version would keep the empty one if none followed, and write it anywhere.
         yield (table or NO_TABLE) if are_locks else TABLE
 
 

@@ -18,7 +18,7 @@ BROKEN = b"\xff"  # the result of a command that no machine understands
 NO_NAME = 0  # length of the store's name among the state machines (fsm/machines.py)
 MAX_ANSWER = LISTING_BYTES
 TABLE = b"\0"  # the head of the empty key
-NO_TABLE = b"\0\0\xff\0\0\0"  # in a snapshot; earlier versions take it for a table without members
+NO_TABLE = b"\0\0\xff\0\0\0"  # takes the table's place in the snapshot of a store without one
 
 
 def records_in(buckets: list):

@@ -65,15 +65,7 @@ def add_page(status: dict, page: dict) -> bool:
 
 def is_complete(status: "Mapping") -> bool:
     """Whether the status says how the board's app and all of its jobs are."""
-    if "more" in status:
-        return False
-    if "app" in status or "jobs" in status:
-        return True
-    # Versions up to 0.5.0 drop fields from a long status, and don't say whether the app runs.
-    has_versions = "room" in status and status.get("version", "")[:3] not in ("0.1", "0.2")
-    is_cut = has_versions and "state_version" not in status and "gc" not in status
-    may_be_dead = status.get("last_failure", [""])[0] == "app" and status.get("failures")
-    return not (is_cut or may_be_dead or "outputs" in status)
+    return "more" not in status and "app" in status
 
 
 def _fault(status: "Mapping") -> str:
@@ -113,8 +105,6 @@ def summary(status: "Mapping") -> Summary:
     if "uses" in status:
         one.uses, bits = status["uses"], status.get("no_values", -1)
         one.no_values = [name for number, name in enumerate(one.uses) if bits >> number & 1]
-    elif "readings" in status:  # Version 0.5.0 names neither all readings nor their sensors.
-        one.uses, one.no_values = ["?"], status["readings"]
     else:
         one.no_values = status.get("unshown")
     if status.get("foreign_heard"):

@@ -8,7 +8,7 @@ which every frame begins (messages.py; `to` is 0 for whoever hears it):
     16      8     question: a nonce to be given back; zeros ask nothing
     24      8     answer: the question that this answers; zeros answer none
     32      2     the sender's port for other nodes
-    34      n     in an answer to a node that reads it: the claim (founding/claims.py)
+    34      n     in an answer: the claim (founding/claims.py)
     34 + n  16    tag
 
 Whoever hears a question answers it, to where it came from. Neither incarnation nor address are ever
@@ -33,7 +33,7 @@ import struct
 from raft.interpreter import SMALL_HEAP
 from raft.wire import udp
 from raft.wire.messages import HEADER_BYTES, HELLO, MARK
-from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce, reads_claims
+from raft.wire.seal import NONCE_BYTES, TAG_BYTES, nonce
 from raft.wire.udp import AUTO, BROADCAST, resolve, with_port
 
 ALONE_MS = 1000  # without a leader: longer than an election takes
@@ -97,11 +97,6 @@ class Greeter:
         if peer in self._addresses and peer not in self.asked:
             self.asked[peer] = NOTHING
             self._begin()
-
-    def ask_later(self, peer: int) -> None:
-        """Ask that peer in the next round, without shortening the pause."""
-        if peer in self._addresses:
-            self.asked.setdefault(peer, NOTHING)
 
     def _begin(self):
         self._pause_ms = FIRST_PAUSE_MS
@@ -217,8 +212,7 @@ class Greeter:
         else:
             back = self._question_back(peer, incarnation, address)
         if question != NOTHING:
-            claim = self._node.claim_for(peer) if reads_claims(incarnation) else b""
-            self._send(key, peer, back, question, sender, claim)
+            self._send(key, peer, back, question, sender, self._node.claim_for(peer))
 
     def _take_address(self, peer: int, address, sender) -> None:
         self._clients[peer] = sender
@@ -230,7 +224,7 @@ class Greeter:
     def _take_answer(self, key, peer: int, incarnation: bytes, claim: bytes) -> None:
         """A peer that isn't admitted is asked again like one that doesn't answer."""
         self.asked[peer] = NOTHING
-        if self._node.admits(key, peer, incarnation, claim):
+        if self._node.admits(peer, claim):
             del self.asked[peer]
             if self._seal.meet(key, peer, incarnation):
                 self._node.met(peer, incarnation)

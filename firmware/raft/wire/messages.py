@@ -48,7 +48,7 @@ Between clients and nodes (`request` is the client's own number, given back in t
     REPLY    u32 request, u8 status, u8 leader's id or 0, result
 
 A board whose socket overflows sets the *pace*: the client is to wait so many times 16 ms before its
-next command or read. Clients of earlier versions ignore it.
+next command or read.
 
 A request to 0 is for every node that hears it, and answered with STALE.
 
@@ -132,8 +132,8 @@ STALE = 8  # it doesn't show the node's challenge, which is the result; it had n
 
 # A node that lacks the heap for a STATUS or MEMBERS replies BUSY with this result: its role (a
 # place in state.ROLES), term, commit index, applied index, last index and doubt, its store's bytes,
-# and those of them that may stay in flash. A byte for each voter follows. Nodes before 0.4.0 send
-# no result, nor does a rate limit.
+# and those of them that may stay in flash. A byte for each voter follows. A rate limit sends no
+# result.
 SHORT_STATUS = "<B7I"
 
 MARK = 0xA2

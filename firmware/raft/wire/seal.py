@@ -31,17 +31,15 @@ from hashlib import sha256
 from struct import unpack_from
 
 from raft.interpreter import IS_CPYTHON
-from raft.version import FIRST_STATE, STATE_VERSION, WITH_EPOCH
+from raft.version import STATE_VERSION
 
 KEY_BYTES = 32
 TAG_BYTES = 16
 SEAL_BYTES = 4 + TAG_BYTES  # of a datagram between nodes: number and tag
 # The last byte of an incarnation is VERSIONED plus the node's version of the state, plus ON_TRIAL
-# while it may be rolled back. Before state 4 the byte was random: from 0xC0 on with epochs, and
-# else below 0x40. So it also reveals a member that was downgraded (capacity/publisher.py).
-VERSIONED, ON_TRIAL, EPOCH_MARK = 0x80, 0x20, 0xC0
-# In the fourth byte of an incarnation: its node reads claims (handshake.py). Versions before 0.5.0
-# leave this bit 0.
+# while it may be rolled back.
+VERSIONED, ON_TRIAL = 0x80, 0x20
+# In the fourth byte of an incarnation. A peer of 0.8.0 sends its claim (handshake.py) only then.
 CLAIMS = 0x80
 NONCE_BYTES = 8
 # Datagrams of one incarnation to one peer, about: two years of 16 a second. Then their numbers
@@ -332,13 +330,6 @@ def nonce(draw):
     return struct.pack("<II", draw(1, MAX_SENT), draw(0, MAX_SENT))
 
 
-def reads_claims(incarnation: bytes) -> int:
-    return incarnation[3] & CLAIMS
-
-
 def version_in(incarnation: bytes) -> int:
-    """The version of the state that its node knows at least."""
-    mark = incarnation[-1]
-    return (
-        WITH_EPOCH if mark >= EPOCH_MARK else mark % ON_TRIAL if mark >= VERSIONED else FIRST_STATE
-    )
+    """The version of the state that its node knows."""
+    return incarnation[-1] % ON_TRIAL

@@ -17,7 +17,6 @@ from host_tools.cli.options import (
     cluster_option,
     timeout_option,
 )
-from host_tools.client import Client
 from host_tools.client.status import parsed
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
@@ -161,14 +160,12 @@ def import_(
     contents = _load(file)
     with connected(cluster_file, timeout) as client:
         plan = Import(client, contents, prune, map(os.fsencode, locks), force)
-        if not plan.is_room_checked:
-            click.echo("The room can't be checked: the leader runs an earlier version.", err=True)
         for done, step in enumerate(plan.steps):
             if not dry_run:
                 with resumable(done, len(plan.steps)):
                     plan.apply(step)
             click.echo(_line(step, plan))
-        _report_pauses(client, plan)
+        _report_pauses(plan)
     click.echo(_summary(plan, dry_run))
     if contents.is_export and contents.locks is None:
         click.echo(
@@ -194,18 +191,11 @@ def import_(
         )
 
 
-def _report_pauses(client: Client, plan: Import) -> None:
+def _report_pauses(plan: Import) -> None:
     for key, value in plan.longer_pauses.items():
         name = shown(pauses.name_of(key))
         click.echo(
             f"{name} stays paused {pauses.words(value)}: the file's pause is shorter.", err=True
-        )
-    of_leader = parsed(client.statuses([client.leader])) if plan.pauses else {}
-    if any(status.lacks_holds for status in of_leader.values()):
-        click.echo(
-            "A version before 0.5.0 obeys only the pause of a schedule that it has started: "
-            "check `raftctl jobs` once the app runs.",
-            err=True,
         )
 
 

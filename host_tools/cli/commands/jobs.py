@@ -173,7 +173,7 @@ def _history(client: Client, name: str, as_json: bool) -> None:
     elif runs:
         _print_runs(client.cluster, runs)
     else:
-        click.echo(_safe(f"{name} has no history yet; boards before 0.4.0 keep none."), err=True)
+        click.echo(_safe(f"{name} has no history yet."), err=True)
 
 
 def _print_runs(cluster: Cluster, runs: list[Run]) -> None:

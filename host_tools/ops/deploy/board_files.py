@@ -4,9 +4,7 @@ What differs is written, and nothing else; while it is, the board has no main.py
 left halfway starts no node of mixed parts, and waits at its REPL to be deployed again.
 
 A deployment by cable removes `versions/`, converts any earlier layout (manual/storage.md), and
-removes the node's `config.json`. A network update instead moves that to `versions/old/` before an
-app first runs, so that the board can still roll back. Libraries in `lib/` stay, but the app's take
-precedence. The raftctl of 0.4.0 converts layout 3 to 2.
+removes the node's `config.json`. Libraries in `lib/` stay, but the app's take precedence.
 """
 
 import base64

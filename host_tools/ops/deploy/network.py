@@ -47,8 +47,7 @@ class Guidance:
 
     excused: Sequence[str]  # the failures that the trial ignores (regressions.py)
     await_turn: Callable[[Report], object]  # returns when the board may restart
-    # It gets the safe levels in the board's NVS, or None from an earlier version.
-    check_levels: Callable[[list[int] | None], None]
+    check_levels: Callable[[list[int]], None]  # It gets the safe levels in the board's NVS.
     may_leave: Callable[[Status], bool]  # whether the board may end its trial unwatched
 
 
@@ -156,12 +155,7 @@ def _facts(asks: Updater, node: int) -> dict[str, Any]:
 
 
 def _why(asks: Updater, node: int) -> str:
-    try:
-        reason = asks.order(node, wire.WHY)
-    except BrokenOff:  # firmware before layout 3 takes this order only during an update
-        asks.order(node, wire.BEGIN)
-        reason = asks.order(node, wire.WHY)
-    return text(reason).strip() or NO_REASON
+    return text(asks.order(node, wire.WHY)).strip() or NO_REASON
 
 
 def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool) -> None:
@@ -189,7 +183,7 @@ def check(reached: Reached, config: Mapping[str, Any], folder: Path, force: bool
         raise ProgramError(why)
     if reached.is_busy:  # Its files depend on its MicroPython, which a short status doesn't name.
         return
-    # Firmware before layout 3 refuses this order. `deploy` checks the same once more.
+    # A board that is short of heap may refuse this order. `deploy` checks the same once more.
     with suppress(UpdateError), Updater(reached.described) as asks:
         facts = json.loads(asks.order(node, wire.FACTS))
         _check_facts(node, facts, _contents(reached, config, folder)[1])
@@ -260,7 +254,7 @@ def deploy(
                     guidance.await_turn(report)
                     report("making room", None)
                     facts = transfer.facts()
-                    guidance.check_levels(facts.get("levels"))
+                    guidance.check_levels(facts["levels"])
                     _bring(transfer, node, facts, files, report)
                 guidance.await_turn(report_wait)
             except BaseException:  # also Ctrl-C
@@ -293,7 +287,7 @@ def _can_keep_app(asks: Updater, node: int, await_turn: Callable[[], object]) ->
         return not status.has_output_on
 
     facts = _facts(asks, node)
-    if "small" not in facts or (facts["heap"] or 0) < SMALL_UPDATE_HEAP_BYTES:
+    if (facts.get("heap") or 0) < SMALL_UPDATE_HEAP_BYTES:
         return False
     if is_idle(runs.SOON_S):
         return True
@@ -318,7 +312,7 @@ def _bring(
     report: Report,
 ) -> None:
     """Give these files to a node that runs without its app."""
-    if "reuses" not in facts or facts["free"] < room_for(files):
+    if facts["free"] < room_for(files):
         transfer.clear()
         facts = transfer.facts()
     _check_facts(node, facts, files)

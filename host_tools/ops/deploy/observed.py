@@ -46,9 +46,7 @@ class ObservedBoard:
     def new_problems(self, status: Status, anywhere: list[Problem]) -> list[Problem]:
         """`anywhere` lists the problems that any board had before the deployment."""
         found, own = regressions.problems(status), self.before
-        if self.old and not self.old.names_sensors:
-            own = own | {problem for problem in found if problem.type == "silent"}
-        if not (self.old and self.old.names_ended_tasks):
+        if not self.old:
             own = own | {problem for problem in found if problem.type == "ended"}
         had_crashed = self.old and self.old.restarts
         if self.first and status.restarts > self.first.restarts:
@@ -59,7 +57,7 @@ class ObservedBoard:
 
     def new_sensors(self, status: Status) -> set[str]:
         """Those that an edit has added to this board, and whose first sample is due soon."""
-        if not (self.is_edited and self.old and self.old.names_sensors):
+        if not (self.is_edited and self.old):
             return set()
         added = dict(status.summary.sensors).keys() - dict(self.old.summary.sensors).keys()
         return {name for name in added if sensors.first_sample_s(self.app, name)}

@@ -10,10 +10,6 @@ TWO_STEPS = (
     "first deploy an app that doesn't use the pin to all boards, and then this one; or switch the "
     "load's power off, and pass --force"
 )
-UNKNOWN_LEVELS = (
-    "its app isn't running, and the safe levels of its outputs are unknown: plug it in; or switch "
-    "the load's power off, check the wiring, and pass --force"
-)
 
 
 @dataclass(frozen=True)

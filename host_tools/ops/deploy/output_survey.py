@@ -104,7 +104,7 @@ def _holders(described: Cluster) -> dict[str, int | None]:
     """The board that holds each lock, as far as the cluster answers."""
     holders = {}
     with suppress(ClusterError, FileError, OSError), Client(described.path, quorum.ASK_S) as client:
-        for key in locks.marked(client, b"") or ():
+        for key in locks.marked(client, b""):
             holders[key.decode(errors="replace")] = fencing.board(client.get(key))
     return holders
 

@@ -70,7 +70,7 @@ def problems(status: Status) -> list[Problem]:
     for subject, type_ in _verdict_of(status):
         name = subject.removeprefix(SUBJECTS.get(type_, "") + " ")
         error = errors.get(name, "") if type_ in ("failing", "app_failed", "disabled") else ""
-        if type_ == "no_number":  # Earlier versions call it "silent", so an upgrade adds nothing.
+        if type_ == "no_number":  # A faulty sensor may alternate between the two types.
             found.append(Problem("silent", name, f"it {PHRASES[type_]}"))
         elif type_ == "failed":
             error = status.jobs[name].reason

@@ -454,16 +454,12 @@ class Rollout:
             if danger := output_changes.level_change(old, outputs):
                 raise DeployError(f"it was left as it is: {danger}")
 
-    def _check_remote_levels(
-        self, job: Job, reached: ota.Reached, levels: list[int] | None
-    ) -> None:
+    def _check_remote_levels(self, job: Job, reached: ota.Reached, levels: list[int]) -> None:
         """levels: see `network.Guidance`. Raises DeployError."""
         if self._force or not (outputs := self._outputs(job)):
             return
         olds = output_survey.reported(self._cluster, job.member, reached)
-        if olds is None and levels is None and reached.status.is_app_left_out:
-            raise DeployError(f"it was left as it is: {output_changes.UNKNOWN_LEVELS}")
-        self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels or [])])
+        self._check_levels(job, [*(olds or ()), *output_survey.decoded(levels)])
         if olds is None:  # The survey may have relied on a stale record for the locks.
             job.notes += tuple(
                 output_changes.warnings(output_changes.Board(job.member.id, None, outputs))

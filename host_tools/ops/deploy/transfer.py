@@ -70,21 +70,17 @@ class Transfer:
         return True
 
     def clear(self) -> None:
-        """Make room: what an earlier version has left goes."""
+        """Make room: remove what earlier updates have left."""
         while self._order(wire.CLEAR):
             pass
 
     def bring(self, progress: Callable[[float], None]) -> None:
-        """Let the new version have all files. progress: is told the share. Raises UpdateError.
-
-        A board whose facts have no `reuses` has to be cleared first.
-        """
+        """Let the new version have all files. progress: is told the share. Raises UpdateError."""
         if (self._facts.get("heap") or 0) < ROOMY_HEAP_BYTES:
             self._data_bytes = SMALL_DATA_BYTES
         while True:
             try:
-                paths = self._missing() if "reuses" in self._facts else sorted(self._files)
-                return self._send(paths, progress)
+                return self._send(self._missing(), progress)
             except BrokenOff:
                 # A board drops a datagram for which its heap has no free block. If it answers,
                 # go on with shorter ones. It keeps the files that have arrived.
@@ -100,12 +96,11 @@ class Transfer:
         for path in paths:
             progress(done / max(1, total))
             data = self._files[path]
-            if "reuses" in self._facts or not self._copy(path, data):
-                pieces = self._patch(data) if path == archive.PATH else self._pieces(data)
-                self._write(path, data, pieces)
-                if path not in self.sent:
-                    self.sent.append(path)
-                self.bytes += sum(len(piece) for what, piece in pieces if what == wire.DATA)
+            pieces = self._patch(data) if path == archive.PATH else self._pieces(data)
+            self._write(path, data, pieces)
+            if path not in self.sent:
+                self.sent.append(path)
+            self.bytes += sum(len(piece) for what, piece in pieces if what == wire.DATA)
             done += len(data)
 
     def _missing(self) -> list[str]:
@@ -120,18 +115,11 @@ class Transfer:
                 raise UpdateError(f"node {self._node} doesn't finish copying files: deploy again")
         return [path for path, is_missing in zip(paths, answer[1:], strict=True) if is_missing]
 
-    def _copy(self, path: str, data: bytes) -> bool:
-        """Whether a board that doesn't know REUSE has that file, and has copied it."""
-        if self._order(wire.SUM, path.encode()) != _hash(data):
-            return False
-        self._write(path, data, _copies(b"", data))
-        return True
-
     def _patch(self, data: bytes) -> list[tuple[int, bytes]]:
         """The orders that write the archive. The board copies the members that it already runs."""
         pieces: list[tuple[int, bytes]] = []
         done = start = 0
-        for name, member in self._members.items() if "layout" in self._facts else ():
+        for name, member in self._members.items():
             path = (archive.MOUNT + name).encode()
             if self._order(wire.SUM, path) == _hash(member):
                 pieces += self._pieces(data[done:start]) + _copies(path, member)
@@ -165,9 +153,9 @@ class Transfer:
     def abandon(self) -> None:
         """Let the board run its app again, and wait for that, so that the next can leave its jobs.
 
-        A board that doesn't hear this, or has an earlier layout, does so itself after a minute.
+        A board that doesn't hear this does so itself after a minute.
         """
-        if "layout" in self._facts:
+        if self._facts:
             with suppress(UpdateError):
                 # After a failure the board may expect another number, and only BEGIN can have any.
                 is_app_out = "free" in self._facts

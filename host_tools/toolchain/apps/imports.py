@@ -15,6 +15,11 @@ from host_tools.toolchain.mpy import compiler
 from host_tools.toolchain.mpy.bytecode import Module
 
 PROCESSORS = {9: "xtensa", 10: "xtensawin", 11: "rv32imc"}  # by their numbers in a .mpy file
+# The firmware's modules that apps may import (manual/apps.md)
+IMPORTABLE = (
+    *PROJECT, "raft.config", "raft.interpreter", "raft.lock", "raft.members", "raft.refusals",
+    "raft.requests",
+)  # fmt: skip
 
 
 class Importer(NamedTuple):
@@ -201,13 +206,13 @@ class Modules:
         return False
 
     def _import_firmware(self, module: str, names: Iterable[str], by: Importer) -> None:
-        if FIRMWARE.joinpath(*module.split(".")[:2], "__init__.py").is_file() and "." in module:
+        if module not in IMPORTABLE:
+            if not _is_firmware(module):
+                return self._miss(module, by)
             raise BuildError(
                 f"{by.file} imports {module}, which is internal to the node: see "
                 "`raftctl manual apps` for what apps can import"
             )
-        if not _is_firmware(module):
-            return self._miss(module, by)
         wanted = self.firmware.setdefault(module, set())
         for name in names or ("*",):
             if module not in PROJECT or name in ("Node", "*"):
@@ -229,7 +234,8 @@ def _is_built_in(name: str) -> bool:
 
 
 def _is_firmware(module: str) -> bool:
-    return module in PROJECT or FIRMWARE.joinpath(f"{module.replace('.', '/')}.py").is_file()
+    path = FIRMWARE.joinpath(*module.split(".")[:2])
+    return path.is_dir() or path.with_suffix(".py").is_file()
 
 
 @cache

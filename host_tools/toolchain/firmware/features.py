@@ -54,9 +54,9 @@ PARTS = {
     "members": Part("raft.api.roster", "", "", ""),
     "health": Part("raft.survey", "", "", ""),
     "client": Part(
-        "raft.client", "watch after timeout_ms session number in_doubt",
+        "raft.client", "watch after timeout_ms",
         "get put delete cas add lock unlock query command",
-        "key value expected new delta owner ttl_s prefix after payload wait began",
+        "key value expected new delta owner ttl_s prefix after payload wait",
     ),
 }  # fmt: skip
 EVENTS = ("uptime", "lost", "write")  # of `node.events`
@@ -64,15 +64,11 @@ MACHINE = (
     "apply", "is_valid", "room_for", "query", "snapshot", "reset", "restore", "max_bytes",
     "checksum",
 )  # fmt: skip
-# The objects that a node consists of. They are no API, but an app that names one gets what it asks.
+# The objects that a node consists of. They are no API, so the dry run refuses them.
 INSIDE = {
-    "codec", "compaction", "core", "endpoint", "gate", "greeter", "seal", "service", "sessions",
-    "store", "supervisor",
+    "codec", "compaction", "core", "endpoint", "gate", "greeter", "in_doubt", "seal", "service",
+    "session", "sessions", "store", "supervisor",
 }  # fmt: skip
-DOCUMENTED = (
-    "raft", "raft.interpreter", "raft.program", "raft.requests", "raft.lock", "raft.client",
-    "raft.shared",
-)  # fmt: skip
 # With these an app has tasks that aren't the node's to start (board/supervision/watched.py).
 CREATING_TASKS = {"create_task", "gather", "serve", "start_server", "wait_for", "wait_for_ms"}
 LIMITING = {"max_on_s", "min_off_s"}
@@ -141,7 +137,6 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     bases = usage.bases | {name for name, alias in usage.aliases if alias in usage.bases}
     imported = _imported(imports, named, usage.loaded)
     is_derived = any(not _is_error(name) for name in bases & _classes(imported))
-    goes_inside = is_derived or bool(named & INSIDE or imported.keys() - DOCUMENTED)
     if is_derived:
         named |= usage.own
     has_machine = {"apply", "room_for"} <= usage.functions | usage.own | usage.defined
@@ -175,10 +170,10 @@ def of(usage: Usage, imports: Mapping[str, set[str]], everything: bool) -> Featu
     attributes |= set(MACHINE) if "machine" in named else set()
     attributes |= named & FOR_PAGE if PAGE in named else set()
     reserved = usage.stored
-    if goes_inside:
+    if is_derived:
         reserved = named | usage.own | usage.functions | usage.defined
         attributes |= reserved & _firmware_attributes()
-    keywords |= usage.texts & arguments(imported, goes_inside)
+    keywords |= usage.texts & arguments(imported, is_derived)
 
     asking = {name for part in parts for name in PARTS[part].asking.split()}
     asks = bool(
@@ -261,23 +256,23 @@ def _is_error(name: str) -> bool:
     return name in ("ClusterError", "NotCommitted", "Unknown", "Gone", "LockLost", "GiveWay")
 
 
-def arguments(imported: Mapping[str, Collection[str]], goes_inside: bool) -> set[str]:
-    """The names of the arguments of the functions that are imported, or of all."""
+def arguments(imported: Mapping[str, Collection[str]], is_derived: bool) -> set[str]:
+    """The names of the arguments of the functions that are imported; for a subclass, of all."""
     modules = [module.split(".") for module in imported if module not in PROJECT]
-    if goes_inside:
+    if is_derived:
         files = FIRMWARE.glob("raft/**/*.py")
         modules += [[file.parent.relative_to(FIRMWARE).as_posix(), file.stem] for file in files]
     functions = [
         node
         for package, module in modules
         for node in _tree(package, module).body
-        if goes_inside or getattr(node, "name", "") in imported[f"{package}.{module}"]
+        if is_derived or getattr(node, "name", "") in imported[f"{package}.{module}"]
     ]
     return {arg.arg for node in functions for arg in ast.walk(node) if isinstance(arg, ast.arg)}
 
 
 def public_attributes() -> set[str]:
-    """All that an app can name of the node and its parts without going inside."""
+    """All that an app can name of the node and its parts."""
     return (_api() | _of_node()) - INSIDE
 
 

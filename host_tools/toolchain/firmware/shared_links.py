@@ -52,7 +52,7 @@ def _whole_api() -> Features:
         passed={("schedule", keyword) for keyword in features.TIMING},
     )
     whole = features.of(usage, page_server.IMPORTS | ERRORS, everything=True)
-    keywords = {*whole.keywords, *features.arguments(dict(whole.imports), goes_inside=False)}
+    keywords = {*whole.keywords, *features.arguments(dict(whole.imports), is_derived=False)}
     return replace(whole, keywords=tuple(keywords), reserved=tuple(mangle.BUILTINS))
 
 

@@ -282,18 +282,17 @@ API = {
     "imports from the firmware": (
         """
         from raft import requests
-        from raft.client import Client, Gone, Unknown
         from raft.interpreter import NAME, draw, free_heap, sleep_ms, ticks_diff, ticks_ms
-        from raft.kv import MAX_KEY, KeyValue
-        from raft.shared import *
+        from raft.members import *
+        from raft.requests import Gone, Unknown
         @node.task
         async def work():
             client = node.client()
             changes = client.watch(prefix=b"k")
             await sleep_ms(draw(low=1, high=2))
-            await client.command(requests.put(b"k", encoded([MAX_KEY])))
+            await client.command(requests.put(b"k", b"[64]"))
             print(await client.get(key=b"k"), (await changes.__anext__())[1:], Gone(3).index)
-            print(isinstance(client, Client), node.members()[0]["role"], node.cluster > "")
+            print(callable(founders), node.members()[0]["role"], node.cluster > "")
             print("done")
         node.run()
         """,
@@ -414,14 +413,12 @@ API = {
         """
         from apps.helper import Votes
         from .other import WORD
-        from raft.custom import Machine
         class Mine(Node):
             def greeting(self):
                 self.pixels = self.freq = WORD
-                return "%s %d" % (self.pixels, self.core.term > 0)
+                return "%s %d" % (self.pixels, self.id > 0)
         node = Mine.from_config()
         votes = node.machine("votes", Votes())
-        assert isinstance(votes, Machine)
         @node.task
         async def work():
             print(await votes.command(b"+"), await votes.query(payload=b"?"), node.greeting())
@@ -505,20 +502,19 @@ API = {
     ),
     "calls that wait, and the copy's age": (
         """
-        from raft.custom import Machine
         cars, lane, lock = node.counter("cars"), node.dict("lane"), node.lock("gate")
         @node.task
         async def work():
             print(await cars.add(wait=True), await lane.update("n", abs, -2, wait=True))
             async with lock:
-                print(lock.left_ms() > 0, lock.disarm(), Machine.__name__)
+                print(lock.left_ms() > 0, lock.disarm())
             print(node.local_age_s() < 10)
             print("done")
         node.run()
         """,
         """
         1 2
-        True None Machine
+        True None
         True
         """,
     ),

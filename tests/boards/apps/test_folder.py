@@ -33,7 +33,7 @@ def compiled(tmp_path):
     "program",
     [
         "import machine, network, neopixel, dht, utime, uasyncio.core\nfrom umqtt.simple import Q",
-        "import raft.kv\nfrom raft import Node\nfrom raft.lock import LockLost",
+        "import raft.members\nfrom raft import Node\nfrom raft.lock import LockLost",
         "try:\n    import absent\nexcept ImportError:\n    absent = None",
         "try:\n    import absent\nexcept (ValueError, ImportError) as e:\n    pass",
         "try:\n    if 1:\n        from absent import a\nexcept:\n    pass",

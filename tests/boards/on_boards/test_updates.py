@@ -301,7 +301,7 @@ node.room = []
 async def take():
     while len(node.room) < 5:
         node.room.append(bytearray(1000))
-    node.events("large", role=node.core.role_name())
+    node.events("large", pieces=len(node.room))
 
 node.run()
 '''
@@ -324,7 +324,7 @@ def test_boards_without_heap_to_spare_leave_their_app_out_meanwhile(
     for board in house.boards:
         said = board.log.read_text()
         assert "updating" in said and "restarted after" not in said, said[-3000:]
-        assert " large role=" in said[said.rindex(" start ") :]
+        assert " large pieces=" in said[said.rindex(" start ") :]
 
 
 def test_through_a_bad_network_and_a_power_cut(built: Built) -> None:

@@ -36,7 +36,7 @@ def restore_modules():
 
 
 class Endpoint:
-    """In the place of udp.Endpoint: by it sessions are opened."""
+    """In the place of udp.Endpoint: by it the leader is asked about a command."""
 
     def __init__(self, world):
         self.world = world
@@ -62,6 +62,11 @@ def right(kind):
     """Nodes answer as they should."""
 
 
+def opens(data):
+    """Whether that entry opens a session."""
+    return data[4:8] == bytes(4)
+
+
 class Log(list):
     last = property(lambda self: len(self) - 1)
 
@@ -72,22 +77,21 @@ class World:
     leads: who does; leader: who does, as node 3 believes; 0: nobody. fate(data): after how many
     ms each copy of a submitted command is proposed; none: it is lost. answer(kind): what nodes
     answer to a client instead of doing it (status, leader, result); None: what is right.
-    opening_ms: until sessions that were submitted are asked for; 0: at once.
     """
 
     is_offline = leading = stuck = False
-    is_mixed = True  # its leader may be of an earlier version
     endpoint = None  # of a node without a second link
 
-    def __init__(self, fate=None, opening_ms=0):
+    def __init__(self, fate=None):
         self.fate = fate or (lambda data: [TRAVEL_MS])
         self.answer = [right]
         self.leads = self.leader = 1
         self.now = 0
         self.wrapped = 0  # ms that the client's ticks lack
         self.submitted = []  # (when, data)
-        self.asked = []  # (when, node): by datagrams of clients
+        self.openings = []  # the same of the commands that open a session
         self.opened = 0  # sessions
+        self.asked = []  # (when, node): by datagrams of clients
         self.log = Log([b""])  # the data of all entries, from index 0 on
         self.lag_ms = TRAVEL_MS  # until node 3 hears of an entry
         self.applied = self.commit = 0
@@ -103,7 +107,6 @@ class World:
             ("ticks_ms", lambda: self.now - self.wrapped),
             ("sleep_ms", self.sleep_ms),
             ("sleep_in", lambda sleepers, ms: self.sleep_ms(ms, self.applied)),
-            ("OPENING_MS", opening_ms),
         ):
             for module in board_client, opening, session:
                 _replaced.append((module, name, getattr(module, name, None)))
@@ -141,7 +144,7 @@ class World:
     def submit(self, data):
         if not self.leader:
             return
-        self.submitted.append((self.now, data))
+        (self.openings if opens(data) else self.submitted).append((self.now, data))
         for ms in self.fate(data):
             self.after(ms, self.propose, data)
 
@@ -185,6 +188,7 @@ class World:
     def propose(self, data):
         """Whoever leads takes it into the log, whatever is there already."""
         if self.leads:
+            self.opened += opens(data)
             self.log.append(sessions.restamped(data, self.now // 1000))
             self.after(self.lag_ms, self.hear_of, len(self.log) - 1)
 
@@ -195,24 +199,19 @@ class World:
 
     def open(self, life_s=LIFE_S):
         """A session is opened; its number."""
-        self.opened += 1
         self.propose(sessions.entry(0, sessions.OPEN, life_s))
         return len(self.log) - 1
 
     def hear(self, endpoint, node, frame):
         """A client's datagram has come to that node."""
         gate = self.gates[node]
-        kind, number, payload, guest = gate.hear(frame)
+        kind, number, _, guest = gate.hear(frame)
         self.asked.append((self.now, node))
         answer = self.answer[0](kind)
         if kind == 0:
             answer = messages.STALE, 0, gate.challenge
         elif answer is None and node != self.leads:
             answer = messages.NOT_LEADER, self.leads, b""
-        elif answer is None:
-            assert kind == messages.WRITE and payload == sessions.OPEN
-            result = sessions.struct.pack("<BII", sessions.DONE, self.open(), LIFE_S)
-            answer = messages.OK, node, result
         if answer:
             status, leader, result = answer
             reply = bytes(gate.frame(gate.reply(guest, number, status, leader, result)))
@@ -253,7 +252,7 @@ class World:
         """What the last of these calls raises."""
         try:
             self.run(*calls)
-        except board_client.ClusterError as e:
+        except requests.ClusterError as e:
             return e
         raise AssertionError("it was done")
 

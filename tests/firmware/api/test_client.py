@@ -108,7 +108,7 @@ def test_what_is_too_long_or_malformed_is_refused_before_anything_is_sent() -> N
 
     world.run(program)
 
-    assert not world.asked and not world.submitted
+    assert not world.openings and not world.submitted
 
 
 def test_commands_of_two_tasks_go_one_after_the_other() -> None:
@@ -132,7 +132,7 @@ def test_a_node_that_applies_a_long_log_has_no_memory_left_for_its_program() -> 
     world.run(put)
 
     # then it opens a session when it is done with that
-    assert min(when for when, _ in world.asked) >= 150
+    assert min(when for when, _ in world.openings) >= 150
     assert world.value() == b"v"
 
 
@@ -191,7 +191,7 @@ def test_without_a_leader_nothing_happens_and_that_is_certain() -> None:
         assert isinstance(world.failure(call), NotCommitted)
 
         assert TIMEOUT_MS <= world.now <= TIMEOUT_MS + board_client.LISTEN_MS
-        assert not world.submitted and not world.asked
+        assert not world.submitted and not world.openings
 
 
 def test_a_command_whose_leader_dies_goes_to_the_next_one() -> None:
@@ -396,26 +396,8 @@ def test_a_session_that_is_forgotten_when_a_command_was_sent_leaves_its_outcome_
     assert world.value() == b"3"
 
 
-def test_a_session_is_opened_whatever_nodes_answer_at_first() -> None:
-    refusals = [
-        None,
-        (messages.BUSY, 1, b""),
-        (messages.LOST, 0, b""),
-        (messages.NOT_LEADER, 2, b""),
-    ]
-    for refusal in refusals:
-        world = World()
-        left = [refusal or ()] * 2
-        world.answer[0] = lambda kind: left.pop() if kind and left else None  # noqa: B023
-
-        world.run(put)
-
-        assert world.opened == 1 and world.value() == b"v"
-
-
 def test_a_session_that_nobody_opens_is_no_effect() -> None:
-    world = World()
-    world.answer[0] = lambda kind: ()
+    world = World(lambda data: [])
 
     assert isinstance(world.failure(put), NotCommitted)
 
@@ -423,50 +405,28 @@ def test_a_session_that_nobody_opens_is_no_effect() -> None:
     assert not world.submitted
 
 
-def opens(data):
-    """Whether that opens a session."""
-    return data[4:8] == bytes(4)
-
-
 def test_a_session_is_opened_as_a_command_is_submitted() -> None:
     # the first copy is lost, and of the second there are two
-    world = World(opening_ms=board_client.MAX_RESEND_MS)
+    world = World()
     fates = [[], [TRAVEL_MS, TRAVEL_MS]]
     world.fate = lambda data: fates.pop(0) if fates else [TRAVEL_MS]
-    world.session_s = 60  # as config.json may have it
+    world.session_s = 60  # as cluster.toml may have it
 
     world.run(put)
 
     assert not world.asked and world.value() == b"v"
-    assert [opens(data) for _, data in world.submitted[:3]] == [True, True, False]
+    assert len(world.openings) == 2
     assert world.sessions._life == 60
     # and nobody else's is taken for it
-    assert head_of(world.submitted[0][1]) == head_of(world.submitted[1][1]) != sessions.OPEN
+    assert head_of(world.openings[0][1]) == head_of(world.openings[1][1]) != sessions.OPEN
 
 
-def test_a_leader_of_an_earlier_version_is_asked_for_a_session() -> None:
-    world = World(lambda data: [] if opens(data) else [TRAVEL_MS], opening_ms=500)
+def test_a_session_is_opened_over_a_link_that_is_slower_than_the_first_attempt() -> None:
+    world = World(lambda data: [2 * session_code.ATTEMPT_MS])
 
-    world.run(put)
+    asyncio.run(put(board_client.Client(world, 10 * session_code.ATTEMPT_MS)))
 
-    assert world.asked[0][0] >= 500 and world.value() == b"v"
-
-
-def test_a_session_is_asked_for_when_there_is_memory_for_the_code() -> None:
-    world = World()
-    small, free = session_code.SMALL_HEAP, session_code.free_heap
-    session_code.SMALL_HEAP = True
-    try:
-        session_code.free_heap = lambda: session_code.OPENING_BYTES - (world.now < 1000)
-        world.run(put)
-        assert world.asked[0][0] >= 1000 and world.value() == b"v"
-
-        session_code.free_heap = lambda: 0
-        world = World()
-        assert isinstance(world.failure(put), NotCommitted)
-        assert not world.asked and world.now >= TIMEOUT_MS
-    finally:
-        session_code.SMALL_HEAP, session_code.free_heap = small, free
+    assert world.value() == b"v"
 
 
 def test_a_leader_says_whether_it_knows_a_command() -> None:
@@ -548,7 +508,7 @@ async def settled(call, *args):
     while True:
         try:
             return await call(*args)
-        except board_client.ClusterError:
+        except requests.ClusterError:
             continue
 
 

@@ -85,7 +85,8 @@ def signatures(stub: type, name: str) -> list:
 
 
 def check_method(real, overloads: list) -> None:
-    actual, declared = inspect.signature(real).parameters, {}
+    actual, declared = dict(inspect.signature(real).parameters), {}
+    actual.pop("began", None)  # only the firmware passes it
     for overload in overloads:
         declared |= list(inspect.signature(overload).parameters.items())[1:]
         assert inspect.iscoroutinefunction(overload) or not inspect.iscoroutinefunction(real), real

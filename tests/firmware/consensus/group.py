@@ -8,7 +8,8 @@ machine of a node is the list of all entries that it has applied, and a snapshot
 import struct
 from binascii import crc32
 
-from raft.consensus.core import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE, Raft
+from raft.consensus.core import Raft
+from raft.consensus.state import CANDIDATE, ELECTION_MS, HEARTBEAT_MS, LEADER, PRE_CANDIDATE
 from raft.limits import CACHED_BYTES
 from raft.members import founders
 from raft.storage.log import Log

@@ -1,6 +1,6 @@
 """How old a node's own copy may be: for how long there may be commits that it doesn't know of."""
 
-from raft.consensus.core import ELECTION_MS, HEARTBEAT_MS, LEADER
+from raft.consensus.state import ELECTION_MS, HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REPLY, MAX_NUMBER, SNAPSHOT
 from tests.firmware.consensus.group import HIGH_MS, STEP_MS, Group, Member, entries, settled_leader
 from tests.support.dice import Dice

@@ -3,7 +3,7 @@
 Its answers count for nothing until it is known to hold all that it can have acknowledged.
 """
 
-from raft.consensus.core import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
+from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY
 from raft.storage.store import Store
 from raft.wire.messages import (
     APPEND,

@@ -1,7 +1,14 @@
 """Elections over datagrams: pre-vote, the leader's lease, check-quorum, timeouts, repetition."""
 
-from raft.consensus.core import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
-from raft.consensus.state import OTHERS_BEATS
+from raft.consensus.state import (
+    CANDIDATE,
+    FOLLOWER,
+    HEARTBEAT_MS,
+    LEADER,
+    NOBODY,
+    OTHERS_BEATS,
+    PRE_CANDIDATE,
+)
 from raft.wire.messages import (
     APPEND,
     APPEND_REPLY,

@@ -1,6 +1,6 @@
 """Bugs that other projects had: the log, and what counts as committed."""
 
-from raft.consensus.core import LEADER
+from raft.consensus.state import LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, COMMAND, COMMIT, PRE_VOTE, VOTE
 from tests.firmware.consensus.group import GRANTED, HIGH_MS, Group, Member, entries
 

@@ -1,7 +1,8 @@
 """Bugs that other projects had, or this one: members that come and go."""
 
-from raft.consensus.core import HEARTBEAT_MS, LEADER, NOBODY, Busy
+from raft.consensus.core import Busy
 from raft.consensus.membership import STEADY
+from raft.consensus.state import HEARTBEAT_MS, LEADER, NOBODY
 from raft.members import LEARNER, STANDBY, VOTER, Members, founders, record
 from raft.wire.messages import (
     APPEND,

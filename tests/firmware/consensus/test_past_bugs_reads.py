@@ -1,6 +1,7 @@
 """Bugs that other projects had: reads that return what is no longer true."""
 
-from raft.consensus.core import HEARTBEAT_MS, LEADER, NotLeader
+from raft.consensus.core import NotLeader
+from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.wire.messages import APPEND, APPEND_REJECT, APPEND_REPLY, READ_REPLY
 from tests.firmware.consensus.group import HIGH_MS, Group, Member, settled_leader
 from tests.support.asserts import raises

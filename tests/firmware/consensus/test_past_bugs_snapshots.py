@@ -1,7 +1,7 @@
 """Bugs that other projects had: snapshots."""
 
-from raft.consensus.core import HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE
+from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.fsm.sessions import OPEN, Sessions, command, entry
 from raft.storage.ring import Compacted
 from raft.wire.messages import (

@@ -1,6 +1,6 @@
 """Figure 2, state and rules for servers: all servers, followers, candidates, leaders."""
 
-from raft.consensus.core import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
+from raft.consensus.state import CANDIDATE, FOLLOWER, HEARTBEAT_MS, LEADER, NOBODY, PRE_CANDIDATE
 from raft.wire.messages import (
     APPEND,
     APPEND_REJECT,

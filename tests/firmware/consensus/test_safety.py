@@ -3,7 +3,7 @@
 Each by the scenario that it is about, and in a storm of random events.
 """
 
-from raft.consensus.core import CANDIDATE, LEADER
+from raft.consensus.state import CANDIDATE, LEADER
 from raft.wire.messages import APPEND, COMMAND, PRE_VOTE_REPLY, VOTE
 from tests.firmware.consensus.group import GRANTED, Group, Member, entries
 from tests.firmware.consensus.storm import Storm

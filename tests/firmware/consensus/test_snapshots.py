@@ -1,7 +1,7 @@
 """Snapshots on their way to followers (section 7): over datagrams, across restarts."""
 
-from raft.consensus.core import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.consensus.progress import REPLICATE, WINDOW_BYTES
+from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.storage.sector import RECORD_BYTES
 from raft.wire.messages import APPEND, APPEND_REJECT, MAX_PIECE, SNAPSHOT, Message
 from tests.firmware.consensus.group import (

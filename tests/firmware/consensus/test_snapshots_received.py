@@ -1,6 +1,6 @@
 """A follower alone that gets a snapshot: what it keeps, makes durable and answers (figure 13)."""
 
-from raft.consensus.core import FOLLOWER, LEADER
+from raft.consensus.state import FOLLOWER, LEADER
 from raft.storage.compaction import Compaction
 from raft.storage.sector import RECORD_BYTES
 from raft.storage.store import Store

@@ -1,6 +1,6 @@
 """What a new leader does that knows less, or more, than its followers: each of the take-overs."""
 
-from raft.consensus.core import HEARTBEAT_MS, LEADER
+from raft.consensus.state import HEARTBEAT_MS, LEADER
 from raft.fsm.sessions import OPEN, Sessions, command, entry
 from raft.members import founders
 from raft.wire.messages import (

@@ -8,7 +8,6 @@ from raft.fsm.expiry import CODE_BYTES, DEADLINE_RAM_BYTES, growth
 from raft.fsm.machines import BROKEN, EXPIRING, Machines
 from raft.fsm.sessions import BY_LEADER, Sessions
 from raft.kv import MAX_EXPIRY_S, KeyValue
-from raft.refusals import Refused
 from tests.support.asserts import raises
 
 PORTABLE = True
@@ -118,17 +117,6 @@ def test_a_snapshot_has_the_deadlines_of_its_moment_in_any_order():
         assert value(machines) == b"v" and machines.default.used == used
         machines.apply(removal(), NOW + 6)
         assert value(machines) is None and machines.default.used == 0
-
-
-def test_an_outdated_member_prevents_the_first_key_alone():
-    machines = store()
-    machines.default.version, machines.default.outdated = 1, 3
-    raises(Refused, machines.room_for, requests.put(b"k", b"v", 5))
-    assert machines.room_for(requests.put(b"k", b"v"))
-
-    machines.apply(requests.put(b"k", b"v", 5), NOW)
-
-    assert machines.room_for(requests.put(b"other", b"v", 5))
 
 
 def test_malformed_commands_and_removals_by_clients_are_refused():

@@ -46,7 +46,6 @@ def test_what_a_command_stores(node, before, command, after, holds):
         ({}, ["pause", 0], "a second to a year"),
         ({b"_jobs/a": record_of(**RUNNING).encoded()}, ["run"], "hasn't ended"),
         ({b"_jobs/a": record_of(paused_s=9).encoded()}, ["run"], "is paused"),
-        ({b"a": b"1 2-77 9"}, ["stop"], "before 0.4.0"),
         *(({b"_jobs/a": None}, [name], "no board") for name in ("run", "pause", "state")),
         ({b"_jobs/a": None, b"_hold/a": hold_value()}, ["stop"], "no board"),
     ],

@@ -1,8 +1,8 @@
 """Orders of clients: changes of members and leader."""
 
 from raft.capacity.table import announcement
-from raft.consensus.core import HEARTBEAT_MS, LEADER, Busy, NotLeader, Refused
-from raft.consensus.state import OTHERS_BEATS
+from raft.consensus.core import Busy, NotLeader, Refused
+from raft.consensus.state import HEARTBEAT_MS, LEADER, OTHERS_BEATS
 from raft.members import LEARNER, MAX_MEMBERS, STANDBY, VOTER, founders, record
 from raft.server.admin import (
     ADD,

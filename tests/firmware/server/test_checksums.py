@@ -38,14 +38,15 @@ def test_all_interpreters_agree():
 
 def test_only_checksums_of_one_index_are_compared():
     members = {"voters": [1, 2], "standby": [], "learners": [], "dead": []}
+    usual = {"leader": 1, "app": "none"}
     for fields, is_compared, is_healthy in (
         ({"checksum": [9, 1]}, True, True),
         ({"checksum": [9, 2]}, True, False),
         ({"checksum": [8, 2]}, False, True),
         ({"checksum": []}, False, True),
-        ({}, True, True),  # an earlier version
+        ({}, True, True),  # a node without a key-value store
     ):
-        one, other = {"leader": 1, "checksum": [9, 1]}, dict(fields, leader=1)
+        one, other = dict(usual, checksum=[9, 1]), dict(usual, **fields)
         assert are_compared([one, other, None]) == is_compared
         verdict = judge(members, 1, 9, {1: summary(one), 2: summary(other)}, {})
         assert verdict["healthy"] == is_healthy

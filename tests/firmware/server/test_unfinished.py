@@ -7,7 +7,7 @@ import pytest
 
 from raft import loader, requests
 from raft import node as driver
-from raft.consensus.core import FOLLOWER, HEARTBEAT_MS, LEADER
+from raft.consensus.state import FOLLOWER, HEARTBEAT_MS, LEADER
 from raft.limits import BESIDE_STATUS_BYTES, MAX_WAITING, RESUME_STATUS_BYTES
 from raft.report import page_reply, status
 from raft.server import service

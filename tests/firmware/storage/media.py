@@ -41,7 +41,7 @@ class Medium:
         device, memory, self.keeper = self.open()
         store = Store(device, NODE)
         if needs_mending(store):
-            mend(store, device, True)
+            mend(store, device)
         while store.idle():
             pass
         identify(store, memory, None)

@@ -121,14 +121,13 @@ def test_a_node_whose_newest_file_was_cut_short_stays_untrusted():
             assert Store(device, 1).doubt == Store.ALL
 
 
-def test_the_newest_sector_file_of_earlier_versions_is_removed():
+def test_the_newest_sector_file_of_earlier_versions_is_no_damage():
     with Folder() as folder:
         device = written(folder)
         with open(folder + "/raft.newest", "wb") as file:
             file.write(b"%10d%10d" % (19, 19))
 
         assert owner_of(folder).check_files(device) == []
-        assert "raft.newest" not in os.listdir(folder)
 
 
 def test_the_short_files_of_log_folder_1_are_no_damage():

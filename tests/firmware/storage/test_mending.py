@@ -13,7 +13,7 @@ from tests.support.flash import PowerCut, RamFlash
 
 PORTABLE = True
 SLOW_TESTS = (
-    "test_power_cuts_in_a_reclaim_lose_nothing_and_deceive_no_earlier_version",
+    "test_power_cuts_in_a_reclaim_lose_nothing",
     "test_what_an_earlier_version_writes_beside_a_journal_is_kept",
     "test_a_ring_that_disk_errors_have_filled_is_reclaimed_also_under_power_cuts",
     "test_a_sector_that_fails_in_a_reclaim_loses_nothing_silently",
@@ -89,7 +89,7 @@ def contents(store):
 def started(flash):
     store = Store(flash, 1)
     if needs_mending(store):
-        mend(store, flash, True)
+        mend(store, flash)
     return store
 
 
@@ -152,15 +152,13 @@ def test_a_start_leaves_entries_at_most_twice_their_size():
         assert_goes_on(flash, dice)
 
 
-def test_power_cuts_in_a_reclaim_lose_nothing_and_deceive_no_earlier_version():
+def test_power_cuts_in_a_reclaim_lose_nothing():
     for seed in SEEDS:
         dice = Dice(seed)
         wasted = wasted_ring(dice)
         expected = contents(Store(wasted, 1))
 
         for flash in after_cuts(wasted, dice):
-            unmended = Store(flash, 1)  # as a version without the journal finds it
-            assert unmended.doubt or contents(unmended) == expected, seed
             assert contents(started(flash.copy())) == expected, seed
         assert_goes_on(flash, dice)
 

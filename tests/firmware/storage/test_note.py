@@ -113,7 +113,7 @@ def test_a_ring_that_is_full_and_damaged_says_that_it_has_to_be_wiped():
     flash.fill(3, bytes(SECTOR_BYTES))
 
     assert "wipe" in str(raises(StoreError, doubt_after_start, before, Keeper(store.note())))
-    assert "wipe" in str(raises(StoreError, mend, Store(flash, 1), flash, True))
+    assert "wipe" in str(raises(StoreError, mend, Store(flash, 1), flash))
 
 
 def index_in_file(folder):

@@ -16,7 +16,8 @@ import sys
 from hashlib import sha256
 
 from raft import requests
-from raft.consensus.core import CANDIDATE, FOLLOWER, LEADER
+from raft.consensus.state import CANDIDATE, FOLLOWER, LEADER
+from raft.founding.claims import VOTING
 from raft.fsm import sessions
 from raft.node import Node
 from raft.report.events import Events
@@ -60,6 +61,7 @@ TERM = 3
 SECTORS = 48
 RECORDED = 120  # frames of either peer: four times as many as a window is long
 PORT, CLIENT_PORT = 7000, 7001
+FOUNDING = struct.pack("<IIBB", 7, 0, VOTING, 0)  # see founding/claims.py
 BATCH = 250  # datagrams between two looks at the node
 WARM_UP = 500  # datagrams, until what is kept once is kept
 ROLES = {"follower": FOLLOWER, "candidate": CANDIDATE, "leader": LEADER}
@@ -125,6 +127,7 @@ class Peer:
         self.key = key
         self.incarnation = struct.pack("<II", id, start)
         self.address = resolve("127.0.0.%d" % id, CLIENT_PORT)
+        self.claim = bytes(9) + FOUNDING
         self.codec = Codec(id, {})
 
     def meet(self, node: int, incarnation: bytes) -> None:
@@ -137,7 +140,8 @@ class Peer:
         return bytes(self.codec.frame(self.codec.encode(m)))
 
     def hello(self, to: int, question: bytes, answer: bytes) -> bytes:
-        n = handshake.write(self.codec, self.key, to, self.incarnation, question, answer, PORT)
+        own = self.incarnation
+        n = handshake.write(self.codec, self.key, to, own, question, answer, PORT, self.claim)
         return bytes(self.codec.frame(n))
 
 
@@ -155,7 +159,7 @@ class Victim:
         config = {"id": 1, "cluster": cluster, "keys": [SECRET], "nodes": nodes}
         self.node = node = Node(config, events=Events(1, write=lambda line: None))
         node.open(RamFlash(SECTORS))
-        node.store.founding = b""  # as that of its peers, whose hellos have no claim
+        node.store.founding = FOUNDING
         self.ports = [self._attach(node.endpoint), self._attach(node._clients)]
         self.heard: list[bytes] = []
         self.said: list[bytes] = []

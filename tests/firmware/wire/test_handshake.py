@@ -1,7 +1,7 @@
 """Nodes learn by hellos who is there, and where; portable."""
 
 from raft import interpreter
-from raft.consensus.core import LEADER
+from raft.consensus.state import LEADER
 from raft.members import LEARNER, VOTER, Members, record
 from raft.node import Node
 from raft.wire import handshake
@@ -68,7 +68,7 @@ class Board:
     def claim_for(self, peer):
         return b""
 
-    def admits(self, key, peer, incarnation, claim):
+    def admits(self, peer, claim):
         return True
 
     def met(self, peer, incarnation):

@@ -2,7 +2,7 @@
 
 from raft import members as configurations
 from raft import requests
-from raft.consensus.core import FOLLOWER, LEADER
+from raft.consensus.state import FOLLOWER, LEADER
 from raft.fsm import sessions
 from raft.interpreter import draw
 from raft.wire import access, messages
@@ -11,6 +11,7 @@ from raft.wire.client_codec import Caller
 from tests.firmware.wire import fuzz
 from tests.firmware.wire.fuzz import IS_MICROPYTHON, MAX_GROWN, Victim, sweep
 from tests.support import sealing
+from tests.support.asserts import raises
 from tests.support.dice import Dice
 
 TYPE_CHECKING = False  # as in `typing`, which MicroPython lacks
@@ -30,6 +31,16 @@ def test_nothing_that_an_outsider_sends_changes_a_node() -> None:
     assert sum(counts.values()) >= COUNT
     assert min(counts.values()) > COUNT // 50, counts
     assert grown <= MAX_GROWN, grown
+
+
+def test_a_peer_that_names_no_founding_gets_no_session() -> None:
+    victim = Victim(FOLLOWER)
+    old, greeter = fuzz.Peer(2, sealing.key(fuzz.CLUSTER), 2), victim.node.greeter
+    old.claim = b""
+
+    raises(AssertionError, victim.meet, old)
+
+    assert greeter.refused == 1 and not victim.node.seal.knows(old.id, old.incarnation)
 
 
 class Guest:

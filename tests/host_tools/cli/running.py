@@ -29,7 +29,7 @@ def answers_status(
             "node": request.node, "role": role, "term": term, "leader": leader, "commit": 5,
             "applied": 5, "last": 6, "uptime_ms": 65_000, "interpreter": "CPython 3.11.7",
             "doubt": doubt, "members": members or usual, "silent": silent or {}, "out": False,
-            "keys": [1],
+            "keys": [1], "app": "none",
             "flash": {
                 "sectors": 40, "used": 10, "left_out": 2, "snapshot": 4, "snapshot_bytes": 3072,
                 "written": 400, "entries": 500, "erases": 20, "bytes": 65536,

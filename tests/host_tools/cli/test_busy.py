@@ -142,7 +142,7 @@ def test_remove_refuses_if_the_leader_sends_no_short_status(tmp_path):
 def follower(node, **fields):
     voters = {"index": 1, "voters": [1, 2, 3], "standby": [], "learners": [], "dead": []}
     status = {"node": node, "role": "follower", "term": 1, "leader": 1, "last": 9, "applied": 9}
-    return Status(status | {"members": voters, "voters": [1, 2, 3]} | fields)
+    return Status(status | {"members": voters, "voters": [1, 2, 3], "app": "running"} | fields)
 
 
 def test_a_job_that_a_busy_node_may_hold_is_not_called_abandoned():
@@ -182,7 +182,7 @@ def test_a_wiped_node_is_no_spare_voter(tmp_path, monkeypatch, is_busy):
         for node in wiped, dead:
             project.boards[node].cut_power()
         project._simulation.boards[wiped].flash.wipe()
-        # A leader of 0.6.0 doesn't restore that node's vote while another voter is dead.
+        # The node stays untrusted, as it does until it has caught up.
         project.leader._inner.node.core.recovery._restore_vote = lambda *_: None
         project.boards[wiped].restore_power()
         project.run(seconds=10)

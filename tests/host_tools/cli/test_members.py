@@ -249,17 +249,6 @@ def test_a_node_whose_name_is_not_known_yet_is_added(
     assert load(file).nodes[4].host == leader.members[4].host == "pi4.local"
 
 
-def test_a_leader_that_takes_no_names_is_told_the_address(file: Path) -> None:
-    """Its firmware is an older one."""
-    leader = Leader("voter", "voter", "voter")
-    leader.takes_names = False
-    with three(file, leader):
-        assert run(file, "add", "4", "--host", "localhost", *LONG).exit_code == OK
-
-    assert load(file).nodes[4].host == "localhost"
-    assert leader.members[4].host == LOOPBACK
-
-
 def test_a_node_that_was_not_added_is_not_in_the_file(file: Path) -> None:
     leader = Leader("voter", "voter", "voter")
     leader.refusal = "another change is under way"

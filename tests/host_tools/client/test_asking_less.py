@@ -13,26 +13,14 @@ from host_tools.raftlib import access, messages, records, requests
 from tests.support import sealing
 from tests.support.client_time import client_time  # noqa: F401
 from tests.support.clusters import write
-from tests.support.fake import Reply, fake_cluster, leads
+from tests.support.fake import fake_cluster, leads
 from tests.support.keys import SECRET
 
 BATCH = bytes((messages.ANY, records.NO_NAME, records.BATCH))
 
 
-def before_batches(request, reply):
-    """The first copy gets no reply, which must not leave the client in doubt about a read."""
-    if not request.payload.startswith(BATCH):
-        return [reply]
-    is_copy, before_batches.number = before_batches.number == request.number, request.number
-    return [Reply(messages.BAD, 1)] * is_copy
-
-
-before_batches.number = None
-
-
-@pytest.mark.parametrize("is_old", [False, True])
-def test_many_keys_give_what_single_reads_give(tmp_path, is_old):
-    rng, leader = random.Random(1), leads(1, before_batches) if is_old else leads(1)
+def test_many_keys_give_what_single_reads_give(tmp_path):
+    rng, leader = random.Random(1), leads(1)
     keys = [rng.randbytes(rng.choice([1, 2, 9, 64])) for _ in range(120)]
     stored = {key: rng.randbytes(rng.choice([0, 1, 60, 1024])) for key in keys[:90]}
     for key, value in stored.items():
@@ -44,7 +32,7 @@ def test_many_keys_give_what_single_reads_give(tmp_path, is_old):
 
     assert found == stored
     reads = {one.number for one in fake.requests if one.kind == messages.READ}
-    assert is_old or len(reads) < len(keys) / 3
+    assert len(reads) < len(keys) / 3
     assert max(len(one.payload) for one in fake.requests) <= 1 + operations.BATCH_BYTES
 
 

@@ -620,9 +620,8 @@ def test_what_is_asked_of_one_node_finds_it(file: Path) -> None:
         assert client.get("lamp", node=2) is None
 
 
-@pytest.mark.parametrize("epoch", [b"\1\2\3\x84", b""], ids=["present", "earlier"])
-def test_who_watches_finds_nodes_and_goes_on_to_the_next(file: Path, epoch) -> None:
-    first = struct.pack("<I", 6)
+def test_who_watches_finds_nodes_and_goes_on_to_the_next(file: Path) -> None:
+    first, epoch = struct.pack("<I", 6), b"\1\2\3\x84"
     change = struct.pack("<IIBBH", 7, 7, 1, 4, 2) + b"lamp" + b"on"
 
     def tells(request: Request) -> list[Reply | bytes]:

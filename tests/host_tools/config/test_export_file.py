@@ -66,7 +66,7 @@ def test_a_file_without_locks_differs_from_one_that_cannot_mark_them() -> None:
     assert loads("f", b'{"locks": ["a"], "a": 1}').locks is None
 
 
-def test_format_1_is_read_and_written_as_released() -> None:
+def test_format_1_is_read_as_released() -> None:
     entries = {
         b"\xff": Entry(b"7"),
         b"photo": Entry(b"\0\xff"),
@@ -74,7 +74,6 @@ def test_format_1_is_read_and_written_as_released() -> None:
         b"alive/3": Entry("K\u00fcche".encode(), 30),
     }
     assert loads("f", FORMAT_1) == Contents(entries)
-    assert dumps(Contents(entries)) == FORMAT_1
 
 
 def test_any_bytes_survive_even_if_a_tool_rewrites_the_json() -> None:
@@ -85,7 +84,6 @@ def test_any_bytes_survive_even_if_a_tool_rewrites_the_json() -> None:
     data = dumps(contents)
     assert loads("f", data) == contents
     assert loads("f", json.dumps(json.loads(data), indent=1, sort_keys=True).encode()) == contents
-    assert loads("f", dumps(Contents({}))) == Contents({})
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])

@@ -184,7 +184,7 @@ def test_a_host_that_is_a_name_is_not_compared_with_an_address() -> None:
             "secrets.toml",
         ),
         (stopped(2, JOINING, reason="refused"), "refused", "more stations"),
-        (stopped(2, JOINING, reason="210"), "210", "WPA2"),
+        (stopped(2, JOINING, reason="unsupported_security"), "unsupported_security", "WPA2"),
         (stopped(2, JOINING, reason="beacon_timeout"), "beacon_timeout", "nearer"),
         (stopped(2, JOINING, ip="0.0.0.0"), "nothing is known", "nearer"),
     ],

@@ -89,14 +89,13 @@ def test_a_renamed_lock_stops_the_rollout_unless_forced(tmp_path, monkeypatch, s
 @pytest.mark.parametrize(
     "mark, levels, words",
     [
-        ("stale", None, "unknown"),
         ("stale", [26 | 128], "from 1 to 0"),
         ("stale", [26], ""),
         ("stale", [], ""),
-        ("now", None, ""),
+        ("now", [], ""),
     ],
 )
-def test_a_board_without_its_app_needs_known_levels(tmp_path, mark, levels, words):
+def test_a_board_without_its_app_is_checked_by_its_recorded_levels(tmp_path, mark, levels, words):
     (tmp_path / "apps").mkdir()
     (tmp_path / "apps" / "pump.py").write_text("node.output(26, 'pump')\n")
     symbols.save(tmp_path, 1, mark, symbols.Symbols({}, []), outputs=[PUMP])

@@ -17,7 +17,7 @@ from host_tools.client.status import Status, parsed
 from host_tools.folders import MANUAL_FOLDER
 from host_tools.ops import problems
 from host_tools.ops.script_advice import adapted
-from host_tools.raftlib import hold_format, limits, messages
+from host_tools.raftlib import limits, messages
 from host_tools.ui.web.owner import Owner
 from tests.host_tools.cli.running import answers_status, run
 from tests.host_tools.ops.test_verdict import HOLDS, members, record
@@ -51,14 +51,13 @@ CASES = {
     "inconsistent": {node: {"checksum": [5, node]} for node in (1, 2)},
     "diverged": {node: {"machines": [False, "", node]} for node in (1, 2)},
     "no_holder": {2: {"jobs": {"pump": ["done", 0, ""]}}},
-    "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0]}}},
-    "ignores_pause": {2: {"version": "0.4.0", "jobs": {"fan": ["running", 0, ""]}}},
+    "blocked": {2: {"jobs": {"pump": ["running", 0, "the store is full", 0, 0]}}},
     "clock": {2: {"doubted": ["sntp", "owner", 900]}},
     "misfit": {2: {"settings": [True, "dose"]}},
     "failing": {2: {"failing": ["measure"]}},
     "ended": {2: {"ended": ["task poll"]}},
     "rolled_back": {1: {"deployed": "new"}, 2: {"deployed": "old", "gone_back": "new"}},
-    "no_value": {2: {"readings": ["air"]}},
+    "no_value": {2: {"uses": ["air"], "readings": ["air"]}},
     "no_time": {2: {"clock": None}, 3: {"clock": [86400, 0, "sntp"]}},
     **{
         type_: {2: PUMP | {"troubles": [["pump", type_]]}}
@@ -72,7 +71,6 @@ RECORDS |= {type_: record("done", type_) for type_ in ("time", "setting", "overd
 def stage(monkeypatch, type_):
     """Replace the requests that every client makes."""
     case, store = CASES.get(type_, {2: PUMP}), {b"_jobs/pump": RECORDS.get(type_)}
-    store[b"_hold/fan"] = hold_format.encoded_holds(hold_format.first_holds(60))
 
     def status(node):
         answer = answers_status("follower" if node > 1 else "leader", 3, 1, facts=case.get(node))

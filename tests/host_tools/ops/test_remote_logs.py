@@ -18,15 +18,17 @@ from host_tools.ui.monitor import Glance
 END = b" blamed=pump cause=memory leader=1 left_out=task retry_s=60 role=leader rssi=-55 term=12"
 
 
-@pytest.mark.parametrize("limit", remote_logs.CUT_BYTES)
-def test_a_stat_line_fills_the_table_wherever_it_is_cut(limit, tmp_path, monkeypatch):
+def test_a_stat_line_fills_the_table_wherever_it_is_cut(tmp_path, monkeypatch):
     cluster, updater, page = on_desk(tmp_path / "cluster.toml", 1), MagicMock(), MagicMock()
     statuses = updater().__enter__().statuses
     statuses.return_value = {1: Status({"role": "leader", "term": 12})}
     monkeypatch.setattr(remote_logs, "Updater", updater)
     monkeypatch.setattr(remote_logs, "page", page)
     for kept in range(len(END) + 1):
-        line = b"[raft] n1 0002000 stat applied=".ljust(limit - kept, b"1") + END[:kept]
+        line = (
+            b"[raft] n1 0002000 stat applied=".ljust(remote_logs.CUT_BYTES - kept, b"1")
+            + END[:kept]
+        )
         page.return_value = remote_logs.Page(0, 0, 2, 2000, "", [line, line])
         items = remote_logs.Reader(cluster, cluster.nodes[1]).items(threading.Event())
         glance = Glance()
@@ -41,10 +43,10 @@ def test_a_stat_line_fills_the_table_wherever_it_is_cut(limit, tmp_path, monkeyp
 
 
 def test_a_cut_text_is_kept():
-    line = b"[raft] n1 0002000 failure error=".ljust(180, b"x")
+    line = b"[raft] n1 0002000 failure error=".ljust(200, b"x")
 
     assert remote_logs.trimmed(line) == line + "…".encode()
-    assert remote_logs.trimmed(b"word " * 36) == b"word " * 36
+    assert remote_logs.trimmed(b"word " * 40) == b"word " * 40
 
 
 class ShortOfHeap:

@@ -11,7 +11,7 @@ from raft.schedules import ledger
 from tests.host_tools.cli.running import LONG, answers_status, run
 from tests.support.fake import fake_cluster
 
-HOLDS, WAITS = ["running", 0, "", 5], ["waiting", 0, "", None]
+HOLDS, WAITS = ["running", 0, "", 5, 0], ["waiting", 0, "", None, 0]
 
 
 def members(voters, **others):
@@ -21,7 +21,13 @@ def members(voters, **others):
 
 def statuses(*nodes, **others):
     """nodes: each voter's own fields, or None if it is dead. The first leads."""
-    usual = {"term": 1, "leader": 1, "last": 9, "members": members(len(nodes), **others)}
+    usual = {
+        "term": 1,
+        "leader": 1,
+        "last": 9,
+        "app": "none",
+        "members": members(len(nodes), **others),
+    }
     return {
         node: usual | {"role": "leader" if node == 1 else "follower"} | fields
         for node, fields in enumerate(nodes, 1)
@@ -54,16 +60,19 @@ def test_spares_are_the_voters_beyond_a_majority(voters, spare):
         ({"left_out": "app"}, "disabled", 2),
         ({"app": "failed", "left_out": "app"}, "app_failed", 2),
         ({"app": "running", "more": 1}, "incomplete", 0),
-        # Version 0.5.0 has dropped its jobs, or its app may be dead.
-        ({"room": 2048}, "incomplete", 0),
-        ({"outputs": [[26, "pump", 0]]}, "incomplete", 0),
-        ({"last_failure": ["app", "OSError(19)"], "failures": 1}, "incomplete", 0),
     ],
 )
 def test_a_sick_voter_is_no_spare(fields, problem, spare):
     found = verdict.judge(statuses({}, fields, {}, {}, {}), {}, [], {})
 
     assert (found.healthy, found.spare, found.problems) == (False, spare, [("node 2", problem)])
+
+
+def test_a_status_that_does_not_say_how_the_app_is_is_incomplete():
+    nodes = statuses({}, {}, {})
+    del nodes[2]["app"]
+
+    assert verdict.judge(nodes, {}, [], {}).problems == [("node 2", "incomplete")]
 
 
 ABLE = {
@@ -87,7 +96,7 @@ ABLE = {
     ],
 )
 def test_a_spare_has_the_function_the_relay_and_the_sensor(lack):
-    client = ABLE | {"leader": 1} | lack
+    client = ABLE | {"leader": 1, "app": "running"} | lack
 
     assert verdict.judge(statuses(ABLE, {}, {}), {21: client}, [21], {}).spare == (not lack)
 
@@ -134,7 +143,7 @@ def test_a_cluster_that_takes_no_writes(nodes, records, problem):
         ([HOLDS, WAITS], record("done"), None),
         ([WAITS, WAITS], record("running"), None),
         ([HOLDS], b"[nonsense", None),
-        ([["running", 0, "the store is full", 0]], b"", "blocked"),
+        ([["running", 0, "the store is full", 0, 0]], b"", "blocked"),
         ([], record("missed"), None),
         ([HOLDS[:3]], record("missed"), None),
         ([HOLDS, ["declined", 4, "dry"]], b"", None),

@@ -63,14 +63,6 @@ def test_the_column_follows_the_vote_of_the_present_term():
     assert glance.rows()[1].facts["vote"] == 2
 
 
-def test_the_vote_of_an_earlier_version_is_unknown():
-    glance = Glance()
-    for item in items("n1 stat role=follower term=4", "n2 stat role=follower term=4 vote=0"):
-        glance.take(item)
-
-    assert [row.facts["vote"] for row in glance.rows()] == ["?", 0]
-
-
 @pytest.mark.parametrize("link", ["", " channel=11 espnow=2,3"])
 def test_the_table_fits_into_80_columns(link):
     glance, console = Glance(), Console(file=StringIO(), width=80)

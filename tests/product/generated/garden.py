@@ -253,7 +253,7 @@ class Garden(Pump):
     def _status(self, board):
         if board.member.is_client:
             return board.node.describe()
-        if hasattr(board.node, "status"):  # It has an app, and maybe an earlier release.
+        if hasattr(board.node, "status"):  # It has an app.
             return board.node.status()
         return board.boot.importer.module("raft.report.status").status(board.node)
 
