@@ -14,10 +14,10 @@ from host_tools.device.flashing import Report
 from host_tools.device.loader import PRESS_S
 from host_tools.device.ports import PortError
 from host_tools.device.repl import Repl, ReplError
-from host_tools.ops.deploy import plan
+from host_tools.ops.deploy import old_boards, plan
 from host_tools.ops.deploy.cable import LOOSEN
 from host_tools.ops.deploy.job import Job, NotUp
-from host_tools.ops.deploy.outcome import ProgramError
+from host_tools.ops.deploy.outcome import ProgramError, VersionInDoubt
 from host_tools.terminal import notify
 from host_tools.toolchain.apps import libraries
 from host_tools.toolchain.apps.imports import Importer
@@ -105,6 +105,9 @@ def install(job: Job, force: bool, baud: int, report: Report) -> None:
         with Repl(job.port, reset=detect.Resetter()) as repl:
             _check_mac(repl, job)
             is_complete = has_all(repl, board, job.image, job.releases)
+            if job.may_be_old and job.asked.node and old_boards.has_old_checkpoint(repl):
+                repl.restart()
+                raise VersionInDoubt(old_boards.refusal([job.member.id]))
             if job.releases and not is_complete and repl.value(BOOT_USES_BLUETOOTH):
                 repl.restart()
                 raise NotUp(

@@ -1,7 +1,8 @@
 """Makes boards the nodes of a cluster: flashed if need be, deployed, up.
 
 1. Refuse an unsafe change of outputs (output_changes.py). Survey every board, and make its plan
-   (survey.py). Refuse one that would have too little room.
+   (survey.py). Refuse a cluster that is too old (old_boards.py), and a board that would have too
+   little room.
 2. Bring up the boards on which no node runs, all at the same time.
 3. Restart the running nodes one by one, the leader last, so that the cluster goes on (order.py).
    Each restarts between two runs of its schedules (runs.py). Then apply changed priorities.
@@ -42,6 +43,7 @@ from host_tools.ops.deploy import (
     install,
     measure,
     network,
+    old_boards,
     order,
     output_changes,
     output_survey,
@@ -90,6 +92,7 @@ class Rollout:
         self._judge = Judge(described, force)
         self._interrupted: set[int] = set()  # the boards whose runs have taken too long to await
         self._flashed: dict[int, Job] = {}
+        self._refusal = ""  # why no board may get this version
         self._unrecorded: list[Job] = []  # Their boards were on trial, and may still roll back.
 
     def run(
@@ -142,6 +145,8 @@ class Rollout:
         jobs = self._find_nodes(nodes, asked, members)
         self._each(jobs, self._survey)
         statuses, short = self._replies(jobs, asked, members)
+        if not self._admit_versions(jobs, statuses):
+            return jobs
         self._plan_busy(jobs, statuses, short)
         foreign = _mark_foreign(jobs, statuses)
         if members or short:
@@ -182,6 +187,8 @@ class Rollout:
 
     def _run_clients(self, clients: list[int], asked: Mapping[str, Asked]) -> list[Job]:
         """The cluster needs none of them, so they restart together."""
+        if self._refusal:
+            return [self._refused(client, asked, self._refusal) for client in clients]
         jobs = [self._job(client, asked) for client in clients]
 
         def bring_up(job: Job) -> None:
@@ -285,6 +292,19 @@ class Rollout:
             idle = {mac for mac, board in asked.items() if not board.takes_part}
             nodes = {i for i, member in self._cluster.nodes.items() if member.mac not in idle}
         return capacity.replies(self._cluster, nodes) if nodes else ({}, {})
+
+    def _admit_versions(self, jobs: list[Job], statuses: Statuses) -> bool:
+        """False if an old node would run beside new ones. No board is deployed to then."""
+        known = {**statuses, **{job.member.id: job.reached.status for job in jobs if job.reached}}
+        old = {node for node, status in known.items() if old_boards.is_old(status)}
+        if self._at_once:
+            old -= {job.member.id for job in jobs if job.asked and not job.problem}
+        self._refusal = old_boards.refusal(sorted(old)) if old else ""
+        for job in jobs:
+            job.may_be_old = not (self._at_once or job.member.id in known)
+            if old and not job.is_done:
+                job.problem, job.was_tried = f"it was left as it is: {self._refusal}", False
+        return not old
 
     def _plan_busy(self, jobs: list[Job], statuses: Statuses, short: Statuses) -> None:
         """A busy board is planned by what this folder knows of it, and surveyed in its turn."""
@@ -392,6 +412,8 @@ class Rollout:
         report, folder = self._reporter(job), self._cluster.path.parent
 
         def refit(repl: Repl, facts: detect.Facts) -> Mapping[str, Any]:
+            if job.may_be_old and facts.node and old_boards.has_old_checkpoint(repl):
+                raise VersionInDoubt(old_boards.refusal([job.member.id]))
             if not self._at_once and job.was_running:
                 self._judge.await_takeover(job, report)
                 self._stop_if_doubted()

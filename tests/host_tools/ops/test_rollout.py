@@ -28,6 +28,8 @@ from tests.support.clusters import KEYS
 from tests.support.fake import Reply, Request, fake_cluster, members_answer, silent
 from tests.support.waiting import PATIENCE_S
 
+FOLLOWER = {"role": "follower", "term": 1, "leader": 1, "last": 9, "uptime_ms": 1}
+
 
 class Boards:
     """Stands in for boards: `roles` of nodes, and those that don't come up.
@@ -51,6 +53,7 @@ class Boards:
     ) -> None:
         self.failing = failing
         self.short: dict[int, dict[str, Any]] = {}  # of busy nodes
+        self.statuses: dict[int, dict[str, Any]] = {}
         self.roles = roles
         self.broken = broken
         self.learners = learners  # when they have come up
@@ -99,7 +102,9 @@ def roll_out(tmp_path, monkeypatch, unlinked):
         monkeypatch.setattr(judge, "RUN_S", 0)
         monkeypatch.setattr(ota, "reach", lambda described, nodes: {})
         monkeypatch.setattr(
-            capacity, "replies", lambda described, nodes: ({}, parsed(boards.short))
+            capacity,
+            "replies",
+            lambda described, nodes: (parsed(boards.statuses), parsed(boards.short)),
         )
         described = Cluster(tmp_path / "cluster.toml", "home", {m.id: m for m in members})
         program = f'\n[app]\nname = "{app}"\n' if app else ""
@@ -208,12 +213,42 @@ def test_a_board_that_was_busy_during_the_survey_is_checked_for_a_foreign_log(
         1: {"role": "leader", "term": 2, "leader": 1, "last": 9, "foreign": [3]},
         3: {"role": "follower", "term": 5, "leader": 0, "last": 7, "foreign": [1, 2]},
     }
+    for status in statuses.values():
+        status["version"] = "0.8.0"
     statuses[3] |= {"deployed": "a.b", "interpreter": "MicroPython 1.26.1"}
     monkeypatch.setattr(Rollout, "_replies", lambda *arguments: (parsed(statuses), {}))
 
     jobs = roll_out(Boards({1: "leader", 2: "follower"}), nodes=3)
 
     assert "node 3 has the log of another founding" in jobs[2].problem
+
+
+@pytest.mark.parametrize(
+    ("version", "is_old"),
+    [(None, True), ("0.5.0", True), ("0.7.0", True), ("0.8.0", False), ("0.10.0", False)],
+)
+@pytest.mark.parametrize("at_once", [False, True])
+def test_old_boards_are_deployed_to_only_all_at_once(roll_out, version, is_old, at_once):
+    boards = Boards({1: "leader", 2: "follower", 3: "follower"})
+    boards.statuses = {1: FOLLOWER | {"version": "0.8.0"}, 2: FOLLOWER | {"version": version}}
+
+    jobs = roll_out(boards, nodes=3, at_once=at_once)
+
+    if is_old and not at_once:
+        assert not boards.restarted and problems(jobs) == [1, 2, 3]
+        assert all("node 2 is older than 0.8.0" in job.problem for job in jobs)
+        assert "`raftctl deploy --at-once`" in jobs[0].problem
+    else:
+        assert len(boards.restarted) == 3 and not problems(jobs)
+
+
+def test_an_old_node_that_runs_without_a_cable_stops_a_deployment_at_once(roll_out):
+    boards = Boards({1: "leader", 2: "follower"})
+    boards.statuses = dict.fromkeys((1, 2, 3), FOLLOWER | {"version": "0.7.0"})
+
+    jobs = roll_out(boards, nodes=3, at_once=True)
+
+    assert not boards.restarted and "node 3 is older than 0.8.0" in jobs[0].problem
 
 
 @pytest.mark.parametrize(
