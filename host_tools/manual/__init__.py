@@ -2,10 +2,8 @@
 
 import posixpath
 import re
-import tomllib
 from dataclasses import dataclass
-from functools import cache, cached_property
-from pathlib import Path
+from functools import cached_property
 
 from host_tools.folders import FIRMWARE
 
@@ -74,11 +72,10 @@ def sections(page: str) -> list[Section]:
 
 
 def text(page: str, heading: str = "") -> str:
-    """A page or a section for a terminal, also by a former name; empty if there is none.
+    """A page or a section for a terminal; empty if there is none.
 
     Pictures are left out, and each link becomes the command that shows its target.
     """
-    page, heading = _present_name(page, anchor(heading))
     return LINK.sub(lambda link: _spelled_out(page, *link.groups()), markdown(page, heading))
 
 
@@ -123,21 +120,6 @@ def search(words: list[str]) -> list[tuple[Section, str]]:
             hits.append((section, _excerpt(phrase.search(section.plain) or matches[0])))
     hits = [hit for hit in hits if hit[0].page not in INTERNALS] or hits
     return sorted(hits, key=lambda hit: rank(hit[0]))
-
-
-@cache
-def _former_names() -> dict[str, dict[str, str]]:
-    return tomllib.loads(Path(__file__).with_name("former.toml").read_text(encoding="utf-8"))
-
-
-def _present_name(page: str, section: str) -> tuple[str, str]:
-    """The page and the section that have the text which an earlier release had there."""
-    moved = _former_names().get(page, {})
-    if section in moved:
-        page, _, section = moved[section].partition(" ")
-    elif "" in moved:
-        page = moved[""].partition(" ")[0]
-    return page, section
 
 
 def _excerpt(match: re.Match[str]) -> str:

@@ -8,7 +8,6 @@ from click.testing import CliRunner
 from host_tools import manual
 from host_tools.cli import main
 from host_tools.folders import FIRMWARE
-from tests.support.release import checked_out
 
 
 def shown(*words, status=0):
@@ -46,27 +45,6 @@ def test_a_section_is_shown_with_its_subsections_and_no_more():
     assert re.findall(r"^(.+)\n---", text, re.M) == ["Readings", "Sensors", "After a start"]
     assert "After a start" not in shown("settings", "sensors")
     assert shown("APPS", "Shared", "data") == shown("apps", "shared-data")
-
-
-def test_a_former_name_shows_the_section_that_has_its_text_now():
-    assert shown("replacing") == shown("members", "replacing-a-dead-board")
-    assert shown("keys", "rotation") == shown("security", "rotation")
-    assert shown("client-boards", "Limits") == shown("apps", "how-many-client-boards")
-    assert shown("troubleshooting", "wifi_down").startswith("A board can't join Wi-Fi")
-    assert shown("time", "daylight").startswith("raftctl manual ")  # no section, so a search
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("commit", "pages"), [("a132bb72", 57), ("1225d1aa", 24)])
-def test_every_page_and_section_of_a_release_is_still_shown(tmp_path, commit, pages):
-    release = checked_out(tmp_path, commit)
-    files = list(release.glob("host_tools/manual/*.md"))
-
-    assert len(files) == pages
-    for file in *files, release / "README.md":
-        page = file.stem.lower()
-        headings = {heading for _, heading in manual.HEADING.findall(file.read_text("utf-8"))}
-        assert [one for one in {"", *headings} if not manual.text(page, one)] == [], file.name
 
 
 def test_each_result_of_a_search_is_a_command_that_shows_the_words():
