@@ -143,7 +143,6 @@ BENCHMARKS: dict[str, Callable[[], dict[str, float]]] = {
     "edits": edits.measure,
     "view": view.measure,
 }
-ALIASES = {"pysyncobj": "comparison"}
 
 
 def table(figures: dict[str, float]) -> Table:
@@ -187,7 +186,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.benchmarks", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"these alone, of {names}")
     options = parser.parse_args()
-    options.names = list(dict.fromkeys(ALIASES.get(name, name) for name in options.names))
+    options.names = list(dict.fromkeys(options.names))
     unknown = [name for name in options.names if name not in BENCHMARKS]
     if unknown:
         parser.error(f"no such benchmark: {' '.join(unknown)}; there are {names}")

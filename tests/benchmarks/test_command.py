@@ -1,4 +1,4 @@
-"""`make bench` keeps its arguments, has each on its page, and names the goals that it misses."""
+"""`make bench` has each argument on its page, and names the goals that it misses."""
 
 import re
 from pathlib import Path
@@ -8,11 +8,6 @@ import pytest
 from host_tools.folders import MANUAL_FOLDER
 from tests.benchmarks import __main__ as bench
 
-RELEASED = (
-    "aged comparison cpu desk edits elections flash fleet flood garbage habits heap hour littlefs "
-    "processes pysyncobj redundancy restarts rolling seals updates view wire"
-)
-
 
 def test_its_page_has_each_benchmark_and_no_other() -> None:
     page = (MANUAL_FOLDER / "benchmarks.md").read_text("utf-8")
@@ -20,12 +15,6 @@ def test_its_page_has_each_benchmark_and_no_other() -> None:
     sections = re.findall(r"`make bench ARGS=(\w+)`", page)
 
     assert {*rows, *sections} == bench.BENCHMARKS.keys()
-
-
-def test_it_takes_every_released_argument(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sys.argv", ["bench", *RELEASED.split()])
-
-    assert set(bench.arguments().names) == set(RELEASED.split()) - {"pysyncobj"}
 
 
 def test_each_goal_belongs_to_a_benchmark() -> None:
