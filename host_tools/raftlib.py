@@ -115,7 +115,6 @@ __all__ = [
 
 
 @cache
-@cache
 def node_parameters(method: str) -> tuple[str, ...]:
     """The named parameters of that method of an app's node; empty if there is no such method."""
     for node in ast.walk(syntax.parse((FIRMWARE / "raft" / "program.py").read_bytes())):
