@@ -130,12 +130,6 @@ class Commands(click.Group):
             raise Failure(str(e), NOT_POSSIBLE) from e
 
 
-def _tell_version(ctx: click.Context, param: click.Parameter, is_asked: bool) -> None:
-    if is_asked:
-        click.echo(f"raftctl {version()}")
-        ctx.exit()
-
-
 def _command(name: str) -> click.Command:
     module = import_module(f"host_tools.cli.commands.{COMMANDS[name]}")
     command: click.Command = getattr(module, f"{name}_" if keyword.iskeyword(name) else name)
@@ -146,10 +140,7 @@ def _command(name: str) -> click.Command:
 @click.command(
     cls=Commands, context_settings={"help_option_names": ["-h", "--help"]}, epilog=EXIT_STATUSES
 )
-@click.option(
-    "--version", is_flag=True, is_eager=True, expose_value=False, callback=_tell_version,
-    help="Show the version and exit.",
-)  # fmt: skip
+@click.version_option(version(), message="raftctl %(version)s")
 def main() -> None:
     """Run, monitor and use a Raft cluster of ESP32 boards, or of processes on this machine.
 
