@@ -1,46 +1,27 @@
-"""Finds a time zone by its name, in the newer of the system's data and the package `tzdata`."""
+"""Finds a time zone by its name, in the package `tzdata`: which pip can keep up to date."""
 
 import re
 import zoneinfo
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from struct import error as StructError
 from zoneinfo import ZoneInfo
 
 import tzdata
 
 PACKAGE = Path(tzdata.__file__).with_name("zoneinfo")
-VERSION_FILES = "tzdata.zi", "+VERSION"  # the latter on macOS
-# Files in the database's folder that differ between computers, or stand for no place.
-NOT_ZONES = {"localtime", "posixrules", "Factory"}
+NO_PLACE = "Factory"  # the database's zone for a computer whose zone is unset
 MIN_MISTYPED = 6  # letters of a city: a shorter name with a slip is often another place
 
 
 @cache
 def zone(name: str) -> ZoneInfo | None:
-    """None if no data have it."""
-    if name not in NOT_ZONES and re.fullmatch(r"[\w+-]+(/[\w+-]+)*", name, re.ASCII):
-        for folder in _folders():
-            with suppress(OSError, ValueError, StructError), (folder / name).open("rb") as file:
-                return ZoneInfo.from_file(file, name)
+    """None if there is no such zone."""
+    if name != NO_PLACE and re.fullmatch(r"[\w+-]+(/[\w+-]+)*", name, re.ASCII):
+        # `ZoneInfo(name)` prefers the system's data, unless the whole process is told otherwise.
+        with suppress(OSError, ValueError), (PACKAGE / name).open("rb") as file:
+            return ZoneInfo.from_file(file, name)
     return None
-
-
-def _folders() -> list[Path]:
-    """The newest first. Data of unknown age come last."""
-    return sorted([*map(Path, zoneinfo.TZPATH), PACKAGE], key=_version, reverse=True)
-
-
-def _version(folder: Path) -> str:
-    """Such as "2025b"; empty if the folder doesn't say."""
-    if folder == PACKAGE:
-        return str(tzdata.IANA_VERSION)
-    for name in VERSION_FILES:
-        with suppress(OSError), (folder / name).open("rb") as file:
-            if version := re.search(rb"\d{4}[a-z]+", file.readline(80)):
-                return version[0].decode()
-    return ""
 
 
 def suggestion(name: str) -> str:

@@ -56,7 +56,7 @@ def test_runs_agree_with_zoneinfo_for_twelve_years(name, at, days, weekdays):
 @pytest.mark.slow
 def test_only_a_few_irregular_zones_are_refused():
     refused = {}
-    for name in zoneinfo.available_timezones() - zone_data.NOT_ZONES:
+    for name in zoneinfo.available_timezones():
         try:
             timezones.rule(name)
         except ValueError as e:
@@ -106,7 +106,7 @@ def test_what_is_unset_is_absent(tmp_path):
         ("[clock]\ntimezone = 1", "give a string"),
         *(
             (f'[clock]\ntimezone = "{name}"', "IANA name")
-            for name in ("GMT+2", "Europe", "../x", "localtime", "zone.tab")
+            for name in ("GMT+2", "Europe", "../x", "localtime", "zone.tab", "Factory")
         ),
         *(
             (f'[clock]\nserver = "{server}"', "IPv4 address or name")
@@ -123,27 +123,6 @@ def test_an_app_gets_a_toml_time_as_text_and_may_have_its_own_timezone(tmp_path)
     app = load(tmp_path, '[app]\nname = "lock"\nstart = 06:00:00\ntimezone = 2').app
 
     assert app_settings.config(app)["app"] == {"name": "lock", "start": "06:00:00", "timezone": 2}
-
-
-@pytest.mark.parametrize(
-    "file, text, offset",
-    [
-        ("tzdata.zi", "# version 2020a\n", 540),
-        ("tzdata.zi", "# version 2999a-dirty\n", 330),
-        ("+VERSION", "2999a\n", 330),
-        ("README", "", 540),
-    ],
-)
-def test_the_newer_zone_data_are_used(tmp_path, monkeypatch, file, text, offset):
-    (tmp_path / "Asia").mkdir()
-    (tmp_path / file).write_text(text)
-    for name in "Tokyo", "Home":
-        (tmp_path / "Asia" / name).write_bytes((zone_data.PACKAGE / "Asia/Kolkata").read_bytes())
-    monkeypatch.setattr(zoneinfo, "TZPATH", (str(tmp_path),))
-    find = zone_data.zone.__wrapped__
-
-    assert find("Asia/Tokyo").utcoffset(datetime.now()) == timedelta(minutes=offset)
-    assert find("Asia/Home")
 
 
 @pytest.mark.parametrize("name", ["Asia/Gaza", "Mars/Olympus"])
