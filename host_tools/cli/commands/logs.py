@@ -11,6 +11,7 @@ import click
 
 from host_tools.cli import completion
 from host_tools.cli.options import NOT_COMMITTED, NOT_POSSIBLE, Failure, cluster_option, json_option
+from host_tools.compat import is_terminal
 from host_tools.config import cluster, keys
 from host_tools.config.cluster import Cluster, Member
 from host_tools.ops.remote_logs import ANSWER_S, Readers
@@ -23,7 +24,7 @@ words_option = click.option(
     "--words/--raw",
     "in_words",
     default=None,
-    callback=lambda context, option, value: sys.stdout.isatty() if value is None else value,
+    callback=lambda context, option, value: is_terminal(sys.stdout) if value is None else value,
     help="Show events as sentences, or with all of their fields.  [default: words on a terminal]",
 )
 

@@ -7,6 +7,7 @@ import click
 
 from host_tools import manual as pages
 from host_tools.cli.options import NOT_POSSIBLE, Failure
+from host_tools.compat import is_terminal
 from host_tools.ui import markdown
 
 MAX_QUERY = 200  # characters
@@ -36,7 +37,8 @@ def manual(words: tuple[str, ...], search: bool) -> None:
         text = markdown.render(source)
     else:
         text = _results(query)
-    if query and sys.stdout.isatty() and text.count("\n") + 1 >= shutil.get_terminal_size().lines:
+    is_long = text.count("\n") + 1 >= shutil.get_terminal_size().lines
+    if query and is_long and is_terminal(sys.stdout):
         click.echo_via_pager(text)
     else:
         click.echo(text)

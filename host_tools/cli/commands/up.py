@@ -19,6 +19,7 @@ from host_tools.cli.options import (
     json_option,
     ports_option,
 )
+from host_tools.compat import is_terminal
 from host_tools.config import boards, cluster
 from host_tools.config.cluster import Cluster
 from host_tools.device import bluetooth_memory, detect, known_faults, ports, search, usb
@@ -267,7 +268,7 @@ def _find(
 
 def _announce_build(checked: Sequence[Job]) -> None:
     """On a terminal, name the boards that will be left out before the user has to wait."""
-    if sys.stderr.isatty():
+    if is_terminal(sys.stderr):
         for job in checked:
             if job.problem:
                 click.echo(f"warning: {_told(job)}", err=True)
