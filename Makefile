@@ -78,7 +78,7 @@ demo-boards: virtual-boards $(VENV)/runtime $(CORE)  ## flash three virtual boar
 virtual-boards: $(BIN)/python
 	@$(BIN)/python $(PROGRESS) $(BIN)/python -m host_tools.micropython --for-boards
 
-view: $(VENV)/view  ## watch five nodes in a browser, or the cluster of cluster.toml (ARGS="--nodes 3")
+view: $(VENV)/runtime  ## watch five nodes in a browser, or the cluster of cluster.toml (ARGS="--nodes 3")
 	$(RAFTCTL) view $(ARGS)
 
 # Tests that ARGS names may be slow ones, which need more tools.
@@ -270,11 +270,6 @@ $(VENV)/proof: $(VENV)/dev
 $(VENV)/bench: $(VENV)/dev
 	@echo "Installing PySyncObj and a client of etcd, to compare with, into $(VENV)/ ..."
 	@$(PIP) install --editable '.[bench]' || { $(no_install); }
-	@touch $@
-
-$(VENV)/view: $(VENV)/runtime
-	@echo "Installing the web server of raftctl view into $(VENV)/ ..."
-	@$(PIP) install --editable '.[view]' || { $(no_install); }
 	@touch $@
 
 $(VENV)/firmware: $(VENV)/runtime

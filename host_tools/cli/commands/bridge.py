@@ -9,8 +9,6 @@ import click
 from host_tools import compat
 from host_tools.cli.options import NOT_POSSIBLE, Failure, cluster_option
 
-NEEDED = "`raftctl bridge` needs paho-mqtt 2.1 or later: `pip install --upgrade paho-mqtt`"
-
 
 @click.command()
 @cluster_option
@@ -25,12 +23,8 @@ def bridge(cluster_file: Path) -> None:
 
 
 async def _serve(cluster_file: Path) -> None:
-    try:
-        from host_tools.bridge import connection, service
-    except ModuleNotFoundError as e:
-        if (e.name or "").split(".")[0] != "paho":
-            raise
-        raise Failure(NEEDED, NOT_POSSIBLE) from e
+    from host_tools.bridge import connection, service  # here, so that --help stays quick
+
     running = asyncio.create_task(service.run(cluster_file, click.echo))
     compat.on_stop_signals(running.cancel)
     try:

@@ -27,7 +27,6 @@ SPARE = 2  # that can be added
 PACES = (1, 2, 5, 10, 20, 50, 100)
 FLASH_KB = 104  # so little that snapshots are soon needed
 STATE_KB = 8
-NEEDED = "`raftctl view` needs websockets: `pip install websockets`"
 
 
 @click.command()
@@ -154,14 +153,10 @@ async def show(
     local: Twin | None,
 ) -> None:
     """Until SIGINT or SIGTERM. names: of ports with boards."""
-    try:
-        from host_tools.ui.web import page
-        from host_tools.ui.web.controller import Stage
-        from host_tools.ui.web.server import Pages
-    except ModuleNotFoundError as e:
-        if (e.name or "").split(".")[0] != "websockets":
-            raise
-        raise Failure(NEEDED, NOT_POSSIBLE) from e
+    from host_tools.ui.web import page  # here, so that --help stays quick
+    from host_tools.ui.web.controller import Stage
+    from host_tools.ui.web.server import Pages
+
     ended = asyncio.Event()
     compat.on_stop_signals(ended.set)
     pages = Pages(port)

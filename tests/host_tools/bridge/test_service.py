@@ -6,7 +6,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 
 import pytest
 from click.testing import CliRunner
@@ -345,13 +344,8 @@ def test_it_runs_on_a_credential_with_a_password_and_tls(tmp_path):
         assert PASSWORD not in str(rig.lines) + str(rig.dashboard.log)
 
 
-def test_a_missing_package_or_broker_is_named(tmp_path):
+def test_a_missing_broker_is_named(tmp_path):
     file = tmp_path / "cluster.toml"
     assert CliRunner().invoke(main, ["init", "--desk", "--cluster", str(file)]).exit_code == 0
     result = CliRunner().invoke(main, ["bridge", "--cluster", str(file)])
     assert result.exit_code == 2 and "add a section [mqtt]" in result.output
-
-    program = "import sys; sys.modules['paho'] = None; from host_tools.cli import main; main()"
-    command = [sys.executable, "-c", program, "bridge", "--cluster", file]
-    done = subprocess.run(command, capture_output=True, text=True)
-    assert done.returncode == 2 and "pip install" in done.stderr

@@ -95,7 +95,7 @@ def test_advice_under_make_runs_the_command_that_was_meant(name):
         ("init", "Then\n  raftctl up", "Then\n  make up"),
         ("up", "Try 'raftctl up --help' for", "Try 'make up ARGS=\"--help\"' for"),
         ("up", "`raftctl up --firmware a --firmware b`", "`make up FIRMWARE='a b'`"),
-        ("raftctl", "`pip install websockets`", "`.venv/bin/pip install websockets`"),
+        ("raftctl", "`pip install mpflash`", "`.venv/bin/pip install mpflash`"),
         ("raftctl", "a board with --port", "a board with --port"),
     ],
 )

@@ -33,8 +33,7 @@ def wine_programs() -> tuple[str, str] | None:
 
 def requirements() -> list[str]:
     project = tomllib.loads((PROJECT / "pyproject.toml").read_text("utf-8"))["project"]
-    view = project["optional-dependencies"]["view"]
-    return [*project["dependencies"], *view, *ONLY_ON_WINDOWS, "pytest"]
+    return [*project["dependencies"], *ONLY_ON_WINDOWS, "pytest"]
 
 
 def is_made(folder: Path, source: object) -> bool:

@@ -226,7 +226,7 @@ def _install() -> None:
     with tempfile.TemporaryDirectory() as folder:
         wheel = Path(ways.wheel(Path(folder), "--no-build-isolation", "--no-index"))
         run(*pip, "uninstall", "--yes", "raft-esp32")
-        run(*pip, "install", "--no-index", "--find-links", WHEELS, f"{path(wheel)}[view]", "pytest")
+        run(*pip, "install", "--no-index", "--find-links", WHEELS, path(wheel), "pytest")
 
 
 @contextmanager
