@@ -4,11 +4,11 @@ An address here is only a place to ask, so a file that is missing, stale or dama
 Each node has its own file: two commands at a time can't undo each other's changes.
 """
 
-import os
-import uuid
 from contextlib import suppress
 from ipaddress import IPv4Address
 from pathlib import Path
+
+from host_tools.files import write_whole
 
 FOLDER = "symbols"  # with the other records of deployments
 MAX_BYTES = 32
@@ -24,16 +24,11 @@ def load(cluster_file: Path, node: int) -> str:
 def save(cluster_file: Path, node: int, address: str) -> None:
     """Does nothing if that is no node's address, or can't be written."""
     file = _file(cluster_file, node)
-    new = file.with_name(f"{uuid.uuid4().hex}.new")
     with suppress(OSError, ValueError):
         if _checked(address) == load(cluster_file, node):
             return
         file.parent.mkdir(exist_ok=True)
-        try:
-            new.write_text(f"{address}\n", encoding="ascii")
-            os.replace(new, file)
-        finally:
-            new.unlink(missing_ok=True)
+        write_whole(file, f"{address}\n".encode())
 
 
 def _checked(text: str) -> str:

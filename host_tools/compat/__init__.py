@@ -31,6 +31,5 @@ lock_folder = _system.lock_folder
 on_stop_signals = _system.on_stop_signals
 open_with_lines_low = _system.open_with_lines_low
 replace = _system.replace
-sync = _system.sync
 udp_socket = _system.udp_socket
 unlock_folder = _system.unlock_folder

@@ -217,14 +217,6 @@ def replace(new: Path, old: Path) -> None:
     new.replace(old)
 
 
-def sync(file: int) -> None:
-    """Make what was written outlive a power cut. On macOS, fsync leaves it in the drive's cache."""
-    os.fsync(file)
-    if sys.platform == "darwin":
-        with suppress(OSError):  # a network share has no such call
-            fcntl.fcntl(file, fcntl.F_FULLFSYNC)
-
-
 def udp_socket() -> socket.socket:
     return socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 

@@ -341,10 +341,6 @@ def replace(new: Path | str, old: Path | str) -> None:
             time.sleep(REPLACE_PAUSE_S)
 
 
-def sync(file: int) -> None:
-    os.fsync(file)
-
-
 def udp_socket() -> socket.socket:
     made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     prepare_udp(made)

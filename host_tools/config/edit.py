@@ -3,15 +3,16 @@
 All raise ClusterFileError if it can't be written or could not be used then: it stays as it is.
 """
 
+import os
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import tomlkit
 
-from host_tools import compat
 from host_tools.config import cluster
 from host_tools.config.cluster import ClusterFileError, Member, node_text
+from host_tools.files import write_whole
 
 
 def set_founders(path: Path, founders: Iterable[int]) -> None:
@@ -84,9 +85,7 @@ def _edit(path: Path, change: Callable[[Any], object]) -> None:
 def write(path: Path, text: str) -> None:
     """The whole file or nothing."""
     cluster.parse(path, text)
-    new = path.with_name(path.name + ".new")
     try:
-        new.write_text(text, encoding="utf-8")
-        compat.replace(new, path)
+        write_whole(path, text.replace("\n", os.linesep).encode())
     except OSError as e:
         raise ClusterFileError(f"{path} can't be written: {e.strerror}") from e

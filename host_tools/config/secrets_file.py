@@ -15,9 +15,9 @@ from typing import Any
 
 import tomlkit
 
-from host_tools import compat
 from host_tools.config import tomlfile
 from host_tools.config.tomlfile import FileError, Table
+from host_tools.files import write_whole
 from host_tools.raftlib import access
 
 FILE = "secrets.toml"
@@ -148,13 +148,7 @@ def write(file: Path, content: bytes) -> None:
 
     It outlives a power cut: a key that was lost would lock out all that have it.
     """
-    new = file.with_name(file.name + ".new")
-    new.unlink(missing_ok=True)
-    with open(compat.create_private(new), "wb") as f:
-        f.write(content)
-        f.flush()
-        compat.sync(f.fileno())
-    compat.replace(new, file)
+    write_whole(file, content, private=True)
 
 
 def _check_needed(root: Table, section: str) -> None:

@@ -12,8 +12,9 @@ from host_tools import compat, micropython
 from host_tools.client.resolver import Names
 from host_tools.config import app_settings, boards, keys, secrets_file
 from host_tools.config.cluster import AUTO, LOOPBACK, Cluster, Member
+from host_tools.files import write_whole
 from host_tools.folders import PACKAGE
-from host_tools.raftlib import NOTE_FILE, sync, sync_folder
+from host_tools.raftlib import NOTE_FILE, sync_folder
 from host_tools.toolchain import building
 from host_tools.toolchain.analysis import app_warnings, conflicts, estimate, inner_locks, timing
 from host_tools.toolchain.apps import app_folder, sharing
@@ -109,7 +110,7 @@ def become_node(
         if app:
             _warn_of_hidden(app.resolve().parent)
             (state / FAILURE_FILE).unlink(missing_ok=True)  # the app may be another by now
-            _write(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
+            write_whole(state / DATA_LIST, _data_list(app.resolve().parent, cluster))
     except OSError as e:
         raise DeskError(f"the folder {state} can't be used: {e.strerror}") from e
     _check_ports(cluster, member, address)
@@ -261,28 +262,18 @@ def _prepare_log(state: Path, erased: bytes) -> None:
         if (state / "0" / "0").exists():
             raise DeskError(f"{state} has the log of a script's own node: start that script")
         record.unlink(missing_ok=True)
-        _write(log, erased)
+        write_whole(log, erased)
         for folder in state.parents:  # any of them may be new
             with suppress(OSError):
                 sync_folder(folder)
     size = b"%d" % log.stat().st_size
     if not record.exists():
-        _write(record, size)
+        write_whole(record, size)
     elif record.read_bytes() != size:
         raise DeskError(
             f"{log} is damaged, since its size has changed: if all other nodes are healthy, delete "
             "only that file, and they bring this node up to date"
         )
-
-
-def _write(path: Path, content: bytes) -> None:
-    """Write the whole file or nothing."""
-    temporary = path.with_name(path.name + ".new")
-    with temporary.open("wb") as file:
-        file.write(content)
-        sync(file)
-    compat.replace(temporary, path)
-    sync_folder(path.parent)
 
 
 def _listens_at(member: Member) -> str:

@@ -15,8 +15,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from host_tools import compat
 from host_tools.device.log_parser import Item
+from host_tools.files import write_whole
 from host_tools.toolchain.linker.origins import Origin
 from host_tools.toolchain.linker.passes import error_codes
 
@@ -181,11 +181,9 @@ def _read(folder: Path, node: int) -> dict[str, Any]:
 
 def _write(folder: Path, node: int, content: Mapping[str, Any]) -> None:
     file = _file(folder, node)
-    new = file.with_name(file.name + ".new")
     with suppress(OSError):  # the board runs without
         file.parent.mkdir(exist_ok=True)
-        new.write_text(json.dumps(content, indent=1), encoding="utf-8")
-        compat.replace(new, file)
+        write_whole(file, json.dumps(content, indent=1).encode())
 
 
 class Reader:

@@ -1,13 +1,11 @@
 """`raftctl export` and `import`"""
 
 import os
-import shutil
 import sys
 from pathlib import Path
 
 import click
 
-from host_tools import compat
 from host_tools.cli.commands.values import STDIN, answer_no, connected, resumable
 from host_tools.cli.options import (
     NOT_COMMITTED,
@@ -20,6 +18,7 @@ from host_tools.cli.options import (
 from host_tools.client.status import parsed
 from host_tools.config import export_file
 from host_tools.config.export_file import Contents
+from host_tools.files import write_whole
 from host_tools.ops import fencing, foundings, pauses
 from host_tools.ops.restore import Import, Step, exported, named, shown
 
@@ -90,19 +89,8 @@ def _write(path: Path, data: bytes) -> None:
     """Write all of it, or leave an earlier file as it is."""
     if path.exists() and not path.is_file():  # a pipe or a device
         path.write_bytes(data)
-        return
-    path = path.resolve()
-    new = path.with_name(f"{path.name}.{os.getpid()}.new")
-    try:
-        with new.open("wb") as file:
-            if path.exists():
-                shutil.copymode(path, new)
-            file.write(data)
-            file.flush()
-            compat.sync(file.fileno())
-        compat.replace(new, path)
-    finally:
-        new.unlink(missing_ok=True)
+    else:
+        write_whole(path.resolve(), data)
 
 
 @click.command("import")

@@ -7,14 +7,13 @@ so comments, docstrings and layout can't change them.
 import ast
 import gc
 import hashlib
+import io
 import json
 import sys
-import tempfile
 import time
 import zipfile
 import zlib
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from functools import cache
 from pathlib import Path
 
@@ -23,6 +22,7 @@ import platformdirs
 
 from host_tools import compat, syntax
 from host_tools.config.target import Target
+from host_tools.files import write_whole
 from host_tools.folders import FIRMWARE, PACKAGE
 from host_tools.toolchain.firmware import linked_firmware
 from host_tools.toolchain.firmware.features import Features
@@ -99,8 +99,9 @@ def _inputs() -> str:
                     known[own] = known.pop(own, "") or _digest(_dump(syntax.parse(source)).encode())
             digests += file.relative_to(folder).as_posix(), known.get(own, own)
     if len(known) > count:
-        with suppress(OSError), _replacing(memo) as new:
-            new.write_text(json.dumps(list(known.items())[-MAX_DIGESTS:]), encoding="utf-8")
+        with suppress(OSError):
+            memo.parent.mkdir(parents=True, exist_ok=True)
+            write_whole(memo, json.dumps(list(known.items())[-MAX_DIGESTS:]).encode())
     return _digest(repr(digests).encode())
 
 
@@ -123,15 +124,6 @@ def _digest(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()[:32]
 
 
-@contextmanager
-def _replacing(file: Path) -> Iterator[Path]:
-    """Yield a path to write, which then replaces the file at once: other processes may read it."""
-    file.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=file.parent) as folder:
-        yield Path(folder, file.name)
-        Path(folder, file.name).replace(file)
-
-
 def _load(file: Path) -> Firmware:
     with zipfile.ZipFile(file) as archive:  # which checks each member's CRC
         index = json.loads(archive.read(INDEX))
@@ -143,9 +135,12 @@ def _load(file: Path) -> Firmware:
 
 def _save(file: Path, made: Firmware) -> None:
     index = {"files": list(made.files), "loaded": made.loaded, **made.symbols.to_json()}
-    with _replacing(file) as new, zipfile.ZipFile(new, "w", zipfile.ZIP_DEFLATED) as archive:
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
         for path, data in {INDEX: json.dumps(index).encode(), **made.files}.items():
             archive.writestr(path, data)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    write_whole(file, packed.getvalue())
     entries = sorted(file.parent.glob("*.zip"), key=lambda entry: entry.stat().st_mtime)
     for old in entries[:-MAX_ENTRIES]:
         old.unlink()

@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from host_tools import compat
 from host_tools.device import event_words
 from host_tools.device.log_parser import ROUTINE_EVENTS, parse
+from host_tools.files import write_whole
 from host_tools.local.launcher import state_folder
 from host_tools.local.twin import Twin
 from host_tools.ui.web.history import Record
@@ -84,9 +84,7 @@ class Circuits:
         if not math.isfinite(value := float(text)):
             raise ValueError(f"{text} is no reading: give a number")
         self._inputs[id][name] = int(bool(value)) if name.isdigit() else value
-        unfinished = self._file(id, INPUTS + ".new")
-        unfinished.write_text(json.dumps(self._inputs[id]), encoding="utf-8")
-        compat.replace(unfinished, self._file(id, INPUTS))
+        write_whole(self._file(id, INPUTS), json.dumps(self._inputs[id]).encode())
 
     def _file(self, id: int, name: str) -> Path:
         return state_folder(self._twin.cluster, id) / name

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from host_tools import compat
+from host_tools import compat, raftlib
 from host_tools.client import Client, NotCommitted, discovery
 from host_tools.virtual import system
 from tests.support.clusters import free_cluster
@@ -21,7 +21,7 @@ def test_a_sync_reaches_the_drive(tmp_path, monkeypatch):
         patch.setattr(system, "IS_MAC", True)
         patch.setattr(sys, "platform", "darwin")
         system.sync(file)
-        compat.sync(file.fileno())
+        raftlib.sync(file)
 
     assert calls == [51, 51]
 
