@@ -3,21 +3,13 @@
 What is wrong in one is told by file, line, key and remedy.
 """
 
-import codecs
+import json
 import re
 import tomllib
 from collections import Counter
 from pathlib import Path
 from typing import Any, NoReturn
 
-# What a file may begin with to say how it is encoded. The marks of UTF-32 begin like UTF-16's.
-MARKS = {
-    codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
 # What two characters between double quotes make, \b \t \n \f \r and \e: nobody means that
 ESCAPED = re.compile("[\b\t\n\f\r\x1b]")
 LONG_KEY = re.compile(r"""^[ \t\[]*+(?:[\w"' \t-]++\.){200}""", re.M)
@@ -36,6 +28,10 @@ REMEDIES = {
     r"^\s*[\w-]+\s*:": 'write name = "value", with an equals sign and quotes',
 }
 ROOT = "the file"
+NOT_TEXT = (
+    "{}: line {}: this is not UTF-8, perhaps an old code page: save the file as UTF-8 in your "
+    "editor"
+)
 MAX_BYTES = 512 * 1024
 MAX_DEPTH = 16  # of tables and arrays within each other; a board reads them recursively
 
@@ -180,18 +176,12 @@ def read_text(path: Path, absent: str, error: type[FileError]) -> str:
 
 def decode(path: Path | str, data: bytes, error: type[FileError]) -> str:
     """The same for the bytes of a file. Raises `error`."""
-    encoding = next((name for mark, name in MARKS.items() if data.startswith(mark)), "")
-    wrong_at = -1 if encoding else data.find(b"\0")  # as in UTF-16 without its mark
     try:
-        text = data.decode(encoding or "utf-8")
+        text = data.decode(json.detect_encoding(data))
     except UnicodeDecodeError as e:
-        wrong_at = e.start if wrong_at < 0 else wrong_at
-    if wrong_at >= 0:
-        line = data.count(b"\n", 0, wrong_at) + 1
-        raise error(
-            f"{path}: line {line}: this is not UTF-8, perhaps an old code page: save the file as "
-            "UTF-8 in your editor"
-        )
+        raise error(NOT_TEXT.format(path, e.object.count(b"\n", 0, e.start) + 1)) from None
+    if "\0" in text:  # as when PowerShell's >> has appended UTF-16 to UTF-8
+        raise error(NOT_TEXT.format(path, text.count("\n", 0, text.index("\0")) + 1))
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 

@@ -74,18 +74,19 @@ def saved_as(file: Path, encoding: str, mark: bytes = b"") -> None:
 
 @pytest.mark.parametrize("name", READERS)
 @pytest.mark.parametrize("encoding", MARKED)
-def test_what_says_how_it_is_encoded_is_read(folder: Path, name: str, encoding: str) -> None:
+@pytest.mark.parametrize("has_mark", [True, False])
+def test_unicode_is_read(folder: Path, name: str, encoding: str, has_mark: bool) -> None:
     file = folder / name
     meant = READERS[name](file)
 
-    saved_as(file, encoding, MARKED[encoding])
+    saved_as(file, encoding, MARKED[encoding] * has_mark)
 
     assert READERS[name](file) == meant
 
 
 @pytest.mark.parametrize("name", READERS)
-@pytest.mark.parametrize("encoding", ["cp1252", "cp850", "utf-16-le", "utf-16-be"])
-def test_what_does_not_is_to_be_saved_as_utf_8(folder: Path, name: str, encoding: str) -> None:
+@pytest.mark.parametrize("encoding", ["cp1252", "cp850"])
+def test_a_code_page_is_to_be_saved_as_utf_8(folder: Path, name: str, encoding: str) -> None:
     file = folder / name
     line = next(i for i, s in enumerate(file.read_text().split("\n"), 1) if NAME in s)
     saved_as(file, encoding)
@@ -93,8 +94,16 @@ def test_what_does_not_is_to_be_saved_as_utf_8(folder: Path, name: str, encoding
     with pytest.raises(FileError, match="save the file as UTF-8") as error:
         READERS[name](file)
 
-    assert f"{name}: line {1 if encoding.startswith('utf-16') else line}: " in str(error.value)
+    assert f"{name}: line {line}: " in str(error.value)
     assert "\n" not in str(error.value)
+
+
+def test_utf_16_that_was_appended_to_utf_8_is_refused(folder: Path) -> None:
+    file = folder / cluster.DEFAULT_FILE
+    file.write_bytes(CLUSTER.encode() + "[clock]\r\n".encode("utf-16-le"))
+
+    with pytest.raises(FileError, match="line 9: this is not UTF-8"):
+        cluster.load(file)
 
 
 @pytest.mark.parametrize("encoding", MARKED)
