@@ -1,12 +1,11 @@
 """Files that users edit, as their tools save them; settings in TOML.
 
-What is wrong in one is told by file, line, key and remedy.
+What is wrong in one is reported by its line if it is syntax, and else by section and key.
 """
 
 import json
 import re
 import tomllib
-from collections import Counter
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -14,19 +13,6 @@ from typing import Any, NoReturn
 ESCAPED = re.compile("[\b\t\n\f\r\x1b]")
 LONG_KEY = re.compile(r"""^[ \t\[]*+(?:[\w"' \t-]++\.){200}""", re.M)
 USE_SINGLE = "between double quotes a backslash changes what follows: use single quotes, 'so'"
-# What a line has that isn't valid TOML -> what to do
-REMEDIES = {
-    "[\u2018-\u201f\u00ab\u00bb]": 'put strings between straight quotes, "like this"',
-    "[\u00a0\u2000-\u200f\u202f\u2060\ufeff]": "it has a non-ASCII space: retype it",
-    r"\\": USE_SINGLE,
-    r"=\s*(True|False|TRUE|FALSE|[Yy]es|[Nn]o|[Oo]n|[Oo]ff)\s*(#|$)": (
-        "write true or false, in lower case"
-    ),
-    r"=\s*(?!true\b|false\b)([A-Za-z/]|\d+(\.\d+){2}|\d+:)": (
-        'put a text between quotes, "like this"'
-    ),
-    r"^\s*[\w-]+\s*:": 'write name = "value", with an equals sign and quotes',
-}
 ROOT = "the file"
 NOT_TEXT = (
     "{}: line {}: this is not UTF-8, perhaps an old code page: save the file as UTF-8 in your "
@@ -41,27 +27,21 @@ class FileError(Exception):
 
 
 class Table:
-    """A section of the file `path`, whose `title` is for error messages, of the type `error`.
-
-    text: of the whole file.
-    """
+    """A section of the file `path`, whose `title` is for error messages, of the type `error`."""
 
     def __init__(
-        self, path: Path, title: str, values: dict[str, Any], error: type[FileError], text: str
+        self, path: Path, title: str, values: dict[str, Any], error: type[FileError]
     ) -> None:
         self.path = path
         self.title = title
         self.values = values
         self._error = error
-        self._text = text
 
     def fail(self, key: str, problem: str) -> NoReturn:
         raise self._error(self.message(key, problem))
 
     def message(self, key: str, problem: str) -> str:
-        line = _line_of(self._text, self.title, key)
-        where = f"{self.path}: line {line}" if line else str(self.path)
-        return f"{where}: {self.title}: {key} {problem}"
+        return f"{self.path}: {self.title}: {key} {problem}"
 
     def known(self, *keys: str) -> None:
         for key in self.values:
@@ -72,11 +52,11 @@ class Table:
         value = self.values.get(key, default)
         if not isinstance(value, dict):
             self.fail(key, f"is missing: add a section [{key}]")
-        return Table(self.path, f"[{key}]", value, self._error, self._text)
+        return Table(self.path, f"[{key}]", value, self._error)
 
     def inner(self, key: str) -> "Table":
         """A table within this section."""
-        return Table(self.path, self.title, self.values[key], self._error, self._text)
+        return Table(self.path, self.title, self.values[key], self._error)
 
     def entries(self, key: str) -> list["Table"]:
         """The sections [[key]], of which there is at least one."""
@@ -84,7 +64,7 @@ class Table:
         if not isinstance(entries, list) or not all(isinstance(e, dict) for e in entries):
             self.fail(key, f"is missing: add a section [[{key}]] for each {key}")
         return [
-            Table(self.path, f"[[{key}]] number {position}", values, self._error, self._text)
+            Table(self.path, f"[[{key}]] number {position}", values, self._error)
             for position, values in enumerate(entries, 1)
         ]
 
@@ -144,10 +124,10 @@ def parse(path: Path, text: str, error: type[FileError]) -> Table:
     except RecursionError:
         raise too_deep from None
     except ValueError as e:  # a TOMLDecodeError, or a number of thousands of digits
-        raise error(f"{path} is not valid TOML: {e}{_remedy(text, str(e))}") from e
+        raise error(f"{path} is not valid TOML: {e}") from e
     if _is_deeper(values, MAX_DEPTH):
         raise too_deep
-    return Table(path, ROOT, values, error, text)
+    return Table(path, ROOT, values, error)
 
 
 def _is_deeper(value: Any, depth: int) -> bool:
@@ -183,30 +163,3 @@ def decode(path: Path | str, data: bytes, error: type[FileError]) -> str:
     if "\0" in text:  # as when PowerShell's >> has appended UTF-16 to UTF-8
         raise error(NOT_TEXT.format(path, text.count("\n", 0, text.index("\0")) + 1))
     return text.replace("\r\n", "\n").replace("\r", "\n")
-
-
-def _remedy(text: str, problem: str) -> str:
-    """What to do about the line in which tomllib has found a problem, if that can be seen."""
-    place = re.search(r"at line (\d+)", problem)
-    line = text.split("\n")[int(place[1]) - 1] if place else ""
-    return next((f": {do}" for has, do in REMEDIES.items() if re.search(has, line)), "")
-
-
-def _line_of(text: str, title: str, key: str) -> int:
-    """The number of the line with that key of the section of that title, or the section's.
-
-    0: neither is found, as where somebody has written sections in one line.
-    """
-    found, section, counts = 0, ROOT, Counter[str]()
-    assigned = re.compile(rf"""\s*["']?{re.escape(key)}["']?\s*[.=]""")
-    for number, line in enumerate(text.split("\n"), 1):
-        header = re.match(r"\s*(\[\[?)\s*([^\s\[\]]+)\s*\]", line)
-        if header:
-            name = header[2]
-            counts[name] += 1
-            section = f"[{name}]" if header[1] == "[" else f"[[{name}]] number {counts[name]}"
-            if section == title:
-                found = number
-        if section == title and assigned.match(line) or title == ROOT and header and name == key:
-            return number
-    return found

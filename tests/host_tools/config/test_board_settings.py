@@ -54,7 +54,7 @@ def test_the_most_specific_transmit_power_wins(tmp_path, values, wanted):
 def test_a_wrong_transmit_power_is_refused(tmp_path, place, value):
     with pytest.raises(
         (cluster.ClusterFileError, boards.BoardFileError),
-        match=r"line \d+: .*tx_power_dbm is .* from 2 to 20, such as 8.5",
+        match=r"\.toml: (\[.*|the file): tx_power_dbm is .* from 2 to 20, such as 8.5",
     ):
         configs(tmp_path, **{place: f"tx_power_dbm = {value}"})
 

@@ -106,9 +106,9 @@ def test_a_kind_may_be_like_the_shipped_one_of_its_name(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "text, problem",
     [
-        ('like = "other"', "line 1: .* like is other: set it to one of .*esp32_generic, "),
+        ('like = "other"', "the file: like is other: set it to one of .*esp32_generic, "),
         ('like = "mine"', "like is mine, which leads back to this kind"),
-        ('like = "esp32_generic"\n[heap]\nstate_kb = 30', "line 3: .* state_kb needs PSRAM"),
+        ('like = "esp32_generic"\n[heap]\nstate_kb = 30', r"\[heap\]: state_kb needs PSRAM"),
         ('like = "esp32_psram"\n[heap]\nstate_kb = 600', "must be a number from 1 to 500"),
         ('like = "esp32_psram"\n[heap]\nstate_kb = 300', "a state of 300 KB needs .* enlarge"),
     ],

@@ -83,8 +83,8 @@ def test_the_example_of_the_manual_is_valid(file):
         (ENTITY + 'type = "text"\nmax = 256', "from 1 to 255"),
     ],
 )
-def test_a_mistake_gets_its_line_and_a_remedy(file, text, advice):
-    with pytest.raises(ClusterFileError, match=rf"line \d+: .*{advice}") as raised:
+def test_a_mistake_gets_its_section_and_a_remedy(file, text, advice):
+    with pytest.raises(ClusterFileError, match=rf"cluster.toml: (\[|the file).*{advice}") as raised:
         bridge_settings.load(append(file, text))
     assert cluster.load(file).nodes, "nodes and other commands don't mind"
     assert "hunter22" not in str(raised.value)

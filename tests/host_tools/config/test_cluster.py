@@ -376,22 +376,6 @@ def test_the_environment_may_name_the_range_of_free_ports(tmp_path, monkeypatch)
             on_free_ports(tmp_path, 1)
 
 
-@pytest.mark.parametrize(
-    "line, remedy",
-    [
-        ("timezone = Europe/Berlin", "between quotes"),
-        ("server = 192.168.1.1", "between quotes"),
-        ("keep_bluetooth = True", "lower case"),
-        ("timezone: UTC", "equals sign"),
-    ],
-)
-def test_a_line_in_the_style_of_yaml_or_python_gets_its_remedy(tmp_path, line, remedy):
-    (file := tmp_path / "cluster.toml").write_text(f"[cluster]\n{line}\n")
-
-    with pytest.raises(ClusterFileError, match=remedy):
-        load(file)
-
-
 @pytest.mark.parametrize("text", ["cpu_mhz = 240\n[cluster]\n", "[cluster]\ncpu_mhz = 240\n"])
 def test_cpu_mhz_is_referred_to_the_boards_own_file(tmp_path, text):
     (file := tmp_path / "cluster.toml").write_text(text)

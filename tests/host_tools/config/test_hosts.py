@@ -72,13 +72,11 @@ def test_a_host_that_is_typed_is_looked_at_before_anything_is_written(tmp_path: 
         ("x" * 64, "neither an address nor a name"),
     ],
 )
-def test_what_can_be_none_is_told_with_its_line_and_what_to_write(
+def test_what_can_be_none_is_told_with_its_node_and_what_to_write(
     tmp_path: Path, host: str, remedy: str
 ) -> None:
     with pytest.raises(ClusterFileError) as error:
         load(tmp_path, host)
 
-    text = (tmp_path / "cluster.toml").read_text(encoding="utf-8")
-    line = 1 + text[: text.rindex("host = ")].count("\n")
-    assert f"line {line}: [[node]] number 2: host is {host!r}" in str(error.value)
+    assert f"[[node]] number 2: host is {host!r}" in str(error.value)
     assert remedy in str(error.value)

@@ -114,8 +114,8 @@ def test_what_is_unset_is_absent(tmp_path):
         ),
     ],
 )
-def test_mistakes_are_refused_with_line_and_advice(tmp_path, text, advice):
-    with pytest.raises(ClusterFileError, match=rf"line \d+: .*{advice}"):
+def test_mistakes_are_refused_with_section_and_advice(tmp_path, text, advice):
+    with pytest.raises(ClusterFileError, match=rf"cluster.toml: \[.*{advice}"):
         load(tmp_path, text).clock.require_rule()
 
 

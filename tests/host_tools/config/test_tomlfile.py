@@ -159,26 +159,27 @@ def test_a_program_for_boards_is_read_as_it_was_saved(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("written", "line", "remedy"),
+    ("written", "cause"),
     [
-        (r'"pass\new\test1"', 6, "use single quotes"),
-        (r'"a\bcdefgh"', 6, "use single quotes"),
-        (r'"C:\Users\me"', 6, "use single quotes"),
-        (r'"pass\word"', 6, "use single quotes"),
-        ("\u201c12345678\u201d", 6, "straight quotes"),
-        ("\u00a0'12345678'", 6, "retype it"),
+        (r'"pass\new\test1"', r"\[wifi\]: password .* use single quotes"),
+        (r'"a\bcdefgh"', r"\[wifi\]: password .* use single quotes"),
+        (r'"C:\Users\me"', "Invalid hex value .*line 6"),
+        (r'"pass\word"', "Unescaped .*line 6"),
+        ("\u201c12345678\u201d", "Invalid value .*line 6, column 12"),
+        ("\u00a0'12345678'", "Invalid value .*line 6, column 12"),
+        ('"12345678",', "Expected newline .*line 6, column 22"),
+        ('"12345678"\npassword = "12345678"', "Cannot overwrite a value .*line 7"),
     ],
 )
-def test_what_a_file_can_not_mean_is_told_with_its_line_and_without_the_password(
-    folder: Path, written: str, line: int, remedy: str
+def test_what_a_file_can_not_mean_is_told_with_its_line_or_key_and_without_the_password(
+    folder: Path, written: str, cause: str
 ) -> None:
     file = folder / secrets_file.FILE
     file.write_text(SECRETS.replace('"12345678"', written), encoding="utf-8")
 
-    with pytest.raises(FileError, match=remedy) as error:
+    with pytest.raises(FileError, match=cause) as error:
         secrets_file.load(file)
 
-    assert f"line {line}" in str(error.value)
     assert "pass" not in str(error.value).replace("password", "") and "1234" not in str(error.value)
 
 
@@ -190,15 +191,15 @@ def test_a_backslash_that_is_meant_is_one(folder: Path, written: str) -> None:
     assert secrets_file.load(file).wifi == Wifi(NAME, r"pass\new\test1")
 
 
-def test_an_error_names_the_line_of_its_key(tmp_path: Path) -> None:
+def test_an_error_names_its_section_and_key(tmp_path: Path) -> None:
     file = tmp_path / cluster.DEFAULT_FILE
     second = CLUSTER[CLUSTER.index("[[node]]") :].replace("id = 1", "id = 2")
     good = CLUSTER + second.replace("710", "711").replace("720", "721")
     for old, new, where in (
-        ('name = "', 'nmae = "', "line 2: [cluster]: nmae is not known"),
-        ("[cluster]", "[clustre]", "line 1: the file: clustre is not known"),
-        ("port = 7111", "port = 0", "line 12: [[node]] number 2: port is 0"),
-        ("port = 7111\n", "", "line 9: [[node]] number 2: port is missing"),
+        ('name = "', 'nmae = "', "cluster.toml: [cluster]: nmae is not known"),
+        ("[cluster]", "[clustre]", "cluster.toml: the file: clustre is not known"),
+        ("port = 7111", "port = 0", "cluster.toml: [[node]] number 2: port is 0"),
+        ("port = 7111\n", "", "cluster.toml: [[node]] number 2: port is missing"),
         (
             "[cluster]",
             'cluster = {name = "x", lease = 1}\n[dead]',
