@@ -4,7 +4,7 @@ import base64
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, NoReturn
 
 from host_tools.config import tomlfile
@@ -15,19 +15,11 @@ FORMAT = 2  # format 1 lacks "locks"
 MARK = "raftctl_export"  # the member that holds the format number; a plain object has none
 MAX_BYTES = 8 << 20
 
-_SPACE = re.compile(r"[ \t\n:,]*")  # between the tokens of a valid object
 _LAYOUT = dict.fromkeys(b"\t\n\r")
-# A pattern where the syntax error is -> what to do
-_REMEDIES = {
-    r",?\s*(//|/\*|#)": "JSON has no comments",
-    ",?\\s*['\u2018-\u201f]": 'put text between straight double quotes, "like this"',
-    r".?\\": "write a backslash twice",
-    "```": "remove the Markdown around it",
-}
 
 
 class ExportFileError(FileError):
-    """A file can't be imported; the message names its line and the cause."""
+    """A file can't be imported; the message names the cause, and the line or the key."""
 
 
 @dataclass(frozen=True)
@@ -102,215 +94,174 @@ def loads(name: str, data: bytes) -> Contents:
     """Check and read a whole file. name: for messages. Raises ExportFileError."""
     if len(data) > MAX_BYTES:
         raise ExportFileError(f"{name} has more than {MAX_BYTES >> 20} MB: is it the right file?")
-    return _Parser(name, tomlfile.decode(name, data, ExportFileError)).contents()
+    return _Reader(name).contents(_document(name, tomlfile.decode(name, data, ExportFileError)))
 
 
-@dataclass(frozen=True)
-class _Member:
-    """Of a JSON object. start, end: of its value in the text."""
+class _Float(float):
+    """Keeps its digits: 1.10 may be a version."""
 
-    name: str
-    value: Any
-    start: int
-    end: int
+    __slots__ = ("digits",)
+
+    def __init__(self, digits: str) -> None:
+        self.digits = digits
 
 
-class _Parser:
-    """Walks through objects by itself, because `json` tells neither positions nor duplicates."""
+class _MinusZero(int):
+    """The only integer whose digits `int` loses."""
 
-    def __init__(self, name: str, text: str) -> None:
+    digits = "-0"
+
+
+def _document(name: str, text: str) -> Any:
+    if not text.strip():
+        raise ExportFileError(f"{name} is empty")
+    try:
+        return json.loads(
+            text,
+            object_pairs_hook=_unique,
+            parse_float=_Float,
+            parse_int=lambda digits: _MinusZero() if digits == "-0" else int(digits),
+        )
+    except json.JSONDecodeError as e:
+        problem = f"{name} is not valid JSON: {e}"
+    except KeyError as e:
+        problem = f"{name}: {_quoted(e.args[0])}: is twice in one object: remove one"
+    except (RecursionError, ValueError):
+        problem = f"{name} is nested too deeply, or has a number with thousands of digits"
+    raise ExportFileError(problem)
+
+
+class _Reader:
+    """Checks a parsed file. `where` is the place of a value, as a message names it."""
+
+    def __init__(self, name: str) -> None:
         self._name = name
-        self._text = text
-        self._decoder = json.JSONDecoder()
         self._entries: dict[bytes, Entry] = {}
 
-    def contents(self) -> Contents:
-        document = self._document()
-        if isinstance(document, list):
-            return self._foreign(_Member("", document, self._skip(0), 0))
-        if _is_etcds(document):
-            top = {member.name: member for member in self._members(0)}
-            if document.get("more"):
-                self._fail(top["more"], "etcd has left keys out: export again, without --limit")
-            return self._foreign(top["kvs"]) if "kvs" in top else Contents({}, is_export=False)
-        if MARK not in document:
+    def contents(self, top: Any) -> Contents:
+        if isinstance(top, list) and _is_consuls(top):
+            return self._foreign(top, has_base64_keys=False)
+        if not isinstance(top, dict):
+            self._fail("the top level", 'expected an object of keys, such as {"lamp": "on"}')
+        if _is_etcds(top):
+            if top.get("more"):
+                self._fail('"more"', "etcd has left keys out: export again, without --limit")
+            if not isinstance(records := top.get("kvs", []), list):
+                self._fail('"kvs"', "must be a list")
+            return self._foreign(records, has_base64_keys=True)
+        if MARK not in top:
             retyped = []
-            for member in self._members(0):
-                self._add(member, self._bytes(member, member.name), self._plain(member))
-                if isinstance(member.value, str) and _is_json(member.value):
-                    retyped.append(member.name.encode())
+            for name, value in top.items():
+                where = _quoted(name)
+                self._add(where, self._bytes(where, name), self._plain(where, value))
+                if isinstance(value, str) and _is_json(value):
+                    retyped.append(name.encode())
             return Contents(self._entries, is_export=False, retyped=retyped)
-        top = {member.name: member for member in self._members(0)}
-        if top[MARK].value not in (1, FORMAT):
-            self._fail(top[MARK], f"is not 1 or {FORMAT}: a later format needs a later raftctl")
-        has_locks = top[MARK].value != 1
-        self._check_names(top, MARK, "prefix", "keys", "base64_keys", *["locks"] * has_locks)
+        if top[MARK] not in (1, FORMAT):
+            self._fail(f'"{MARK}"', f"is not 1 or {FORMAT}: a later format needs a later raftctl")
+        has_locks = top[MARK] != 1
+        self._check_names("", top, MARK, "prefix", "keys", "base64_keys", *["locks"] * has_locks)
         if "keys" not in top:
-            self._fail(top[MARK], '"keys" is missing')
-        prefix = self._entry(top["prefix"]).value if "prefix" in top else b""
+            self._fail(f'"{MARK}"', '"keys" is missing')
+        prefix = self._entry('"prefix"', top.get("prefix", "")).value
         if len(prefix) > kv.MAX_KEY:
-            self._fail(top["prefix"], f"a prefix has at most {kv.MAX_KEY} bytes")
+            self._fail('"prefix"', f"a prefix has at most {kv.MAX_KEY} bytes")
         for section, decode in (("keys", self._bytes), ("base64_keys", self._from_base64)):
-            if section in top:
-                if not isinstance(top[section].value, dict):
-                    self._fail(top[section], 'must be an object, such as {"lamp": "on"}')
-                for member in self._members(top[section].start):
-                    self._add(member, decode(member, member.name), self._entry(member))
-        locks = frozenset(self._locks(top["locks"]) if "locks" in top else ())
+            if not isinstance(members := top.get(section, {}), dict):
+                self._fail(f'"{section}"', 'must be an object, such as {"lamp": "on"}')
+            for name, value in members.items():
+                where = _quoted(name)
+                self._add(where, decode(where, name), self._entry(where, value))
+        locks = frozenset(self._locks(top.get("locks", [])))
         return Contents(self._entries, prefix, locks=locks if has_locks else None)
 
-    def _foreign(self, records: _Member) -> Contents:
+    def _foreign(self, records: list[Any], has_base64_keys: bool) -> Contents:
         """The list of etcd, whose keys are in base64 too, or of Consul, which is the whole file."""
         left_out = []
-        for item in self._items(records):
-            if not isinstance(item.value, dict):
-                self._fail(item, "expected an object with a key and a value")
-            fields = {name.lower(): value for name, value in item.value.items()}
+        for number, record in enumerate(records, 1):
+            where = f"record number {number}"
+            if not isinstance(record, dict):
+                self._fail(where, "expected an object with a key and a value")
+            fields = {name.lower(): value for name, value in record.items()}
             if not isinstance(name := fields.get("key"), str):
-                self._fail(item, 'a "key" is missing')
-            key = self._from_base64(item, name) if records.name else self._bytes(item, name)
-            item = replace(item, name=key.decode("utf-8", "backslashreplace"))
+                self._fail(where, 'a "key" is missing')
+            key = self._from_base64(where, name) if has_base64_keys else self._bytes(where, name)
+            where = _quoted(key.decode("utf-8", "backslashreplace"))
             if fields.get("lease") or fields.get("session"):
                 left_out.append(key)
             else:
-                self._add(item, key, Entry(self._from_base64(item, fields.get("value") or "")))
-        hides = any("flags" in fields for fields in records.value)
+                self._add(where, key, Entry(self._from_base64(where, fields.get("value") or "")))
+        hides = any("flags" in record for record in records)
         return Contents(self._entries, is_export=False, left_out=left_out, hides_sessions=hides)
 
-    def _items(self, member: _Member) -> Iterator[_Member]:
-        if not isinstance(member.value, list):
-            self._fail(member, "must be a list")
-        at = self._skip(member.start + 1)
-        while self._text[at] != "]":
-            value, end = self._decoder.raw_decode(self._text, at)
-            yield _Member(member.name, value, at, end)
-            at = self._skip(end)
-
-    def _locks(self, member: _Member) -> Iterator[bytes]:
-        if not isinstance(member.value, list):
-            self._fail(member, 'must be a list of keys, such as ["pump"]')
-        for item in self._items(member):
-            name = item.value
+    def _locks(self, names: Any) -> Iterator[bytes]:
+        if not isinstance(names, list):
+            self._fail('"locks"', 'must be a list of keys, such as ["pump"]')
+        for number, name in enumerate(names, 1):
+            where = f'"locks" number {number}'
             if isinstance(name, str):
-                key = self._bytes(item, name)
+                key = self._bytes(where, name)
             elif isinstance(name, dict) and list(name) == ["base64"]:
-                key = self._from_base64(item, name["base64"])
+                key = self._from_base64(where, name["base64"])
             else:
-                self._fail(item, 'a key is a string, or {"base64": "..."}')
+                self._fail(where, 'a key is a string, or {"base64": "..."}')
             if key not in self._entries:
                 shown = _quoted(key.decode("utf-8", "backslashreplace"))
-                self._fail(item, f"the file has no key {shown}: remove it here too")
+                self._fail(where, f"the file has no key {shown}: remove it here too")
             yield key
 
-    def _document(self) -> dict[str, Any] | list[Any]:
-        text = self._text
-        if not text.strip():
-            raise ExportFileError(f"{self._name} is empty")
-        try:
-            document = json.loads(text)
-        except json.JSONDecodeError as e:
-            # Python's versions differ in whether they point at a comma or behind it.
-            at = len(text[: e.pos].rstrip().removesuffix(","))
-            if re.match(r",\s*[}\]]", rest := text[at:]):
-                self._fail_at(at, "not valid JSON: remove the last comma")
-            remedy = next((f": {do}" for has, do in _REMEDIES.items() if re.match(has, rest)), "")
-            cause = e.msg.removesuffix(" at").removesuffix(" starting")
-            self._fail_at(e.pos, f"not valid JSON at column {e.colno} ({cause}){remedy}")
-        except (RecursionError, ValueError):
-            raise ExportFileError(
-                f"{self._name} is nested too deeply, or has a number with thousands of digits"
-            ) from None
-        if (
-            not isinstance(document, dict | list)
-            or isinstance(document, list)
-            and not _is_consuls(document)
-        ):
-            self._fail_at(self._skip(0), 'expected an object of keys, such as {"lamp": "on"}')
-        return document
-
-    def _members(self, start: int) -> Iterator[_Member]:
-        seen: dict[str, int] = {}
-        at = self._skip(self._skip(start) + 1)
-        while self._text[at] != "}":
-            name, at = self._decoder.raw_decode(self._text, at)
-            start = self._skip(at)
-            value, end = self._decoder.raw_decode(self._text, start)
-            member = _Member(name, value, start, end)
-            if seen.setdefault(name, start) != start:
-                self._fail(member, f"is also in line {self._line(seen[name])}: remove one")
-            yield member
-            at = self._skip(end)
-
-    def _skip(self, at: int) -> int:
-        match = _SPACE.match(self._text, at)
-        return match.end() if match else at
-
-    def _add(self, member: _Member, key: bytes, entry: Entry) -> None:
+    def _add(self, where: str, key: bytes, entry: Entry) -> None:
         if not 1 <= len(key) <= kv.MAX_KEY:
-            self._fail(member, f"a key has 1 to {kv.MAX_KEY} bytes, this one {len(key)}")
+            self._fail(where, f"a key has 1 to {kv.MAX_KEY} bytes, this one {len(key)}")
         if (size := len(entry.value)) > kv.MAX_VALUE:
-            self._fail(member, f"a value has at most {kv.MAX_VALUE} bytes, this one {size}")
+            self._fail(where, f"a value has at most {kv.MAX_VALUE} bytes, this one {size}")
         if key in self._entries:
-            self._fail(member, "is the same key as an earlier one: remove one")
+            self._fail(where, "is the same key as an earlier one: remove one")
         self._entries[key] = entry
 
-    def _plain(self, member: _Member) -> Entry:
+    def _plain(self, where: str, value: Any) -> Entry:
         """A string is its text; anything else is stored as JSON, as an app's dict does."""
-        if isinstance(member.value, str):
-            return Entry(self._bytes(member, member.value))
-        source = self._text[member.start : member.end]
         try:
-            text = _json(json.loads(source, object_pairs_hook=_unique))
-        except KeyError as e:
-            self._fail(member, f"its value has {_quoted(e.args[0])} twice: remove one")
+            text = value if isinstance(value, str) else _json(value)
         except (ValueError, RecursionError):
-            self._fail(member, "its value has NaN or an infinite number, or is nested too deeply")
-        # A number keeps its digits: 1.10 may be a version.
-        return Entry(self._bytes(member, text if source[0] in "[{" else source))
+            self._fail(where, "its value has NaN or an infinite number, or is nested too deeply")
+        return Entry(self._bytes(where, getattr(value, "digits", text)))
 
-    def _entry(self, member: _Member) -> Entry:
-        if not isinstance(member.value, dict):
-            return self._plain(member)
-        fields = {inner.name: inner for inner in self._members(member.start)}
-        self._check_names(fields, "value", "base64", "ttl_s")
+    def _entry(self, where: str, fields: Any) -> Entry:
+        if not isinstance(fields, dict):
+            return self._plain(where, fields)
+        self._check_names(f"{where}: ", fields, "value", "base64", "ttl_s")
         if ("value" in fields) == ("base64" in fields):
-            self._fail(member, 'needs either "value" or "base64"')
+            self._fail(where, 'needs either "value" or "base64"')
         if "value" in fields:
-            value = self._plain(fields["value"]).value
+            value = self._plain(where, fields["value"]).value
         else:
-            value = self._from_base64(member, fields["base64"].value)
-        ttl_s = member.value.get("ttl_s")
+            value = self._from_base64(where, fields["base64"])
+        ttl_s = fields.get("ttl_s")
         if ttl_s is not None and (type(ttl_s) is not int or not 1 <= ttl_s <= kv.MAX_EXPIRY_S):
-            self._fail(fields["ttl_s"], f"must be a whole number from 1 to {kv.MAX_EXPIRY_S}")
+            self._fail(where, f'"ttl_s": must be a whole number from 1 to {kv.MAX_EXPIRY_S}')
         return Entry(value, ttl_s)
 
-    def _check_names(self, members: dict[str, _Member], *known: str) -> None:
-        for name, member in members.items():
+    def _check_names(self, within: str, members: dict[str, Any], *known: str) -> None:
+        for name in members:
             if name not in known:
-                self._fail(member, f"is not one of {', '.join(map(_quoted, known))}")
+                choices = ", ".join(map(_quoted, known))
+                self._fail(within + _quoted(name), f"is not one of {choices}")
 
-    def _bytes(self, member: _Member, text: str) -> bytes:
+    def _bytes(self, where: str, text: str) -> bytes:
         try:
             return text.encode()
         except UnicodeEncodeError:
-            self._fail(
-                member, "has half of a surrogate pair (\\ud800 to \\udfff), which is no text"
-            )
+            self._fail(where, "has half of a surrogate pair (\\ud800 to \\udfff), which is no text")
 
-    def _from_base64(self, member: _Member, text: Any) -> bytes:
+    def _from_base64(self, where: str, text: Any) -> bytes:
         try:
             return base64.b64decode(text, validate=True)
         except (ValueError, TypeError):
-            self._fail(member, "not valid base64")
+            self._fail(where, "not valid base64")
 
-    def _line(self, at: int) -> int:
-        return self._text.count("\n", 0, at) + 1
-
-    def _fail(self, member: _Member, problem: str) -> NoReturn:
-        self._fail_at(member.start, f"{_quoted(member.name)}: {problem}")
-
-    def _fail_at(self, at: int, problem: str) -> NoReturn:
-        raise ExportFileError(f"{self._name}: line {self._line(at)}: {problem}") from None
+    def _fail(self, where: str, problem: str) -> NoReturn:
+        raise ExportFileError(f"{self._name}: {where}: {problem}") from None
 
 
 def _is_etcds(document: dict[str, Any]) -> bool:

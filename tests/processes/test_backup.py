@@ -219,7 +219,7 @@ def test_a_client_outlives_its_working_directory(desk, monkeypatch, tmp_path):
 
 
 def test_a_bad_file_writes_nothing(desk: Store, tmp_path: Path) -> None:
-    assert "stdin: line 2" in desk.load(b'{"a": 1,\n"": 2}', status=2).stderr
+    assert 'stdin: "": a key has' in desk.load(b'{"a": 1,\n"": 2}', status=2).stderr
     assert "can't be read" in desk.run("import", tmp_path / "none", status=2).stderr
     assert desk.client.keys() == []
 

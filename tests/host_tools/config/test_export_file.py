@@ -86,7 +86,7 @@ def test_any_bytes_survive_even_if_a_tool_rewrites_the_json() -> None:
     assert loads("f", json.dumps(json.loads(data), indent=1, sort_keys=True).encode()) == contents
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
 @pytest.mark.parametrize("line_end", ["\n", "\r\n", "\r"])
 def test_an_app_reads_what_a_plain_object_says(encoding: str, line_end: str) -> None:
     text = json.dumps(PLAIN, indent="\t", ensure_ascii=False).replace("\n", line_end)
@@ -101,43 +101,51 @@ def test_numbers_keep_their_digits_and_strings_that_look_like_json_are_named() -
     assert contents.retyped == [b"pin"]
 
 
+@pytest.mark.parametrize(
+    ("written", "stored"), [("1E3", b"1E3"), ("-0", b"-0"), ("[1.10,-0]", b"[1.1, 0]")]
+)
+def test_only_a_number_by_itself_keeps_its_digits(written: str, stored: bytes) -> None:
+    assert loads("f", export(f'"a": {{"value": {written}}}').encode()).entries[b"a"].value == stored
+
+
 BAD = {
     " \n": "f is empty",
-    "\n[1]": "line 2: expected an object",
-    '{"a": 1,\n}': "line 1: .* remove the last comma",
-    '{"a": 1,\n// b\n"b": 1}': "line 2: .* no comments",
-    '{\n"a": \u201con\u201d}': "line 2: .* straight double quotes",
-    '{\n"a": "C:\\dir"}': "line 2: .* backslash twice",
-    '{"a": 1,\n"b": "cut': "line 2: .*Unterminated string",
-    '{"a": 1,\n"b": 2,\n"a": 3}': 'line 3: "a": is also in line 1',
-    '{\n"a": {"b": 1, "b": 2}}': 'line 2: "a": its value has "b" twice',
-    '{\n"a": NaN}': 'line 2: "a": its value has NaN',
-    '{\n"": 1}': "line 2: .* 1 to 64 bytes, this one 0",
-    '{\n"%s": 1}' % ("\u00fc" * 33): "line 2: .* this one 66",
-    '{\n"a": "%s"}' % ("x" * 1025): "line 2: .* at most 1024 bytes, this one 1025",
-    '{\n"a": "\\ud800"}': "line 2: .* surrogate",
+    "\n[1]": "the top level: expected an object",
+    '{"a": 1,\n}': "not valid JSON: (Expecting property name|Illegal trailing comma).* line [12]",
+    '{"a": 1,\n// b\n"b": 1}': "Expecting property name.* line 2 column 1",
+    '{\n"a": \u201con\u201d}': "Expecting value: line 2 column 6",
+    '{\n"a": "C:\\dir"}': "Invalid .escape: line 2",
+    '{"a": 1,\n"b": "cut': "Unterminated string.* line 2",
+    '{"a": 1,\n"b": 2,\n"a": 3}': '"a": is twice in one object',
+    '{\n"a": {"b": 1, "b": 2}}': '"b": is twice in one object',
+    '{\n"a": NaN}': '"a": its value has NaN',
+    '{\n"a": 1e999}': '"a": .* an infinite number',
+    '{\n"": 1}': '"": .* 1 to 64 bytes, this one 0',
+    '{\n"%s": 1}' % ("\u00fc" * 33): '\u00fc": .* this one 66',
+    '{\n"a": "%s"}' % ("x" * 1025): '"a": .* at most 1024 bytes, this one 1025',
+    '{\n"a": "\\ud800"}': '"a": .* surrogate',
     '{"a": %s}' % ("[" * 100_000): "nested too deeply",
     '{"a": %s}' % ("1" * 5000): "thousands of digits",
-    '{"raftctl_export": 3, "new": 1}': "line 1: .* needs a later raftctl",
-    '{"raftctl_export": 1,\n"locks": []}': 'line 2: "locks": is not one of',
-    with_locks('"a"'): 'line 2: "locks": must be a list',
-    with_locks('["a",\n1]'): 'line 3: "locks": a key is a string',
-    with_locks('[{"base64": 1}]'): 'line 2: "locks": not valid base64',
-    with_locks('["a",\n"b"]'): 'line 3: "locks": the file has no key "b"',
+    '{"raftctl_export": 3, "new": 1}': '"raftctl_export": .* needs a later raftctl',
+    '{"raftctl_export": 1,\n"locks": []}': '"locks": is not one of',
+    with_locks('"a"'): '"locks": must be a list',
+    with_locks('["a",\n1]'): '"locks" number 2: a key is a string',
+    with_locks('[{"base64": 1}]'): '"locks" number 1: not valid base64',
+    with_locks('["a",\n"b"]'): '"locks" number 2: the file has no key "b"',
     '{"raftctl_export": 1}': '"keys" is missing',
-    '{"raftctl_export": 1,\n"lamp": "on"}': 'line 2: "lamp": is not one of',
-    '{"raftctl_export": 1,\n"keys": []}': 'line 2: "keys": must be an object',
-    export('"a": {"base64": "A*=="}'): 'line 3: "a": not valid base64',
-    export('"a": {"ttl_s": 5}'): 'line 3: "a": needs either',
-    export('"a": {"value": "", "ttl": 5}'): 'line 3: "ttl": is not one of',
-    export('"a": {"value": "", "ttl_s": 0}'): 'line 3: "ttl_s": must be a whole number',
-    export('"a": ""}, "base64_keys": {\n"YQ==": ""'): "line 4: .* the same key",
+    '{"raftctl_export": 1,\n"lamp": "on"}': '"lamp": is not one of',
+    '{"raftctl_export": 1,\n"keys": []}': '"keys": must be an object',
+    export('"a": {"base64": "A*=="}'): '"a": not valid base64',
+    export('"a": {"ttl_s": 5}'): '"a": needs either',
+    export('"a": {"value": "", "ttl": 5}'): '"a": "ttl": is not one of',
+    export('"a": {"value": "", "ttl_s": 0}'): '"a": "ttl_s": must be a whole number',
+    export('"a": ""}, "base64_keys": {\n"YQ==": ""'): '"YQ==": .* the same key',
     " " * (export_file.MAX_BYTES + 1): "more than 8 MB",
 }
 
 
 @pytest.mark.parametrize("text", BAD, ids=BAD.values())
-def test_a_bad_file_gets_its_line_and_cause(text: str) -> None:
+def test_a_bad_file_gets_its_cause_and_line_or_key(text: str) -> None:
     with pytest.raises(ExportFileError, match=BAD[text]):
         loads("f", text.encode())
 
