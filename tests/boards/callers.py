@@ -152,7 +152,7 @@ OWN = [names[name] for names, name in TAKEN]
 def take_over(world: World) -> None:
     """The clients of this process live in that world, until `give_back`."""
     dice = random.Random(world.seed + world.timeline.now)  # no client is one that was there before
-    chance: Any = SimpleNamespace(urandom=dice.randbytes, getpid=os.getpid)
+    chance: Any = SimpleNamespace(**vars(os) | {"urandom": dice.randbytes})
     clock: Any = SimpleNamespace(
         monotonic=lambda: world.timeline.now / 1000, sleep=lambda s: sleep(round(1000 * s))
     )
